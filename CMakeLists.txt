@@ -4,6 +4,7 @@ project(spool VERSION 0.1.0 LANGUAGES C CXX)
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
@@ -47,10 +48,28 @@ pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
 pkg_check_modules(RAFT REQUIRED raft>=0.22.1)
 find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
 
+# Sets `out` to those of the given flags that this compiler supports for this architecture.
+include(CheckCXXCompilerFlag)
+function(spool_supported_flags out)
+  set(CMAKE_REQUIRED_FLAGS -Werror)
+  set(supported)
+  foreach(flag IN LISTS ARGN)
+    string(MAKE_C_IDENTIFIER "SPOOL_HAS${flag}" probe)
+    check_cxx_compiler_flag(${flag} ${probe})
+    if(${probe})
+      list(APPEND supported ${flag})
+    endif()
+  endforeach()
+  set(${out} ${supported} PARENT_SCOPE)
+endfunction()
+spool_supported_flags(SPOOL_CAST_ALIGN -Wcast-align=strict)
+spool_supported_flags(SPOOL_HARDENING
+  -fstack-protector-strong -fstack-clash-protection -fcf-protection)
+
 add_library(spool_flags INTERFACE)
 target_compile_options(spool_flags INTERFACE
   -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow -Wold-style-cast
-  -Wcast-align=strict -Wnon-virtual-dtor -Woverloaded-virtual -Wformat=2 -Wimplicit-fallthrough
+  ${SPOOL_CAST_ALIGN} -Wnon-virtual-dtor -Woverloaded-virtual -Wformat=2 -Wimplicit-fallthrough
   -Wundef -Wextra-semi -Wunused-result)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(spool_flags INTERFACE
@@ -70,8 +89,7 @@ if(SPOOL_SANITIZE)
   target_link_options(spool_flags INTERFACE -fsanitize=${SPOOL_SANITIZE})
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(spool_flags INTERFACE
-    -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -D_GLIBCXX_ASSERTIONS -fstack-protector-strong
-    -fstack-clash-protection -fcf-protection)
+    -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -D_GLIBCXX_ASSERTIONS ${SPOOL_HARDENING})
   target_link_options(spool_flags INTERFACE -Wl,-z,relro -Wl,-z,now -pie)
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
@@ -144,7 +162,7 @@ if(SPOOL_SANITIZE)
     -fsanitize=${SPOOL_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(spool_consensus PRIVATE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3
-    -fstack-protector-strong -fstack-clash-protection -fcf-protection)
+    ${SPOOL_HARDENING})
 endif()
 target_link_libraries(spool_consensus PRIVATE ${RAFT_ARCHIVE})
 file(GLOB SPOOL_QUORUM_SOURCES CONFIGURE_DEPENDS src/quorum/*.cc)

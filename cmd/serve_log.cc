@@ -52,7 +52,7 @@ std::string now() {
 }
 
 /// In double quotes, with what would end them or the line, and what is not UTF-8, escaped.
-std::string quoted(std::string_view text) {
+std::string logfmt_value(std::string_view text) {
   const bool valid = is_utf8(text);
   std::string out = "\"";
   for (const char c : text) {
@@ -88,8 +88,8 @@ void log_line(broker::LogLevel level, std::string_view text) {
   static int lines = 0;
   static int left_out = 0;
   const auto write = [](broker::LogLevel l, std::string_view t) {
-    (void)write_all(STDERR_FILENO,
-                    fmt::format("time={} level={} msg={}\n", now(), level_name(l), quoted(t)));
+    (void)write_all(STDERR_FILENO, fmt::format("time={} level={} msg={}\n", now(), level_name(l),
+                                               logfmt_value(t)));
   };
   const std::lock_guard guard(mutex);
   const std::int64_t now_ms = steady_ms();

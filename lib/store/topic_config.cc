@@ -286,7 +286,7 @@ bool is_choice(const TopicConfigDef& def, std::string_view entry) {
   return std::ranges::find(def.choices, entry) != def.choices.end();
 }
 
-std::string quoted(std::string_view s) {
+std::string shown(std::string_view s) {
   return std::string("'").append(s).append("'");
 }
 
@@ -301,8 +301,8 @@ std::string choice_list(const TopicConfigDef& def) {
 
 tl::unexpected<Error> refuse(const TopicConfigDef& def, std::string_view value,
                              std::string_view reason) {
-  return fail(Errc::kUsage, "topic config " + quoted(def.name) + ": " + quoted(value) + " " +
-                                std::string(reason));
+  return fail(Errc::kUsage,
+              "topic config " + shown(def.name) + ": " + shown(value) + " " + std::string(reason));
 }
 
 std::string bounds_text(const TopicConfigDef& def) {
@@ -362,20 +362,20 @@ Result<void> validate_value(const TopicConfigDef& def, std::string_view value) {
 }
 
 tl::unexpected<Error> unknown_name(std::string_view name) {
-  const std::string about = "topic config " + quoted(name);
+  const std::string about = "topic config " + shown(name);
   for (const Removed& removed : kRemoved)
     if (removed.name == name)
       return fail(Errc::kUsage,
                   about + " is gone since Kafka 4.0: " + std::string(removed.instead));
   for (const TopicConfigDef& def : kDefs)
     if (!name.empty() && def.broker_name == name)
-      return fail(Errc::kUsage, about + " is a broker's; a topic's is " + quoted(def.name));
+      return fail(Errc::kUsage, about + " is a broker's; a topic's is " + shown(def.name));
   Nearest nearest(name);
   for (const TopicConfigDef& def : kDefs)
     nearest.offer(def.name);
   if (!nearest.name().empty())
     return fail(Errc::kUsage,
-                about + " is unknown, the nearest known one is " + quoted(nearest.name()));
+                about + " is unknown, the nearest known one is " + shown(nearest.name()));
   return fail(Errc::kUsage, about + " is unknown");
 }
 

@@ -1,0 +1,16 @@
+#!/bin/sh
+# Installs the build dependencies, builds build/release/spool, and pipes three records into and out
+# of a temporary directory. For Debian 12 and 13; needs root or sudo.
+set -eu
+cd "$(dirname "$0")/.."
+sh tests/setup.sh
+cmake --preset release
+cmake --build --preset release --target spool -j "$(nproc)"
+
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+echo '$ seq 3 | spool produce numbers'
+seq 3 | build/release/spool -d "$dir" produce numbers
+echo '$ spool consume numbers'
+build/release/spool -d "$dir" consume numbers
+echo "spool is built. To use it in this shell: export PATH=\"$PWD/build/release:\$PATH\""
