@@ -5,9 +5,6 @@
 #
 # A few tests that failed beside others run once more alone: those that pass then were short of time
 # on a loaded machine. They are named at the end. What a sanitizer found stays a failure.
-#
-# clang-tidy alone would take a fifth of the time; run it before a change is proposed, with
-# `ctest --preset release -L tidy`.
 set -eu
 cd "$(dirname "$0")/.."
 
@@ -56,7 +53,7 @@ export ASAN_OPTIONS="detect_stack_use_after_return=1:${ASAN_OPTIONS-}"
 export UBSAN_OPTIONS="print_stacktrace=1:${UBSAN_OPTIONS-}"
 # A command that ends while a disk or a reader holds one of its threads leaves it behind.
 export TSAN_OPTIONS="report_thread_leaks=0:${TSAN_OPTIONS-}"
-suite release -LE tidy
+suite release
 suite asan
 suite tsan -L threads --no-tests=ignore
 elapsed "done"

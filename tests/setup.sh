@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs what building spool needs on Debian 12; with the argument `tests` also what its tests and
-# linters use. Needs root, or sudo.
+# Installs what building spool needs on Debian 12 or 13; with the argument `tests` also what its tests
+# and linters use. Needs root, or sudo.
 set -eu
 
 case ${1-} in
@@ -17,7 +17,8 @@ packages='g++ cmake ninja-build pkg-config git libcli11-dev libfmt-dev libexpect
 if [ "${1-}" = tests ]; then
 	# procps, util-linux, bsdutils, mount: ps, flock, setpriv, unshare, script. dpkg-dev, file: cpack's package.
 	packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc jq python3 ccache procps
-		util-linux bsdutils mount dpkg-dev file openssl bash bash-completion zsh fish"
+		util-linux bsdutils mount dpkg-dev file openssl bash bash-completion zsh fish
+		python3-venv ca-certificates"
 fi
 
 # The version of Debian 12 loses committed entries; its backports have a good one.
@@ -42,7 +43,17 @@ installed_raft=$(dpkg-query -W -f '${db:Status-Status} ${Version}' libraft-dev 2
 if ! at_least "$(expr "$installed_raft" : 'installed \(.*\)')"; then
 	missing="$missing libraft-dev"
 fi
+
+# Debian has no ruff: it comes from PyPI, into build/venv.
+install_ruff() {
+	venv=$(dirname "$0")/../build/venv
+	if [ "$1" = tests ] && [ ! -x "$venv/bin/ruff" ]; then
+		python3 -m venv "$venv"
+		"$venv/bin/pip" install --quiet ruff==0.17.8
+	fi
+}
 if [ -z "$missing" ]; then
+	install_ruff "${1-}"
 	exit 0
 fi
 
@@ -88,3 +99,4 @@ if ! at_least "$(raft_candidate)"; then
 fi
 # shellcheck disable=SC2086  # a list of words
 $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $missing
+install_ruff "${1-}"

@@ -27,6 +27,11 @@ files() {
 	done
 }
 
+# new_files [PATTERN..]: as files, without those that tests/lint/exempt.txt lists.
+new_files() {
+	files "$@" | { grep -vxFf tests/lint/exempt.txt || true; }
+}
+
 # skip REASON: says why nothing was looked at.
 skip() {
 	echo "SKIP: $*"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# clang-tidy with .clang-tidy over the .cc files of lib, src and cmd, or over those that are given.
+# clang-tidy with .clang-tidy over the sources and tests that are not exempt, or over the given files.
 # Each as it is compiled alone, which the presets that tests run in don't.
 set -eu
 . tests/lint/common.sh
@@ -11,7 +11,7 @@ cmake -S . -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_EXPORT_COMPILE_COMMAND
 # deprecated.
 # What it finds is on stdout; its count of what it does not show, on stderr, is only kept when it fails.
 if [ $# -eq 0 ]; then
-	files 'lib/*.cc' 'src/*.cc' 'cmd/*.cc'
+	new_files '*.cc' '*.c'
 else
 	printf '%s\n' "$@"
 fi |
