@@ -6,6 +6,7 @@
 #include <set>
 #include <sys/socket.h>
 
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include "peer/channel.h"
