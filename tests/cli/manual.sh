@@ -10,5 +10,6 @@ for page in "$(dirname "$script")"/../../man/*.[1-8]; do
 	run_examples "$page" 1
 	case $page in
 	*.1) [ "$examples" -gt 0 ] || fail "no example in $page was run" ;;
+	*/spool-tutorial.7) [ "$examples" -ge 60 ] || fail "only $examples examples in $page were run" ;;
 	esac
 done

@@ -1,21 +1,23 @@
 #!/bin/sh
-# The tour of the README prints what it shows, and its command for a fresh machine does its job.
+# The README's examples print what it shows, and it links to every manual page.
 . "$(dirname "$0")/common.sh"
 # shellcheck source=examples.sh
 . "$(dirname "$script")/examples.sh"
-need jq
+need_librdkafka
 
 readme=$(dirname "$script")/../../README.md
 examples=0
 run_examples "$readme" 0
 [ "$examples" -ge 20 ] || fail "only $examples examples were found"
 
-# Two commands to paste. Of the first one what stands behind the build is run here.
+# The two commands to paste.
 # shellcheck disable=SC2016  # the fences of Markdown
 sed -n '/^```sh$/,/^```$/p' "$readme" | grep -v '^```' >commands
 expect_eq 2 "$(wc -l <commands)" 'commands to paste'
 expect_eq 'sh tests/ci.sh' "$(tail -n 1 commands)" 'the second command'
-head -n 1 commands | sed -e 's|.*--target spool && ||' -e 's|build/release/spool|spool|g' >job
-run sh job
-expect_ok
-expect_out '1\n2\n3\n'
+expect_eq 'sh tests/quickstart.sh' "$(head -n 1 commands)" 'the first command'
+
+[ "$(wc -l <"$readme")" -le 200 ] || fail 'the README is longer than 200 lines'
+for page in "${readme%/*}"/man/*.[1-8]; do
+	grep -qF "(man/${page##*/})" "$readme" || fail "the README does not link to ${page##*/}"
+done
