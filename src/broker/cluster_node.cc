@@ -33,7 +33,10 @@ constexpr std::string_view kClusterHead = "cluster ";
 }  // namespace
 
 ClusterNode::ClusterNode(Broker& broker, ClusterOptions options)
-    : broker_(broker), options_(std::move(options)), me_(broker.options().node_id) {}
+    : broker_(broker),
+      options_(std::move(options)),
+      me_(broker.options().node_id),
+      windows_(std::make_shared<cluster::ReplicationWindows>(options_.lag_ms, steady_ms)) {}
 
 ClusterNode::~ClusterNode() {
   stop();
@@ -105,6 +108,7 @@ cluster::ControllerConfig ClusterNode::rules() const {
                             : std::nullopt)
     out.min_isr = std::stoi(std::string(*said));
   out.unclean = defaults.unclean_leader_election();
+  out.static_configs = broker_.options().configs;
   return out;
 }
 
@@ -282,6 +286,9 @@ Result<std::optional<std::string>> ClusterNode::first_image() {
     }
   }
   if (all.topics.empty()) return std::optional<std::string>();
+  const ConfigValues defaults = broker_.settings().changed(true);
+  all.configs =
+      cluster::broker_config_records(cluster::kNobody, {defaults.begin(), defaults.end()});
   // Producers may go on whose ids a cluster before has given: these are above all of them.
   constexpr std::int64_t kIdsAMillisecond = 4096;
   cluster::Image image;
@@ -313,6 +320,7 @@ void ClusterNode::stop() {
     for (std::int64_t ms = 0; ms < kStopMs && !*moved; ms += 5)
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
+  windows_->cancel_all();
   fetcher_->stop();
   channel_->serve(peer::Kind::kReplicaFetch, {});
   channel_->serve(peer::Kind::kForward, {});

@@ -22,6 +22,8 @@
 #include "broker/replica_fetcher.h"
 #include "broker/replica_server.h"
 #include "broker/topics.h"
+#include "cluster/config_records.h"
+#include "cluster/replication_window.h"
 #include "net/workers.h"
 #include "peer/channel.h"
 #include "quorum/quorum.h"
@@ -89,6 +91,11 @@ class ClusterNode : private quorum::StateMachine {
       const std::string& name, const TopicChange& change,
       const std::vector<std::vector<std::int32_t>>& assignment = {});
   [[nodiscard]] Result<std::int64_t> next_producer_id();
+  /// Commits validated configs of `node`, or cluster-wide defaults for kNobody. Waits like agree().
+  [[nodiscard]] Answer alter_broker_configs(NodeId node, const cluster::ConfigUpdates& updates,
+                                            bool validate_only);
+
+  [[nodiscard]] cluster::ReplicationWindows& replication_windows() { return *windows_; }
 
   /// What holds here for a config of a broker that nobody has set, where that isn't as alone.
   [[nodiscard]] std::optional<std::string> default_of(std::string_view config) const;
@@ -114,6 +121,9 @@ class ClusterNode : private quorum::StateMachine {
   void learn(std::shared_ptr<const cluster::Image> image);
   void wait_for_others(std::int64_t version);
   void tell_when_known(const std::string& request, peer::Channel::Reply reply);
+  [[nodiscard]] Answer require_version(cluster::MetadataVersion needed, NodeId node,
+                                       std::string_view action);
+  void apply_broker_configs(const cluster::Image& image);
   void act_soon();
   void act();
   void act_later();
@@ -148,6 +158,7 @@ class ClusterNode : private quorum::StateMachine {
   Broker& broker_;
   const ClusterOptions options_;
   const NodeId me_;
+  const std::shared_ptr<cluster::ReplicationWindows> windows_;
   Uuid directory_;              ///< a new one has nothing of what the node had before
   std::string former_cluster_;  ///< of which it was when it was written down last
   std::unique_ptr<peer::TcpChannel> channel_;
@@ -194,6 +205,7 @@ class ClusterNode : private quorum::StateMachine {
   /// What the controller was told of logs that nobody leads: partition, leader epoch, our life.
   std::set<std::tuple<Uuid, std::int32_t, std::int32_t, std::int64_t>> told_logs_;
   bool tells_again_ = false;
+  std::optional<cluster::Image::Configs> applied_configs_;
   std::set<std::string> failures_;  ///< of this look at the image, and of the one before
   std::set<std::string> told_failures_;
 

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "cluster/config_records.h"
 #include "cluster/pack.h"
 
 namespace spool::broker {
@@ -245,7 +246,17 @@ void Control::register_now() {
     life_ = told.value;
     hooks_.lives(life_);
     heard(sent);
+    advertise_version();
     beat();
+  });
+}
+
+void Control::advertise_version() {
+  if (std::exchange(advertising_, true)) return;
+  const std::vector records{cluster::metadata_version_record(options_.node.id, life_)};
+  ask(ControlOp::kSetConfigs, records, kAnswerMs, false, [this](const ControlTold& told) {
+    advertising_ = false;
+    if (told.decided) advertised_ = told.version;
   });
 }
 
@@ -323,6 +334,9 @@ void Control::tick() {
   }
   const auto image = hooks_.image();
   const cluster::Node* const me = image->node(options_.node.id);
+  if (me != nullptr && me->life == life_ && image->version() >= advertised_ &&
+      cluster::metadata_version(*image, me->id) != cluster::MetadataVersion::kLatest)
+    advertise_version();
   const bool waits = me == nullptr || me->fenced || leaving_;
   if (waits || now - beat_ms_ >= kBeatMs) beat();
 }

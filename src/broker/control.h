@@ -76,6 +76,7 @@ class Control {
   void tick();
   void beat();
   void register_now();
+  void advertise_version();
   void think();
   void decide(const ControlAsk& ask, std::function<void(ControlTold)> reply);
   void agree(cluster::Decision decision, ControlTold told, std::function<void(ControlTold)> reply);
@@ -98,6 +99,8 @@ class Control {
   std::map<NodeId, std::int64_t> silent_ms_;  ///< since when those were that led the quorum
   std::int64_t life_ = -1;
   bool registering_ = false;
+  bool advertising_ = false;
+  std::int64_t advertised_ = 0;  ///< version of the image that has the last advertisement
   bool beating_ = false;
   std::uint64_t beat_ = 0;    ///< the last one's number
   std::int64_t beat_ms_ = 0;  ///< when the last one was sent

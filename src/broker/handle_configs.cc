@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <set>
 
 #include <fmt/format.h>
@@ -136,30 +137,67 @@ std::optional<bool> all_brokers(const Context& context, std::string_view name) {
   return std::nullopt;
 }
 
+/// The value that appending to or subtracting from a list config of `node` starts from.
+std::string current_list(Broker& broker, NodeId node, const std::string& name) {
+  if (broker.cluster() != nullptr)
+    if (const auto value = cluster::broker_configs(*broker.cluster()->image(), node)[name])
+      return *value;
+  for (const ConfigSynonym& synonym : broker.settings().synonyms(name))
+    if (synonym.source != ConfigSource::kThisBroker || node == broker.options().node_id)
+      return synonym.value;
+  return {};
+}
+
+/// Validates the operations on a broker resource.
+Result<cluster::ConfigUpdates> broker_updates(Broker& broker, NodeId node, const Resource& r) {
+  cluster::ConfigUpdates out;
+  if (r.whole)
+    for (const BrokerConfigDef& def : broker_config_defs())
+      if (def.dynamic) out.emplace(def.name, std::nullopt);
+  for (const Op& op : r.ops) {
+    const BrokerConfigDef* def = find_broker_config(op.name);
+    if (op.operation == Operation::kDelete) {
+      if (def != nullptr) out.emplace(op.name, std::nullopt);
+      continue;
+    }
+    if (def == nullptr && is_idle_broker_config(op.name)) continue;
+    std::string value = *op.value;
+    if (op.operation != Operation::kSet) {
+      if (def != nullptr && def->type != ConfigType::kList)
+        return fail(Errc::kUsage, fmt::format("'{}' is no list", op.name));
+      value = change_list(current_list(broker, node, op.name), value, op.operation);
+    }
+    TRY(validate_dynamic_config(op.name, value));
+    out.insert_or_assign(op.name, std::move(value));
+  }
+  return out;
+}
+
 void alter_broker(const Context& context, Resource& r, bool validate_only) {
-  const auto all = all_brokers(context, r.name);
-  if (!all)
+  NodeId node = cluster::kNobody;
+  std::from_chars(r.name.data(), r.name.data() + r.name.size(), node);
+  if (!r.name.empty() && (node < 0 || r.name != std::to_string(node)))
+    return r.refuse(ErrorCode::kInvalidRequest,
+                    fmt::format("'{}' is not a broker id; use a node id, or an empty name for all "
+                                "brokers",
+                                r.name));
+  ClusterNode* const member = context.broker.cluster();
+  if (member == nullptr && !all_brokers(context, r.name).has_value())
     return r.refuse(
         ErrorCode::kInvalidRequest,
         fmt::format("this is broker {}, not '{}'", context.broker.options().node_id, r.name));
-  Settings& settings = context.broker.settings();
-  ConfigValues values = r.whole ? ConfigValues() : settings.changed(*all);
-  for (const Op& op : r.ops) {
-    if (op.operation == Operation::kSet) {
-      values.insert_or_assign(op.name, *op.value);
-    } else if (op.operation == Operation::kDelete) {
-      values.erase(op.name);
-    } else {
-      const BrokerConfigDef* def = find_broker_config(op.name);
-      if (def != nullptr && def->type != ConfigType::kList)
-        return r.refuse(ErrorCode::kInvalidConfig, fmt::format("'{}' is no list", op.name));
-      const auto now = settings.synonyms(op.name);
-      values.insert_or_assign(
-          op.name, change_list(now.empty() ? "" : now.front().value, *op.value, op.operation));
-    }
+  const auto updates = broker_updates(context.broker, node, r);
+  if (!updates) return r.refuse(ErrorCode::kInvalidConfig, updates.error().message());
+  if (member != nullptr) {
+    const auto outcome = member->alter_broker_configs(node, *updates, validate_only);
+    if (outcome.error != ErrorCode::kNone) r.refuse(outcome.error, outcome.message);
+    return;
   }
+  Settings& settings = context.broker.settings();
+  const bool all = r.name.empty();
+  ConfigValues values = with_updates(settings.changed(all), *updates);
   const LogEnv& env = context.broker.store().env();
-  if (const auto done = settings.change(env, *all, std::move(values), validate_only); !done)
+  if (const auto done = settings.change(env, all, std::move(values), validate_only); !done)
     return r.refuse(done.error().code == Errc::kUsage ? ErrorCode::kInvalidConfig
                                                       : kafka::error_code_of(done.error()),
                     done.error().message());
@@ -357,7 +395,8 @@ void handle(const Context& context, const kafka::DescribeConfigsRequest& request
     } else if (r.resource_type == kafka::kBrokerResource && all) {
       *all ? description.all_brokers(wanted, row.configs) : description.broker(wanted, row.configs);
     } else if (r.resource_type == kafka::kBrokerResource) {
-      refuse(ErrorCode::kInvalidRequest, "this is another broker");
+      refuse(ErrorCode::kInvalidRequest,
+             "a broker describes only its own configs; send the request to the broker it names");
     } else if (r.resource_type != kafka::kBrokerLoggerResource &&
                r.resource_type != kafka::kClientMetricsResource &&
                r.resource_type != kafka::kGroupResource) {

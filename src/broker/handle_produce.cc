@@ -6,6 +6,7 @@
 #include <atomic>
 #include <set>
 
+#include "broker/cluster_node.h"
 #include "broker/handlers.h"
 #include "broker/txn_service.h"
 #include "broker/whereabouts.h"
@@ -15,6 +16,7 @@ namespace spool::broker {
 
 namespace {
 
+using cluster::ReplicationWindows;
 using kafka::ErrorCode;
 
 /// What one partition is told.
@@ -24,6 +26,7 @@ struct ProduceRow {
   ErrorCode missing = ErrorCode::kUnknownTopicOrPartition;
   Appended appended;
   std::uint64_t question = 0;  ///< by which the partition knows what the coordinator is asked
+  ReplicationWindows::Reservation reservation;  ///< until the batch is appended or refused
 };
 struct TopicRows {
   Uuid id;
@@ -136,6 +139,7 @@ Appended append_one(const ProduceRow& row, const kafka::ProduceRequest::Partitio
     return refused(ErrorCode::kInvalidRecord, "there are no records");
   Appended out = row.partition->append(ours(*records), rules, look_bytes_max);
   if (out.error != ErrorCode::kNone) return out;
+  if (row.reservation) row.partition->hold_until_replicated(out.upto, row.reservation);
   Traffic& traffic = row.partition->traffic();
   traffic.bytes_in += static_cast<std::int64_t>(records->size());
   traffic.records_in += BatchHeader::decode(records->data()).count;
@@ -268,8 +272,10 @@ void for_each(Request& request, std::vector<TopicRows>& topics, F call) {
 void ask_or_finish(const Context& context, const kafka::ProduceRequest& request,
                    std::vector<TopicRows> topics) {
   bool ask = false;
-  for_each(request, topics,
-           [&](const ProduceRow& row, const auto&) { ask = ask || row.appended.not_admitted; });
+  for_each(request, topics, [&](ProduceRow& row, const auto&) {
+    ask = ask || row.appended.not_admitted;
+    row.reservation.reset();  // a slow transaction coordinator must not block other producers
+  });
   if (ask && request.transactional_id)
     return ask_then_append(context, keep(request), std::move(topics));
   finish(context, request.acks, std::move(topics));
@@ -317,6 +323,40 @@ void append_all(const Context& context, const kafka::ProduceRequest& request,
   ask_or_finish(context, request, std::move(topics));
 }
 
+void append_reserved(const Context& context, const kafka::ProduceRequest& request,
+                     std::vector<TopicRows> topics, ReplicationWindows::Reservations reservations) {
+  auto next = reservations.begin();
+  for_each(request, topics,
+           [&](ProduceRow& row, const auto&) { row.reservation = std::move(*next++); });
+  append_all(context, request, std::move(topics));
+}
+
+/// While a request waits for followers to catch up, its connection is not read. That keeps the
+/// producer's batches in order and slows it down through TCP flow control, whatever its acks.
+void reserve_then_append(const Context& context, const kafka::ProduceRequest& request,
+                         std::vector<TopicRows> topics) {
+  if (context.broker.cluster() == nullptr) return append_all(context, request, std::move(topics));
+  std::vector<ReplicationWindows::Batch> batches;
+  for_each(request, topics, [&](const ProduceRow& row, const auto& data) {
+    ReplicationWindows::Batch& batch = batches.emplace_back();
+    const Bytes* records = std::get_if<Bytes>(&data.records);
+    if (row.partition && records != nullptr && !records->empty())
+      batch = {row.partition->window_isr(), static_cast<std::int64_t>(records->size())};
+  });
+  ReplicationWindows& windows = context.broker.cluster()->replication_windows();
+  if (auto reserved = windows.try_reserve(batches))
+    return append_reserved(context, request, std::move(topics), std::move(*reserved));
+  context.connection->hold();
+  windows.reserve(std::move(batches), [context, kept = keep(request), rows = std::move(topics)](
+                                          ReplicationWindows::Reservations granted) mutable {
+    context.connection->loop().post(
+        [context, kept, waited = std::move(rows), space = std::move(granted)]() mutable {
+          append_reserved(context, kept->request, std::move(waited), std::move(space));
+          context.connection->release();
+        });
+  });
+}
+
 }  // namespace
 
 void handle(const Context& context, const kafka::ProduceRequest& request) {
@@ -343,11 +383,12 @@ void handle(const Context& context, const kafka::ProduceRequest& request) {
     }
     topics.push_back(std::move(rows));
   }
-  if (all_open) return append_all(context, request, std::move(topics));
+  if (all_open) return reserve_then_append(context, request, std::move(topics));
   const auto kept = keep(request);
-  when_open(
-      context, Use::kAppend, std::move(partitions),
-      [context, kept, topics = std::move(topics)] { append_all(context, kept->request, topics); });
+  when_open(context, Use::kAppend, std::move(partitions),
+            [context, kept, topics = std::move(topics)] {
+              reserve_then_append(context, kept->request, topics);
+            });
 }
 
 }  // namespace spool::broker

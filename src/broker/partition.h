@@ -215,6 +215,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] std::optional<Offset> unseen();
   /// Whether acks=all can be promised.
   [[nodiscard]] bool enough_in_sync();
+  /// The ISR whose replication window an append counts against. Empty if there is no follower to
+  /// wait for, or if the high watermark cannot advance because the ISR is too small.
+  [[nodiscard]] cluster::ReplicationWindows::Isr window_isr();
+  /// Keeps `reservation` until the high watermark reaches `upto` or can no longer advance.
+  void hold_until_replicated(Offset upto, cluster::ReplicationWindows::Reservation reservation);
   /// Whether no follower in sync has records below `start` any more, as far as this leader knows.
   [[nodiscard]] bool trimmed_everywhere(Offset start);
 

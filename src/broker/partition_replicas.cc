@@ -107,6 +107,7 @@ void Partition::raise_high(Offset high, Later& later) {
   for (; !r.ends.empty() && r.ends.front().next_offset <= high; r.ends.pop_front())
     r.high = r.ends.front();
   if (r.high.next_offset == end_.next_offset) r.high = end_;
+  r.reservations.erase(r.reservations.begin(), r.reservations.upper_bound(high));
   if (r.high.next_offset == before) return;
   const auto kept = std::stable_partition(
       r.promises.begin(), r.promises.end(),
@@ -119,6 +120,7 @@ void Partition::raise_high(Offset high, Later& later) {
 
 /// Needs the mutex. In a worker, for who waits may want what the caller holds, or take long.
 void Partition::fail_promises() {
+  replicas_->reservations.clear();
   for (auto& p : std::exchange(replicas_->promises, {}))
     workers_.run([done = std::move(p.done)] { done(false); });
 }
@@ -156,6 +158,7 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
     {
       const std::lock_guard guard(mutex_);
       replicas_->leads.reset();  // of an epoch before: nothing is appended under that any more
+      replicas_->reservations.clear();
       if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
     }
     // The epoch is written down where there are records.
@@ -260,6 +263,24 @@ bool Partition::enough_in_sync() {
   if (!replicas_) return true;
   const std::lock_guard guard(mutex_);
   return replicas_->leads && replicas_->leads->enough();
+}
+
+cluster::ReplicationWindows::Isr Partition::window_isr() {
+  if (!replicas_) return {};
+  const std::lock_guard guard(mutex_);
+  const Replication& r = *replicas_;
+  if (!r.leads || !r.leads->enough() || r.state.isr.size() < 2) return {};
+  auto isr = r.state.isr;
+  std::ranges::sort(isr);
+  return isr;
+}
+
+void Partition::hold_until_replicated(Offset upto,
+                                      cluster::ReplicationWindows::Reservation reservation) {
+  const std::lock_guard guard(mutex_);
+  Replication& r = *replicas_;
+  if (r.leads && r.leads->enough() && !r.suspended && upto > r.leads->high())
+    r.reservations.emplace(upto, std::move(reservation));
 }
 
 bool Partition::trimmed_everywhere(Offset start) {

@@ -26,6 +26,7 @@
 #include "cluster/controller.h"
 #include "cluster/leader_state.h"
 #include "cluster/lineage.h"
+#include "cluster/replication_window.h"
 #include "kafka/errors.h"
 #include "log/appender.h"
 
@@ -107,6 +108,8 @@ struct Replication {
   std::deque<Appender::End> ends;
   std::vector<EpochStart> epochs;
   std::vector<Promise> promises;
+  /// Window space of the batches beyond the high watermark, by their end offsets.
+  std::multimap<Offset, cluster::ReplicationWindows::Reservation> reservations;
   std::map<NodeId, Offset> starts;  ///< where the logs of followers start
   bool sync_asked = false;
   std::vector<std::weak_ptr<std::function<void()>>> followers;  ///< wait for more

@@ -30,6 +30,32 @@ bool fits_a_line(std::string_view value) {
 
 }  // namespace
 
+Result<void> validate_dynamic_config(std::string_view name, std::string_view value) {
+  const BrokerConfigDef* def = find_broker_config(name);
+  if (def == nullptr)
+    return fail(Errc::kUsage,
+                fmt::format("broker config '{}' is unknown, or has no use here", name));
+  if (!def->dynamic)
+    return fail(Errc::kUsage, fmt::format("broker config '{}' cannot be changed while the broker "
+                                          "runs; set it with -c when the broker is started",
+                                          name));
+  TRY(validate_broker_config(*def, value));
+  if (!fits_a_line(value))
+    return fail(Errc::kUsage, fmt::format("broker config '{}' has a line break in it", name));
+  return {};
+}
+
+ConfigValues with_updates(ConfigValues values, const cluster::ConfigUpdates& updates) {
+  for (const auto& [name, value] : updates) {
+    if (value) {
+      values.insert_or_assign(name, *value);
+    } else {
+      values.erase(name);
+    }
+  }
+  return values;
+}
+
 Result<void> Settings::load(const LogEnv& env) {
   const std::string path = join_path(env.root, kFile);
   const auto text = read_file(env.fs, path, kBytesMax);
@@ -150,18 +176,8 @@ Result<void> Settings::change(const LogEnv& env, bool all_brokers, ConfigValues 
   std::erase_if(values, [](const auto& v) {
     return find_broker_config(v.first) == nullptr && is_idle_broker_config(v.first);
   });
-  for (const auto& [name, value] : values) {
-    const BrokerConfigDef* def = find_broker_config(name);
-    if (def == nullptr)
-      return fail(Errc::kUsage,
-                  fmt::format("broker config '{}' is unknown, or has no use here", name));
-    if (!def->dynamic)
-      return fail(Errc::kUsage,
-                  fmt::format("broker config '{}' is said when the broker is started", name));
-    TRY(validate_broker_config(*def, value));
-    if (!fits_a_line(value))
-      return fail(Errc::kUsage, fmt::format("broker config '{}' has a line break in it", name));
-  }
+  for (const auto& [name, value] : values)
+    TRY(validate_dynamic_config(name, value));
   if (validate_only) return {};
   const std::lock_guard one(change_mutex_);
   const ConfigValues mine = all_brokers ? changed(false) : values;
@@ -169,6 +185,22 @@ Result<void> Settings::change(const LogEnv& env, bool all_brokers, ConfigValues 
   TRY(store(env, mine, all));
   const std::lock_guard guard(mutex_);
   (all_brokers ? all_ : mine_) = std::move(values);
+  return {};
+}
+
+Result<void> Settings::apply_replicated(const LogEnv& env, const cluster::ConfigUpdates& all,
+                                        const cluster::ConfigUpdates& mine) {
+  const std::lock_guard one(change_mutex_);
+  const ConfigValues new_all = with_updates(changed(true), all);
+  const ConfigValues new_mine = with_updates(changed(false), mine);
+  {
+    const std::lock_guard guard(mutex_);
+    unsaved_ = unsaved_ || new_all != all_ || new_mine != mine_;
+    all_ = new_all;
+    mine_ = new_mine;
+  }
+  if (unsaved_) TRY(store(env, new_mine, new_all));
+  unsaved_ = false;
   return {};
 }
 

@@ -7,7 +7,8 @@
 ///   N NAME VALUE
 ///   xxh3 HEX
 ///
-/// for any broker, and for the one whose node id is N.
+/// for any broker, and for the one whose node id is N. In a cluster the file is this node's copy of
+/// the configs that the quorum replicates.
 
 #include <cstdint>
 #include <map>
@@ -19,6 +20,7 @@
 
 #include "base/result.h"
 #include "broker/broker_config.h"
+#include "cluster/config_records.h"
 #include "log/place.h"
 
 namespace spool::broker {
@@ -39,6 +41,10 @@ struct ConfigSynonym {
 };
 
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
+
+/// Errc::kUsage unless `name` can be set to `value` while the broker runs.
+[[nodiscard]] Result<void> validate_dynamic_config(std::string_view name, std::string_view value);
+[[nodiscard]] ConfigValues with_updates(ConfigValues values, const cluster::ConfigUpdates& updates);
 
 /// Thread-safe, but for load().
 class Settings {
@@ -67,6 +73,10 @@ class Settings {
   /// valid, or is said at the start only.
   [[nodiscard]] Result<void> change(const LogEnv& env, bool all_brokers, ConfigValues values,
                                     bool validate_only);
+  /// Applies the configs that the quorum has committed. They take effect even if the file cannot
+  /// be written; the next call tries to write it again.
+  [[nodiscard]] Result<void> apply_replicated(const LogEnv& env, const cluster::ConfigUpdates& all,
+                                              const cluster::ConfigUpdates& mine);
 
  private:
   [[nodiscard]] std::string value(std::string_view name) const;
@@ -77,6 +87,7 @@ class Settings {
   const ConfigValues at_start_;
   std::vector<std::string> others_;  ///< lines of the file that are for other node ids
   std::mutex change_mutex_;          ///< one change at a time
+  bool unsaved_ = false;             ///< the file is out of date; guarded by change_mutex_
   mutable std::mutex mutex_;         ///< guards both below
   ConfigValues mine_;
   ConfigValues all_;

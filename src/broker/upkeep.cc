@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "broker/broker.h"
+#include "broker/cluster_node.h"
 #include "broker/group_service.h"
 #include "log/compact.h"
 #include "log/retention.h"
@@ -117,6 +118,9 @@ void Upkeep::look_at_all() {
 }
 
 void Upkeep::look_at(const Topic& topic, std::int32_t number) {
+  // A node that was down or is cut off may have missed a change that extends retention.
+  const ClusterNode* const node = broker_.cluster();
+  if (node != nullptr && !(node->up_to_date() && node->sure())) return;
   const auto partition = topic.partition(number);
   const TopicInfo kept = broker_.topics().effective(topic.info);
   if (!partition || !kept.config_known || !partition->may_be_cleaned()) return;

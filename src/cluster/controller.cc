@@ -1,10 +1,12 @@
 #include "cluster/controller.h"
 
 #include <algorithm>
-#include <charconv>
+#include <cstdlib>
 #include <set>
 
 #include <fmt/format.h>
+
+#include "cluster/config_records.h"
 
 namespace spool::cluster {
 
@@ -26,6 +28,14 @@ void add(std::vector<NodeId>& all, NodeId id) {
 
 Decision refuse(ErrorCode error, std::string message) {
   return {error, std::move(message), {}};
+}
+
+/// For validated config values, which may differ in case and padding. Empty is false or 0.
+bool is_true(const std::string& value) {
+  return value.find_first_of("tT") != std::string::npos;
+}
+std::int32_t parse_count(const std::string& value) {
+  return static_cast<std::int32_t>(std::strtol(value.c_str(), nullptr, 10));
 }
 
 bool may_lead(const Image& image, NodeId id) {
@@ -79,6 +89,18 @@ Controller::Controller(const ControllerConfig& config, Image image, std::int64_t
     : config_(config), draft_(std::move(image)), looked_ms_(now_ms), preferred_ms_(now_ms) {
   for (const auto& [id, node] : draft_.nodes())
     if (!node.fenced) heard_ms_[id] = now_ms;
+  apply_defaults(draft_);
+}
+
+/// Cluster-wide broker configs override the values that this controller was started with.
+void Controller::apply_defaults(const Image& image) {
+  for (const auto& [name, dynamic] : broker_configs(image, kNobody)) {
+    const auto fallback = config_.static_configs.find(name);
+    const std::string value =
+        dynamic.value_or(fallback == config_.static_configs.end() ? "" : fallback->second);
+    if (name == "unclean.leader.election.enable") config_.unclean = is_true(value);
+    if (name == "min.insync.replicas") config_.min_isr = parse_count(value);
+  }
 }
 
 std::int64_t Controller::led_by(NodeId node) const {
@@ -112,14 +134,12 @@ std::int32_t Controller::replication_factor() const {
 std::int32_t Controller::min_isr(const std::map<std::string, std::string>& configs) const {
   const auto said = configs.find("min.insync.replicas");
   if (said == configs.end()) return config_.min_isr_among(draft_.nodes().size());
-  std::int32_t out = 1;
-  std::from_chars(said->second.data(), said->second.data() + said->second.size(), out);
-  return std::max(out, 1);
+  return std::max(parse_count(said->second), 1);
 }
 
 bool Controller::unclean(const TopicState& topic) const {
   const auto said = topic.configs.find("unclean.leader.election.enable");
-  return said == topic.configs.end() ? config_.unclean : said->second == "true";
+  return said == topic.configs.end() ? config_.unclean : is_true(said->second);
 }
 
 /// Gives the partition a leader where one in sync can lead, the same if possible. `nodes` says who
@@ -604,6 +624,17 @@ Decision Controller::alter_topic(const AlterTopic& request) {
 Decision Controller::set_configs(std::vector<Change::Config> configs) {
   Change change;
   change.configs = std::move(configs);
+  if (std::ranges::any_of(change.configs,
+                          [](const Change::Config& c) { return is_controller_config(c.name); })) {
+    Image updated;
+    updated.apply(change);
+    apply_defaults(updated);
+    for (const auto& [name, topic] : draft_.topics()) {
+      TopicState renewed = *topic;
+      renew_min_isr(renewed);
+      if (renewed != *topic) change.topics.push_back(std::move(renewed));
+    }
+  }
   return commit(std::move(change));
 }
 

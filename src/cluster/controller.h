@@ -53,11 +53,18 @@ struct ControllerConfig {
       300'000;  ///< how often leaders go back to the first replicas; 0: never
   /// How long a replica that may have lost something waits for others that are eligible.
   std::int64_t patience_ms = 10'000;
+  /// Broker configs from the command line. They apply again when a cluster-wide default is deleted.
+  std::map<std::string, std::string, std::less<>> static_configs{};
 
   /// What the first two come to where so many nodes are known.
   [[nodiscard]] std::int32_t replicas_among(std::size_t known) const;
   [[nodiscard]] std::int32_t min_isr_among(std::size_t known) const;
 };
+
+/// Whether the controller applies this broker config, rather than each broker.
+[[nodiscard]] inline bool is_controller_config(std::string_view name) {
+  return name == "min.insync.replicas" || name == "unclean.leader.election.enable";
+}
 
 /// What a call gives: an answer for who asked, and what has to be agreed on before.
 struct Decision {
@@ -189,6 +196,7 @@ class Controller {
   [[nodiscard]] std::int32_t replication_factor() const;
   [[nodiscard]] std::int32_t min_isr(const std::map<std::string, std::string>& configs) const;
   [[nodiscard]] bool unclean(const TopicState& topic) const;
+  void apply_defaults(const Image& image);
   [[nodiscard]] Decision count_again();
   void renew_min_isr(TopicState& topic) const;
   [[nodiscard]] Decision prefer_first();
@@ -205,7 +213,7 @@ class Controller {
   void settle(const TopicState& topic, PartitionState& state, const Image& nodes,
               bool unclean) const;
 
-  const ControllerConfig config_;
+  ControllerConfig config_;
   Image draft_;
   std::map<NodeId, std::int64_t> heard_ms_;
   std::int64_t looked_ms_ = 0;

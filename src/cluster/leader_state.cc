@@ -8,6 +8,7 @@ namespace {
 
 /// After a proposal that came to nothing.
 constexpr std::int64_t kAgainMs = 100;
+constexpr std::size_t kTargetsMax = 64;
 
 }  // namespace
 
@@ -20,7 +21,7 @@ LeaderState::LeaderState(NodeId me, const PartitionState& state, std::int32_t mi
       on_disk_(log.on_disk),
       high_(log.high) {
   for (const NodeId id : state.replicas)
-    if (id != me) followers_.push_back({id, -1, Offset(-1), now_ms, now_ms, Offset(-1)});
+    if (id != me) followers_.push_back({id, -1, Offset(-1), now_ms, {}});
   renew(state, min_isr);
 }
 
@@ -34,7 +35,7 @@ void LeaderState::renew(const PartitionState& state, std::int32_t min_isr) {
     joining_.clear();
     std::erase_if(followers_, [&](const Follower& f) { return !contains(state.replicas, f.id); });
     for (const NodeId id : state.replicas)
-      if (id != me_ && find(id) == nullptr) followers_.push_back({id, -1, Offset(-1), 0, 0, {}});
+      if (id != me_ && find(id) == nullptr) followers_.push_back({id, -1, Offset(-1), 0, {}});
   }
   raise();
 }
@@ -65,17 +66,19 @@ bool LeaderState::fetched(NodeId follower, std::int64_t life, Offset end, std::i
   if (f == nullptr || life < f->life) return false;
   if (life > f->life) {
     f->life = life;
-    f->end_when_fetched = Offset(-1);
+    f->targets.clear();
   }
   // It may have less than before: its disk was emptied, and it left the ISR for that.
   f->end = end;
+  for (const EndAtFetch& target : f->targets)
+    if (target.end <= end) f->caught_up_ms = std::max(f->caught_up_ms, target.ms);
+  std::erase_if(f->targets, [end](const EndAtFetch& target) { return target.end <= end; });
   if (end >= end_) {
     f->caught_up_ms = now_ms;
-  } else if (f->end_when_fetched >= Offset(0) && end >= f->end_when_fetched) {
-    f->caught_up_ms = std::max(f->caught_up_ms, f->fetched_ms);
+  } else {
+    if (f->targets.size() == kTargetsMax) f->targets.pop_back();
+    f->targets.push_back({end_, now_ms});
   }
-  f->fetched_ms = now_ms;
-  f->end_when_fetched = end_;
   return raise();
 }
 

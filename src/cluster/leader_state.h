@@ -76,13 +76,19 @@ class LeaderState {
   void answered(const IsrProposal& proposal, Answer answer, std::int64_t now_ms);
 
  private:
+  /// The leader's log end offset at the time of a fetch.
+  struct EndAtFetch {
+    Offset end;
+    std::int64_t ms = 0;
+  };
   struct Follower {
     NodeId id = kNobody;
     std::int64_t life = -1;
     Offset end{-1};  ///< -1: not heard of in this epoch
     std::int64_t caught_up_ms = 0;
-    std::int64_t fetched_ms = 0;
-    Offset end_when_fetched{-1};  ///< of our log, at the fetch before
+    /// Ascending. A follower that reaches one of these was caught up as of its time, however many
+    /// fetches that took.
+    std::vector<EndAtFetch> targets;
   };
   [[nodiscard]] Follower* find(NodeId id);
   bool raise();

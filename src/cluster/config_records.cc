@@ -1,0 +1,48 @@
+#include "cluster/config_records.h"
+
+#include <charconv>
+
+#include <fmt/format.h>
+
+namespace spool::cluster {
+
+namespace {
+
+constexpr const char* kMetadataVersionName = "#metadata.version";
+
+}  // namespace
+
+Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch) {
+  return {node, kMetadataVersionName,
+          fmt::format("{}@{}", static_cast<std::int32_t>(MetadataVersion::kLatest), broker_epoch)};
+}
+
+MetadataVersion metadata_version(const Image& image, NodeId node) {
+  const Node* const registered = image.node(node);
+  const auto record = image.configs().find({node, kMetadataVersionName});
+  if (registered == nullptr || record == image.configs().end()) return MetadataVersion::kInitial;
+  const std::string& text = record->second;
+  auto version = static_cast<std::int32_t>(MetadataVersion::kInitial);
+  if (text.ends_with(fmt::format("@{}", registered->life)))
+    std::from_chars(text.data(), text.data() + text.size(), version);
+  return static_cast<MetadataVersion>(version);
+}
+
+std::vector<Change::Config> broker_config_records(NodeId node, const ConfigUpdates& updates) {
+  std::vector<Change::Config> out;
+  for (const auto& [name, value] : updates)
+    out.push_back({node, name, value ? fmt::format("={}", *value) : std::string("-")});
+  return out;
+}
+
+ConfigUpdates broker_configs(const Image& image, NodeId node) {
+  ConfigUpdates out;
+  for (const auto& [key, value] : image.configs()) {
+    if (key.first != node) continue;
+    if (value.starts_with('=')) out.emplace(key.second, value.substr(1));
+    if (value == "-") out.emplace(key.second, std::nullopt);
+  }
+  return out;
+}
+
+}  // namespace spool::cluster

@@ -1,0 +1,44 @@
+#pragma once
+/// The records in the config table of the cluster metadata. Every release replicates and snapshots
+/// this table without needing to interpret it, so the records are safe in a rolling upgrade.
+///
+///     node           name                 value
+///     ID             #metadata.version    VERSION@BROKER_EPOCH
+///     ID, or -1      a broker config      =VALUE if it is set, - if it was deleted
+///
+/// A node advertises its metadata version after each registration. The record counts only for that
+/// broker epoch, so a node that is restarted with an older binary falls back to version 1.
+///
+/// Deleted configs leave a tombstone, because nodes apply the table on top of their own
+/// `spool.configs`, which may hold values from before they went down or were upgraded.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cluster/image.h"
+
+namespace spool::cluster {
+
+/// Add a version for each feature that nodes must not use until their peers understand it.
+enum class MetadataVersion : std::int32_t {
+  kInitial = 1,        ///< advertises nothing
+  kBrokerConfigs = 2,  ///< applies the broker configs in the config table
+  kLatest = kBrokerConfigs,
+};
+
+[[nodiscard]] Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch);
+/// The version that `node` advertised in its latest broker epoch, even if it is down now.
+[[nodiscard]] MetadataVersion metadata_version(const Image& image, NodeId node);
+
+/// Config values by name; nullopt deletes the config.
+using ConfigUpdates = std::map<std::string, std::optional<std::string>>;
+
+/// In both functions, `node` is kNobody for the cluster-wide defaults.
+[[nodiscard]] std::vector<Change::Config> broker_config_records(NodeId node,
+                                                                const ConfigUpdates& updates);
+[[nodiscard]] ConfigUpdates broker_configs(const Image& image, NodeId node);
+
+}  // namespace spool::cluster
