@@ -6,7 +6,6 @@
 
 #include "io/fs.h"
 #include "io/posix_fs.h"
-#include "net/listener.h"
 #include "values.h"
 
 namespace spool {
@@ -88,22 +87,9 @@ Result<ClusterCommon> read_how_to_reach(const Args& args) {
     TRY_ASSIGN(auto property, remote::parse_property(text));
     out.settings.set(std::move(property.first), std::move(property.second));
   }
+  TRY_ASSIGN(out.read_committed,
+             remote::resolve_read_committed(out.settings, args.value("isolation-level")));
   return out;
-}
-
-/// librdkafka takes any number for a port, and only its last 16 bits count.
-Result<void> check_ports(const std::string& servers) {
-  for (const std::string_view entry : split(servers, ',')) {
-    std::string server(entry);
-    std::erase(server, ' ');
-    if (const std::size_t scheme = server.find("://"); scheme != std::string::npos)
-      server.erase(0, scheme + 3);
-    const std::size_t colon = server.rfind(':');
-    const bool has_port = colon != std::string::npos && colon > 0 &&
-                          (server.find(':') == colon || server[colon - 1] == ']');
-    if (has_port) TRY(net::parse_address(server));
-  }
-  return {};
 }
 
 }  // namespace
@@ -111,7 +97,7 @@ Result<void> check_ports(const std::string& servers) {
 Result<ClusterCommon> read_target_cluster(const Args& args, const std::string& servers) {
   TRY_ASSIGN(ClusterCommon out, read_how_to_reach(args));
   out.settings.servers = servers;
-  TRY(check_ports(servers));
+  TRY(remote::resolve_servers(out.settings));
   return out;
 }
 
@@ -120,7 +106,7 @@ Result<ClusterCommon> read_cluster_common(const Args& args) {
   if (const auto servers = args.value("bootstrap-server")) out.settings.servers = *servers;
   if (out.settings.servers.empty())
     return fail(Errc::kUsage, "no cluster: give -b HOST:PORT, or bootstrap.servers in the profile");
-  TRY(check_ports(out.settings.servers));
+  TRY(remote::resolve_servers(out.settings));
   return out;
 }
 

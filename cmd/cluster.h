@@ -22,6 +22,7 @@ namespace spool {
 struct ClusterCommon {
   Common common;  ///< without a directory
   remote::Settings settings;
+  bool read_committed = true;  ///< by --isolation-level, else by the properties
 
   [[nodiscard]] remote::Client::Options client() const;
 };

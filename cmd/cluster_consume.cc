@@ -83,6 +83,7 @@ class ClusterConsume {
   void finish_lane(ClusterLane& lane);
   [[nodiscard]] bool wait();
   [[nodiscard]] bool pid_gone() const;
+  [[nodiscard]] Result<void> stop_following();
   void show_progress();
   [[nodiscard]] bool looks_often() const {
     return !missing_.empty() || !away_.empty() || !late_away_.empty();
@@ -120,6 +121,7 @@ class ClusterConsume {
   std::int64_t last_record_ms_ = 0;
   std::int64_t next_look_ms_ = 0;
   int pid_fd_ = -1;
+  bool pid_was_gone_ = false;
   bool stop_ = false;  ///< enough is printed, or nobody takes it
   bool closed_ = false;
   bool timed_out_ = false;
@@ -308,6 +310,7 @@ void ClusterConsume::forget(const std::string& topic) {
 
 /// Topics that were missing, and partitions that a followed topic got.
 Result<void> ClusterConsume::look_for_topics() {
+  if (pid_was_gone_) return {};
   for (const std::string& name : std::exchange(missing_, {}))
     TRY(add_topic(name, true));
   for (const std::string& name : options_.topics) {
@@ -370,6 +373,27 @@ bool ClusterConsume::pid_gone() const {
   return ::poll(&p, 1, 0) > 0;
 }
 
+/// The process of --pid has exited, so all that it wrote is below the current end offsets.
+Result<void> ClusterConsume::stop_following() {
+  TRY(leave_deleted(0));
+  for (const auto* away : {&away_, &late_away_})
+    TRY(reader_->client().end_offsets(*away));  // waits for their leaders
+  TRY(look_for_topics());
+  for (const auto* away : {&away_, &late_away_})
+    if (!away->empty()) return fail(without_leader(away->front()));
+  pid_was_gone_ = true;
+  std::vector<TopicPartition> partitions;
+  for (const ClusterLane& lane : lanes_)
+    if (!lane.finished) partitions.push_back(lane.at);
+  TRY_ASSIGN(const auto ends, reader_->client().end_offsets(partitions));
+  for (ClusterLane& lane : lanes_) {
+    if (lane.finished) continue;
+    lane.end = ends.at(lane.at);
+    if (lane.position >= lane.limit()) finish_lane(lane);
+  }
+  return {};
+}
+
 void ClusterConsume::show_progress() {
   if (!progress_.enabled()) return;
   Progress::Part part;
@@ -399,7 +423,7 @@ bool ClusterConsume::wait() {
   }
   std::vector<pollfd> fds{
       {signal_fd(), POLLIN, 0}, {STDOUT_FILENO, 0, 0}, {reader_->wake_fd(), POLLIN, 0}};
-  if (pid_fd_ >= 0) fds.push_back({pid_fd_, POLLIN, 0});
+  if (pid_fd_ >= 0 && !pid_was_gone_) fds.push_back({pid_fd_, POLLIN, 0});
   (void)::poll(fds.data(), fds.size(), static_cast<int>(timeout));
   reader_->clear_wake();
   if (pending_signal() != 0) return false;
@@ -410,8 +434,11 @@ bool ClusterConsume::wait() {
 Result<void> ClusterConsume::read() {
   TRY(start_lanes());
   next_look_ms_ = steady_ms() + (looks_often() ? kClusterRetryMs : kClusterPartitionsMs);
-  bool last_look = false;
-  while (open_ > 0 || looks_often()) {
+  while (open_ > 0 || (looks_often() && !pid_was_gone_)) {
+    if (!pid_was_gone_ && pid_gone()) {
+      TRY(stop_following());
+      continue;
+    }
     const std::int64_t before = printed_;
     TRY(leave_deleted(kClusterWatchMs));  // before what came of another topic is taken for its own
     const int came = reader_->poll(handler_);
@@ -428,12 +455,6 @@ Result<void> ClusterConsume::read() {
     for (const ClusterLane& lane : lanes_)
       if (!lane.finished) TRY(lane.short_log.check(lane.at, lane.position));
     if (!output_.flush()) return {};
-    if (last_look) return {};
-    if (pid_gone()) {  // one more look: it may have written just before it ended
-      last_look = true;
-      (void)::poll(nullptr, 0, kClusterTickMs);
-      continue;
-    }
     if (!wait()) return {};
   }
   return {};
@@ -545,8 +566,9 @@ int run_cluster_consume(const Args& args) {
       !refused)
     return usage_error("consume", refused.error());
   SystemClock clock;
-  const auto options = read_consume_options(args, clock.now());
+  auto options = read_consume_options(args, clock.now());
   if (!options) return usage_error("consume", options.error());
+  options->read_committed = cluster->read_committed;
   if (options->group.exec && (options->tail || options->from_nth))
     return usage_error(
         "consume", {Errc::kUsage, 0, "-n and --exec go together on directories, not on a cluster"});

@@ -22,7 +22,7 @@ Error without_leader(const TopicPartition& at) {
 
 Result<std::unique_ptr<remote::Client>> open_asking_client(const ClusterCommon& cluster) {
   remote::Client::Options options = cluster.client();
-  options.presets = {{"isolation.level", "read_uncommitted"}};
+  options.overrides = {remote::isolation_level(false)};
   return remote::Client::open(remote::Client::Role::kConsumer, std::move(options));
 }
 

@@ -38,8 +38,7 @@ Result<std::unique_ptr<ClusterExecTopic>> ClusterExecTopic::open(const ClusterCo
   remote::Producer::Options o;
   o.client = cluster.client();
   o.client.give_up = exec_gives_up;
-  if (o.client.settings.find("transaction.timeout.ms") == nullptr)
-    o.client.settings.set("transaction.timeout.ms", std::string(kExecTransactionMs));
+  o.client.presets.emplace_back("transaction.timeout.ms", kExecTransactionMs);
   o.message_bytes_max = limits.message_bytes_max;
   o.transactional_id = out->transaction_.id();
   TRY_ASSIGN(out->producer_, remote::Producer::open(std::move(o)));

@@ -113,6 +113,7 @@ Result<void> ClusterGroup::set_start(const std::map<TopicPartition, Offset>& com
     Offset& limit = options_.follow ? lane.until : lane.end;
     limit = std::min(limit, end->second);
   }
+  if (pid_was_gone_) lane.end = lane.log_end;
   lane.finished = lane.start >= lane.limit();
   if (counts) {
     committer_.mark(lane.id, lane.start, place());
@@ -169,6 +170,7 @@ std::map<TopicPartition, Offset> ClusterGroup::on_gained(
     const std::vector<TopicPartition>& gained) {
   last_lane_ = nullptr;
   shared_ = true;
+  resubscribed_ = false;
   {
     const std::lock_guard guard(known_mutex_);
     moved_ = false;
@@ -297,6 +299,7 @@ Result<void> ClusterGroup::share() {
   for (const std::string& topic : options_.topics)
     if (std::find(missing_.begin(), missing_.end(), topic) == missing_.end())
       there.push_back(topic);
+  resubscribed_ = true;
   return reader_->subscribe(there);
 }
 
@@ -338,6 +341,7 @@ Result<void> ClusterGroup::leave_topics() {
   }
   missing_.insert(missing_.end(), leaving.begin(), leaving.end());
   next_look_ms_ = steady_ms() + kMissingMs;
+  pid_was_gone_ = false;  // the end offsets must be found again
   if (is_member_) return share();
   const std::vector<TopicPartition> away = away_;
   on_leaving(false);
@@ -500,6 +504,22 @@ bool ClusterGroup::pid_gone() const {
   return ::poll(&p, 1, 0) > 0;
 }
 
+/// The process of --pid has exited, so all that it wrote is below the current end offsets.
+/// Partitions that are assigned later get their end in set_start().
+Result<void> ClusterGroup::stop_following() {
+  pid_was_gone_ = true;
+  if (!missing_.empty()) TRY(look_for_topics(true));
+  std::vector<TopicPartition> partitions = away_;
+  for (const Lane& lane : lanes_)
+    partitions.push_back(lane.at);
+  TRY_ASSIGN(const auto ends, reader_->client().end_offsets(partitions));
+  for (Lane& lane : lanes_) {
+    lane.end = ends.at(lane.at);
+    if (lane.position >= lane.limit()) finish_lane(lane);
+  }
+  return {};
+}
+
 /// Until something may have come; false on a signal, the time-out, or when nobody reads our output
 /// any more.
 bool ClusterGroup::wait() {
@@ -518,7 +538,7 @@ bool ClusterGroup::wait() {
   }
   std::vector<pollfd> fds{
       {signal_fd(), POLLIN, 0}, {STDOUT_FILENO, 0, 0}, {reader_->wake_fd(), POLLIN, 0}};
-  if (pid_fd_ >= 0) fds.push_back({pid_fd_, POLLIN, 0});
+  if (pid_fd_ >= 0 && !pid_was_gone_) fds.push_back({pid_fd_, POLLIN, 0});
   if (acks_ && !acks_->at_end()) fds.push_back({acks_->fd(), POLLIN, 0});
   if (exec_) exec_->add_fds(fds);
   (void)::poll(fds.data(), fds.size(), static_cast<int>(timeout));
@@ -531,6 +551,9 @@ bool ClusterGroup::wait() {
 Result<bool> ClusterGroup::all_done() {
   for (const Lane& lane : lanes_)
     if (!lane.finished) return false;
+  if (pid_was_gone_)  // other members go on following their partitions
+    return !commands_left() && away_.empty() &&
+           (!is_member_ || ends_.empty() || (shared_ && !resubscribed_));
   if (commands_left() || !missing_.empty() || !away_.empty()) return false;
   // Until all members have joined, or a dead one is given up, the coordinator answers nothing.
   if (is_member_ && !shared_) return false;
@@ -574,8 +597,9 @@ Result<void> ClusterGroup::work() {
     bool progress = false;
     TRY(leave_topics());
     const bool looks = steady_ms() >= next_look_ms_;
-    if (looks && !missing_.empty()) TRY(look_for_topics(true));
+    if (looks && !missing_.empty() && !pid_was_gone_) TRY(look_for_topics(true));
     if (looks && !away_.empty()) TRY(look_for_leaders());
+    if (!pid_was_gone_ && pid_gone()) TRY(stop_following());
     TRY(read_some(progress));
     TRY(collect_commands());
     TRY(start_commands(!progress));
@@ -587,13 +611,7 @@ Result<void> ClusterGroup::work() {
     for (const Lane& lane : lanes_)
       if (!lane.finished) TRY(lane.short_log.check(lane.at, lane.position));
     TRY_ASSIGN(const bool done, all_done());
-    if (done || (pid_was_gone_ && !commands_left()))
-      return options_.retry ? Result<void>() : watch_.check(0);
-    if (!pid_was_gone_ && pid_gone()) {  // one more look: it may have written just before it ended
-      pid_was_gone_ = true;
-      (void)::poll(nullptr, 0, kGroupTickMs);
-      continue;
-    }
+    if (done) return options_.retry ? Result<void>() : watch_.check(0);
     if (!wait()) return {};
   }
   return {};

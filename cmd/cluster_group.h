@@ -109,6 +109,7 @@ class ClusterGroup final : public remote::GroupReader::Owner {
   [[nodiscard]] bool flush();
   [[nodiscard]] bool wait();
   [[nodiscard]] bool pid_gone() const;
+  [[nodiscard]] Result<void> stop_following();
   [[nodiscard]] Result<bool> all_done();
 
   [[nodiscard]] bool busy(const Lane& lane) const;
@@ -177,6 +178,7 @@ class ClusterGroup final : public remote::GroupReader::Owner {
   std::int64_t next_look_ms_ = 0;  ///< for missing topics
   int pid_fd_ = -1;
   bool pid_was_gone_ = false;
+  bool resubscribed_ = false;                    ///< the assignment predates the subscription
   bool shared_ = false;                          ///< the group has said what is ours
   std::map<TopicPartition, Offset> printed_to_;  ///< of partitions that were given up
   bool stop_ = false;                            ///< enough is printed, or nobody takes it

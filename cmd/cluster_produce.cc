@@ -61,7 +61,7 @@ class ClusterProduce {
       : options_(options),
         cluster_(cluster),
         common_(cluster.common),
-        acks_(args.value("acks").value_or("all")),
+        acks_(args.value("acks")),
         batch_bytes_(args.has("batch-bytes") ? std::optional(options.batch_bytes) : std::nullopt),
         bounded_(args.has("max-record-bytes")),
         lingers_(args.has("linger")),
@@ -111,7 +111,7 @@ class ClusterProduce {
   const ProduceOptions& options_;
   const ClusterCommon& cluster_;
   const Common& common_;
-  const std::string acks_;
+  const std::optional<std::string> acks_;
   const std::optional<std::size_t> batch_bytes_;
   const bool bounded_;
   const bool lingers_;
@@ -378,7 +378,7 @@ Result<ClusterProduce::Flow> ClusterProduce::accept(const ParsedRecord& record) 
 bool ClusterProduce::use_line_producer() {
   if (lines_) return wait_for(*producer_);
   if (!may_use_lines_ || buffer_.size() - used_ < kManyBytes) return false;
-  may_use_lines_ = !reporter_ && !lingers_ && !batch_bytes_ && acks_ == "all" &&
+  may_use_lines_ = !reporter_ && !lingers_ && !batch_bytes_ && acks_.value_or("all") == "all" &&
                    remote::suits_own_connections(cluster_.settings);
   if (!may_use_lines_ || !wait_for(*producer_)) return false;
   remote::LineProducer::Options o;

@@ -10,8 +10,7 @@ Result<std::unique_ptr<ClusterInput>> ClusterInput::open(const ClusterCommon& cl
                                                          const ConsumeOptions& options) {
   std::unique_ptr<ClusterInput> input(new ClusterInput(cluster, options));
   remote::Client::Options client = cluster.client();
-  client.presets = {
-      {"isolation.level", options.read_committed ? "read_committed" : "read_uncommitted"}};
+  client.overrides = {remote::isolation_level(options.read_committed)};
   TRY_ASSIGN(input->asking_,
              remote::Client::open(remote::Client::Role::kConsumer, std::move(client)));
   input->finder_.emplace(*input->asking_);

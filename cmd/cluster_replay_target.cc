@@ -79,7 +79,7 @@ Result<void> ClusterTarget::open_producer() {
     least = std::min(least, t.record_bytes_max);
   }
   o.batch_bytes = std::max<std::size_t>(least, 1);
-  o.linger_ms = kLingerMs;
+  o.client.presets.emplace_back("linger.ms", std::to_string(kLingerMs));
   if (book_ != nullptr) {
     o.transactional_id = book_->transactional_id();
     o.report = true;

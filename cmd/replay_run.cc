@@ -156,12 +156,13 @@ int run_cluster_replay(const Args& args) {
       !refused)
     return usage_error("replay", refused.error());
   SystemClock clock;
-  const auto options = read_replay_options(args, clock.now());
+  auto options = read_replay_options(args, clock.now());
   if (!options) return usage_error("replay", options.error());
   if (options->verbatim) {
     if (const auto good = check_clone(*options); !good) return usage_error("replay", good.error());
     return clone_from_cluster(args, *options, *cluster);
   }
+  options->read.read_committed = cluster->read_committed;
   auto printer = Printer::make(options->read);
   if (!printer) return usage_error("replay", printer.error());
   Target target(args, *options, cluster->common);

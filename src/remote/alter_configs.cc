@@ -6,6 +6,7 @@
 
 #include "kafka/errors.h"
 #include "kafka/messages/configs.h"
+#include "remote/retry.h"
 #include "remote/servers.h"
 
 namespace spool::remote {
@@ -21,7 +22,7 @@ Result<void> alter_topic_configs(const Client::Options& options, const std::stri
                                  const std::vector<std::pair<std::string, std::string>>& set,
                                  const std::vector<std::string>& erase, bool try_only) {
   TRY_ASSIGN(const auto ours, own_connections(options, "configs of topics are changed"));
-  TRY_ASSIGN(const auto server, connect_any(options.settings, ours));
+  TRY_ASSIGN(auto server, connect_any(options.settings, ours));
   kafka::IncrementalAlterConfigsRequest request;
   request.validate_only = try_only;
   auto& resource = request.resources.emplace_back();
@@ -31,15 +32,21 @@ Result<void> alter_topic_configs(const Client::Options& options, const std::stri
     resource.configs.push_back({name, kSet, value});
   for (const std::string& name : erase)
     resource.configs.push_back({name, kDelete, std::nullopt});
-  TRY_ASSIGN(const auto reply, server->call<kafka::IncrementalAlterConfigsResponse>(request));
-  for (const auto& r : reply.responses) {
-    if (r.error_code == kafka::ErrorCode::kNone) continue;
-    if (r.error_code == kafka::ErrorCode::kUnknownTopicOrPartition)
-      return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
-    return fail(kafka::error_of(r.error_code, fmt::format("topic '{}'", topic),
-                                r.error_message.value_or(std::string_view())));
-  }
-  return {};
+  return with_retries(options, [&]() -> Result<void> {
+    if (!server) {
+      TRY_ASSIGN(server, connect_any(options.settings, ours));
+    }
+    const auto connection = std::exchange(server, nullptr);
+    TRY_ASSIGN(const auto reply, connection->call<kafka::IncrementalAlterConfigsResponse>(request));
+    for (const auto& r : reply.responses) {
+      if (r.error_code == kafka::ErrorCode::kNone) continue;
+      if (r.error_code == kafka::ErrorCode::kUnknownTopicOrPartition)
+        return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
+      return fail(kafka::error_of(r.error_code, fmt::format("topic '{}'", topic),
+                                  r.error_message.value_or(std::string_view())));
+    }
+    return {};
+  });
 }
 
 }  // namespace spool::remote

@@ -5,12 +5,14 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <set>
 #include <thread>
 
 #include <fmt/format.h>
 
 #include "base/clock.h"
 #include "kafka/errors.h"
+#include "remote/retry.h"
 #include "remote/servers.h"
 
 namespace spool::remote {
@@ -19,6 +21,11 @@ namespace {
 
 constexpr int kFirstTryMs = 100;
 constexpr int kLastTryMs = 2000;
+constexpr int kMetadataTryMs = 500;
+/// librdkafka's blocking calls cannot be interrupted, so this also bounds the reaction to a signal.
+constexpr int kLongestTryMs = 8000;
+constexpr int kReconnectMs = 2000;
+constexpr int kOffsetAttemptsMin = 3;
 constexpr int kAskMs = 30'000;   ///< for a reply of a cluster that was reached
 constexpr int kLeaderMs = 2000;  ///< a change of leaders takes less
 constexpr std::chrono::milliseconds kLeaderTick{50};
@@ -43,6 +50,14 @@ std::string plain_reason(std::string text) {
 bool is_final(rd_kafka_resp_err_t code) {
   return code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
          code == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED;
+}
+
+/// A command opens several clients with the same properties, but should warn once.
+bool is_new_warning(const std::string& text) {
+  static std::mutex mutex;
+  static std::set<std::string> seen;
+  const std::lock_guard guard(mutex);
+  return seen.insert(text).second;
 }
 
 }  // namespace
@@ -109,7 +124,7 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     return fail(Errc::kUsage, fmt::format("property {}: {} (-X list shows all)", name, why.data()));
   };
   const auto set_all = [&]() -> Result<void> {
-    const Properties common{
+    Properties defaults{
         {"client.id", "spool"},
         {"log.connection.close", "false"},
         {"socket.nagle.disable", "true"},
@@ -118,12 +133,18 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
         {"retry.backoff.ms", "50"},
         {"topic.metadata.refresh.fast.interval.ms", "50"},
     };
-    for (const Properties* presets : {&common, &options_.presets})
-      for (const auto& [name, value] : *presets)
-        if (options_.settings.find(name) == nullptr) TRY(set(name, value));
+    defaults.insert(defaults.end(), options_.presets.begin(), options_.presets.end());
+    std::vector<Override> overrides = options_.overrides;
+    if (role == Role::kConsumer)
+      overrides.push_back(
+          {"allow.auto.create.topics", "false", "looking up a topic must not create it"});
+    Resolved result = resolve(defaults, options_.settings, overrides);
+    for (const std::string& warning : result.warnings)
+      if (options_.tell && is_new_warning(warning)) options_.tell(warning);
+    resolved_ = std::move(result.settings);
     const bool tunnelled = rd_.version() < kScramVersion && logs_in_by_scram(options_.settings);
     if (tunnelled) TRY(begin_tunnel(conf));
-    for (const auto& [name, value] : options_.settings.properties)
+    for (const auto& [name, value] : resolved_.properties)
       if (!tunnelled || !is_of_security(name)) TRY(set(name, value));
     if (tunnelled) TRY(set("socket.nagle.disable", "false"));  // there is none in a pair of sockets
     return set("bootstrap.servers", options_.settings.servers);
@@ -190,6 +211,9 @@ void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
     if (!is_final(code)) return;
     if (!reached_) {
       const std::string& why = problem_.empty() ? "no server answers" : problem_;
+      const bool dropped = code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN &&
+                           (problem_.empty() || is_disconnect(problem_));
+      if (!refusal_ || !dropped) refusal_from_ms_ = dropped ? steady_ms() + kReconnectMs : 0;
       refusal_ = Error{
           Errc::kUnreachable, 0,
           fmt::format("cannot reach the cluster at '{}': {}", options_.settings.servers, why)};
@@ -204,6 +228,7 @@ void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
 
 std::optional<Error> Client::refusal() {
   const std::lock_guard guard(mutex_);
+  if (reached_ || steady_ms() < refusal_from_ms_) return std::nullopt;
   return refusal_;
 }
 
@@ -235,13 +260,20 @@ TopicMeta topic_meta(const rd_kafka_metadata_topic_t& raw) {
 
 }  // namespace
 
+int Client::request_timeout_ms(int usual_ms) const {
+  return static_cast<int>(std::clamp<std::int64_t>(3 * latency_ms_, usual_ms, kAskMs));
+}
+
 /// Tries until `once` has an answer; it is given a time-out.
-Result<void> Client::until_answered(const std::function<rd_kafka_resp_err_t(int)>& once) {
-  int wait_ms = kFirstTryMs;
+Result<void> Client::until_answered(const std::function<rd_kafka_resp_err_t(int)>& once,
+                                    int wait_ms, int max_wait_ms) {
   for (const std::int64_t begin = steady_ms();;) {
-    const auto code = once(wait_ms);
+    const std::int64_t sent = steady_ms();
+    const auto code = once(static_cast<int>(
+        std::clamp<std::int64_t>(options_.reach_ms - (sent - begin), kFirstTryMs, wait_ms)));
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) {
       const std::lock_guard guard(mutex_);
+      latency_ms_ = steady_ms() - (reached_ ? sent : begin);
       reached_ = true;
       return {};
     }
@@ -252,7 +284,8 @@ Result<void> Client::until_answered(const std::function<rd_kafka_resp_err_t(int)
       return fail(error_of(
           rd_, code, fmt::format("cannot reach the cluster at '{}'", options_.settings.servers),
           last_problem()));
-    wait_ms = std::min(2 * wait_ms, kLastTryMs);
+    TRY(back_off(sent + kFirstTryMs - steady_ms(), options_.give_up));
+    wait_ms = std::min(2 * wait_ms, max_wait_ms);
   }
 }
 
@@ -261,12 +294,16 @@ Result<void> Client::reach() {
     const std::lock_guard guard(mutex_);
     if (reached_) return {};
   }
-  return until_answered([&](int wait_ms) {
+  // Waits for the metadata that librdkafka requests on connecting, so short waits abandon nothing.
+  const auto wait = [&](int wait_ms) {
+    const std::int64_t begin = steady_ms();
     char* const id = rd_.clusterid(handle_, wait_ms);
-    if (id == nullptr) return RD_KAFKA_RESP_ERR__TIMED_OUT;
-    rd_.mem_free(handle_, id);
+    // It returns null without waiting if the cluster has no id.
+    if (id == nullptr && steady_ms() - begin > wait_ms / 2) return RD_KAFKA_RESP_ERR__TIMED_OUT;
+    if (id != nullptr) rd_.mem_free(handle_, id);
     return RD_KAFKA_RESP_ERR_NO_ERROR;
-  });
+  };
+  return until_answered(wait, kFirstTryMs, kFirstTryMs);
 }
 
 std::string Client::cluster_id() {
@@ -282,10 +319,20 @@ std::int32_t Client::controller() {
 }
 
 Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
+  TRY(reach());
   rd_kafka_topic_t* const one = topic ? rd_.topic_new(handle_, topic->c_str(), nullptr) : nullptr;
   const rd_kafka_metadata_t* raw = nullptr;
-  const auto asked = until_answered(
-      [&](int wait_ms) { return rd_.metadata(handle_, topic ? 0 : 1, one, &raw, wait_ms); });
+  const auto ask = [&](int wait_ms) {
+    const auto code = rd_.metadata(handle_, topic ? 0 : 1, one, &raw, wait_ms);
+    if (code != RD_KAFKA_RESP_ERR_NO_ERROR || !topic || raw->topic_cnt != 1 ||
+        raw->topics[0].err != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE ||
+        raw->topics[0].partition_cnt > 0)
+      return code;
+    rd_.metadata_destroy(raw);  // the broker does not know the partitions yet
+    return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+  };
+  const auto asked =
+      until_answered(ask, request_timeout_ms(kMetadataTryMs), request_timeout_ms(kLongestTryMs));
   if (one != nullptr) rd_.topic_destroy(one);
   if (!asked) return fail(asked.error());
   Metadata out;
@@ -316,10 +363,13 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
 
 Result<std::map<TopicPartition, Offset>> Client::list_offsets(
     const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted) {
-  for (const std::int64_t begin = steady_ms();;) {
+  const std::int64_t begin = steady_ms();
+  for (int attempt = 1;; ++attempt) {
     bool passing = false;
     auto out = list_offsets_once(wanted, passing);
-    if (out || !passing || steady_ms() - begin > kLeaderMs || gives_up()) return out;
+    if (out || !passing || gives_up()) return out;
+    if (steady_ms() - begin > (attempt < kOffsetAttemptsMin ? options_.reach_ms : kLeaderMs))
+      return out;
     std::this_thread::sleep_for(kLeaderTick);
   }
 }
@@ -335,15 +385,16 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   for (const auto& [at, when] : wanted)
     rd_.topic_partition_list_add(list, at.topic.c_str(), at.partition.value())->offset = when;
   const std::int64_t end = steady_ms() + kAskMs;
-  auto code = rd_.offsets_for_times(handle_, list, kAskOnceMs);
+  auto code = rd_.offsets_for_times(handle_, list, request_timeout_ms(kAskOnceMs));
   while (code == RD_KAFKA_RESP_ERR__TIMED_OUT && steady_ms() < end && !gives_up()) {
     for (std::size_t i = 0; i < wanted.size(); ++i)
       list->elems[i].offset = wanted[i].second;
-    code = rd_.offsets_for_times(handle_, list, kAskOnceMs);
+    code = rd_.offsets_for_times(handle_, list, request_timeout_ms(kLongestTryMs));
   }
   std::optional<Error> problem;
   const auto may_pass = [](rd_kafka_resp_err_t e) {
-    return e > 0 && kafka::is_retriable(static_cast<kafka::ErrorCode>(e));
+    return e == RD_KAFKA_RESP_ERR__TRANSPORT || e == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
+           (e > 0 && kafka::is_retriable(static_cast<kafka::ErrorCode>(e)));
   };
   passing = code == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION || may_pass(code);
   // The partitions are known to be there: what librdkafka does not know is who leads them.
@@ -373,6 +424,14 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   TRY_ASSIGN(const auto ends, list_offsets(beyond));
   out.insert(ends.begin(), ends.end());
   return out;
+}
+
+Result<std::map<TopicPartition, Offset>> Client::end_offsets(
+    const std::vector<TopicPartition>& partitions) {
+  std::vector<std::pair<TopicPartition, std::int64_t>> wanted;
+  for (const TopicPartition& at : partitions)
+    wanted.emplace_back(at, kAtEnd);
+  return with_retries(options_, [&] { return list_offsets(wanted); });
 }
 
 Result<std::string> describe_properties() {

@@ -45,8 +45,6 @@ struct Metadata {
 /// A time that list_offsets() looks for, or one of these.
 inline constexpr std::int64_t kAtStart = -2, kAtEnd = -1;
 
-using Properties = std::vector<std::pair<std::string, std::string>>;
-
 /// "SUBJECT: REASON" with the exit status that goes with it. Codes of brokers as kafka::error_of
 /// has them; librdkafka's own are mostly that the cluster is not reached.
 [[nodiscard]] Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
@@ -58,7 +56,8 @@ class Client {
   enum class Role { kProducer, kConsumer };
   struct Options {
     Settings settings;
-    Properties presets;  ///< count where the settings say nothing
+    Properties presets;                    ///< count where the settings say nothing
+    std::vector<Override> overrides = {};  ///< see resolve()
     /// Told when no broker answers any more, and with `log` what librdkafka has to say. Any thread.
     std::function<void(const std::string&)> tell = {};
     bool log = false;
@@ -79,6 +78,11 @@ class Client {
   [[nodiscard]] rd_kafka_t* handle() const { return handle_; }
   [[nodiscard]] const Options& options() const { return options_; }
 
+  /// The properties in effect.
+  [[nodiscard]] const Settings& resolved() const { return resolved_; }
+  /// A timeout for one request: `usual_ms`, or more if the cluster has been slow to respond.
+  [[nodiscard]] int request_timeout_ms(int usual_ms) const;
+
   /// Makes sure that a server was reached; cheap when one was. Errc::kUnreachable with the reason
   /// when none is, or none that lets us in.
   [[nodiscard]] Result<void> reach();
@@ -92,6 +96,9 @@ class Client {
   /// read_uncommitted. A partition without a leader is waited for, some seconds.
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
       const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted);
+  /// list_offsets() at kAtEnd, waiting up to `reach_ms` for a leader election.
+  [[nodiscard]] Result<std::map<TopicPartition, Offset>> end_offsets(
+      const std::vector<TopicPartition>& partitions);
 
   /// Why the cluster is not reached, where that is certain: refused, unknown, not let in.
   [[nodiscard]] std::optional<Error> refusal();
@@ -113,7 +120,8 @@ class Client {
   [[nodiscard]] Result<void> start(Role role,
                                    const std::function<void(rd_kafka_conf_t*)>& configure);
   [[nodiscard]] Result<void> begin_tunnel(rd_kafka_conf_t* conf);
-  [[nodiscard]] Result<void> until_answered(const std::function<rd_kafka_resp_err_t(int)>& once);
+  [[nodiscard]] Result<void> until_answered(const std::function<rd_kafka_resp_err_t(int)>& once,
+                                            int wait_ms, int max_wait_ms);
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets_once(
       const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool& passing);
   static void on_error(rd_kafka_t* handle, int code, const char* reason, void* opaque);
@@ -125,10 +133,13 @@ class Client {
   std::unique_ptr<Tunnel> tunnel_;  ///< or none
   rd_kafka_t* handle_ = nullptr;
   bool takes_events_ = true;
+  Settings resolved_;
+  std::int64_t latency_ms_ = 0;  ///< of the last metadata request
 
   std::mutex mutex_;  ///< guards all below
   std::string problem_;
   std::optional<Error> refusal_;
+  std::int64_t refusal_from_ms_ = 0;  ///< until then a reconnect may still succeed
   bool reached_ = false;
   bool told_ = false;
 };

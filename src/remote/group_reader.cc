@@ -45,10 +45,11 @@ bool has_moved(rd_kafka_resp_err_t code) {
 }
 
 Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options, Owner& owner) {
-  options.client.presets = reading_presets(options.read_committed, 1);
+  configure_consumer(options.client, options.read_committed, 1);
   // Where there is no group the name is never told to the cluster.
-  options.client.presets.emplace_back("group.id", options.group.empty() ? "spool" : options.group);
-  options.client.presets.emplace_back("enable.auto.offset.store", "false");
+  options.client.overrides.push_back(options.group.empty()
+                                         ? Override{"group.id", "spool", kGroupByFlagOnly}
+                                         : Override{"group.id", options.group});
   auto slot = std::make_unique<GroupReader*>(nullptr);
   options.client.owner = slot.get();
   TRY_ASSIGN(
@@ -220,14 +221,15 @@ Result<std::map<TopicPartition, Offset>> GroupReader::committed(
   const auto until = std::chrono::steady_clock::now() + kCommitFor;
   for (;;) {
     auto code = RD_KAFKA_RESP_ERR__TIMED_OUT;
-    for (int asked = 0; code == RD_KAFKA_RESP_ERR__TIMED_OUT && asked < kGroupAskMs && !overdue();
-         asked += kGroupAskOnceMs)
-      code = rd_.committed(client_->handle(), list.get(), kGroupAskOnceMs);
+    for (int asked = 0, wait_ms = client_->request_timeout_ms(kGroupAskOnceMs);
+         code == RD_KAFKA_RESP_ERR__TIMED_OUT && asked < kGroupAskMs && !overdue();
+         asked += wait_ms, wait_ms += kGroupAskOnceMs)
+      code = rd_.committed(client_->handle(), list.get(), wait_ms);
     for (int i = 0; i < list->cnt && code == RD_KAFKA_RESP_ERR_NO_ERROR; ++i)
       if (list->elems[i].err == RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT) code = list->elems[i].err;
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) break;
     // The cluster ends the transaction of who died in it when its time is up.
-    if (code != RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT || client_->gives_up() ||
+    if (!may_pass(code) || code == RD_KAFKA_RESP_ERR__TIMED_OUT || client_->gives_up() ||
         std::chrono::steady_clock::now() > until)
       return fail(error_of(rd_, code, "cannot ask what the group has committed"));
     std::this_thread::sleep_for(kAgainMs);

@@ -21,6 +21,8 @@ constexpr std::int16_t kAllReplicas = -1;
 constexpr std::int32_t kReplicasMs = 30'000;
 /// As librdkafka's message.timeout.ms.
 constexpr std::int64_t kPatienceMs = 300'000;
+/// After this long without a write, the broker may have expired the producer's state.
+constexpr std::int64_t kProducerStateMs = 10'000;
 constexpr std::int64_t kPushMs = 5;
 constexpr std::int64_t kLineTickMs = 100;
 constexpr std::int16_t kLastVersionByName = 12;
@@ -162,11 +164,19 @@ Result<void> LineProducer::work() {
   }
 }
 
+/// A broker accepts any sequence number from a producer that it does not know, so a second batch
+/// could overtake a refused first one. Pipelining starts after a partition's first acknowledgement.
+bool LineProducer::may_send(PartitionId partition) const {
+  const auto ack = last_ack_ms_.find(partition);
+  if (ack != last_ack_ms_.end() && steady_ms() - ack->second < kProducerStateMs) return true;
+  return std::ranges::none_of(sent_, [&](const Batch& b) { return b.partition == partition; });
+}
+
 /// Waits for one only when no answer is waited for; nullopt when there is none, or no more to come.
 std::optional<LineProducer::Batch> LineProducer::next_batch() {
   std::unique_lock guard(mutex_);
   if (sent_.empty()) to_send_.wait(guard, [&] { return stop_ || !queue_.empty(); });
-  if (stop_ || queue_.empty()) return std::nullopt;
+  if (stop_ || queue_.empty() || !may_send(queue_.front().partition)) return std::nullopt;
   Batch batch = std::move(queue_.front());
   queue_.pop_front();
   progress_.notify_all();
@@ -221,6 +231,7 @@ Result<void> LineProducer::send_again(const Error& why) {
 
 void LineProducer::done(Batch batch) {
   const std::int64_t records = batch.builder->count();
+  last_ack_ms_[batch.partition] = steady_ms();
   batch.builder->reset();
   const std::lock_guard guard(mutex_);
   acknowledged_ += records;

@@ -90,6 +90,7 @@ class LineProducer {
   // The sender's thread.
   void run();
   [[nodiscard]] Result<void> work();
+  [[nodiscard]] bool may_send(PartitionId partition) const;
   [[nodiscard]] std::optional<Batch> next_batch();
   [[nodiscard]] Result<void> seal(Batch& batch);
   [[nodiscard]] Result<void> send(const Batch& batch);
@@ -106,6 +107,7 @@ class LineProducer {
 
   std::int64_t producer_id_ = -1;
   std::map<PartitionId, std::int32_t> sequences_;  ///< the next ones
+  std::map<PartitionId, std::int64_t> last_ack_ms_;
   std::optional<Compressor> compressor_;
   std::deque<Batch> sent_;  ///< and not answered, in order
 

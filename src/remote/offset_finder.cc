@@ -17,14 +17,6 @@ constexpr std::int64_t kFindingMs = 2000;
 /// For a look at one batch.
 constexpr std::int32_t kLookBytes = std::int32_t{16} << 10;
 
-bool reads_committed(const Client::Options& options) {
-  if (const std::string* const level = options.settings.find("isolation.level"))
-    return *level != "read_uncommitted";
-  return std::find(options.presets.begin(), options.presets.end(),
-                   std::pair<std::string, std::string>("isolation.level", "read_uncommitted")) ==
-         options.presets.end();
-}
-
 /// The first record at or after `time`, where a server has found `found` below the stable end.
 Result<Offset> pass_markers(RawTopic& topic, PartitionId partition, Offset found, Offset end,
                             TimestampMs time, const std::function<void()>& alive) {
@@ -83,12 +75,13 @@ Result<OffsetsFound> OffsetFinder::list(const OffsetsWanted& wanted) {
   for (const auto& each : wanted)
     (each.second < 0 ? others : times[each.first.topic]).push_back(each);
   TRY_ASSIGN(OffsetsFound out, client_.list_offsets(others));
+  TRY_ASSIGN(const bool stable, resolve_read_committed(client_.resolved(), std::nullopt));
   for (const auto& [name, of_topic] : times) {
     RawTopic* const own = topic(name);
     std::optional<OffsetsFound> found;
     if (own != nullptr) {
-      if (auto listed = list_record_offsets(*own, of_topic, reads_committed(client_.options()),
-                                            [this] { alive_ms_ = steady_ms(); }))
+      if (auto listed =
+              list_record_offsets(*own, of_topic, stable, [this] { alive_ms_ = steady_ms(); }))
         found = std::move(*listed);
     }
     if (!found) {
@@ -101,10 +94,11 @@ Result<OffsetsFound> OffsetFinder::list(const OffsetsWanted& wanted) {
 
 /// Takes another connection, and more time than our own requests.
 Result<OffsetsFound> OffsetFinder::log_ends_by_client(const OffsetsWanted& ends) {
+  if (client_.gives_up()) return fail(Errc::kCancelled, "cancelled");
   if (!uncommitted_) {
     Client::Options options;
     options.settings = client_.options().settings;
-    options.presets = {{"isolation.level", "read_uncommitted"}};
+    options.overrides = {isolation_level(false)};
     options.give_up = client_.options().give_up;
     options.reach_ms = client_.options().reach_ms;
     TRY_ASSIGN(uncommitted_, Client::open(Client::Role::kConsumer, std::move(options)));
@@ -119,8 +113,8 @@ OffsetsFound OffsetFinder::log_ends(const std::vector<TopicPartition>& partition
   OffsetsFound out;
   for (const auto& [name, ends] : wanted) {
     RawTopic* const own = topic(name);
-    if (own == nullptr && own_connections(client_.options(), {})) continue;
-    const auto listed = own != nullptr ? own->list_offsets(ends, false) : log_ends_by_client(ends);
+    auto listed = own != nullptr ? own->list_offsets(ends, false) : log_ends_by_client(ends);
+    if (!listed && own != nullptr) listed = log_ends_by_client(ends);
     if (listed) out.insert(listed->begin(), listed->end());
   }
   return out;

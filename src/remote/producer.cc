@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
+
+#include "base/clock.h"
 
 namespace spool::remote {
 
@@ -25,6 +28,10 @@ constexpr int kQueueFullMs = 5;
 constexpr int kRoomMs = 1;
 constexpr int kProducerTickMs = 100;
 constexpr int kPurgeMs = 2000;
+/// Upper bounds on the framing of a produce request, a record and a record header.
+constexpr std::int64_t kRequestOverhead = 1024;
+constexpr std::size_t kRecordOverhead = 36;
+constexpr std::size_t kHeaderOverhead = 10;
 
 void* mutable_data(std::string_view text) {
   // Null means null: what is empty needs an address. librdkafka only reads it.
@@ -37,26 +44,55 @@ rd_kafka_vu_t field(rd_kafka_vtype_t type) {
   return out;
 }
 
-Properties presets(const Producer::Options& o) {
+/// Makes acks, idempotence and transactions consistent, whichever source each comes from.
+void configure_delivery(const Producer::Options& o, Client::Options& client) {
+  auto& forced = client.overrides;
+  if (!o.transactional_id.empty()) {
+    forced.push_back({"transactional.id", o.transactional_id, "spool chooses its own"});
+    forced.push_back({"acks", o.acks.value_or("all"), "transactions need acks=all"});
+    forced.push_back({"enable.idempotence", "true", "transactions need idempotence"});
+    return;
+  }
+  forced.push_back({"transactional.id", "", "use produce --transaction to write a transaction"});
+  if (o.acks) forced.push_back({"acks", *o.acks});
+  const Settings chosen = resolve(client.presets, client.settings, forced).settings;
+  const std::string acks = lower(*chosen.find("acks"));
+  const bool all = acks == "all" || acks == "-1";
+  if (!all) forced.push_back({"enable.idempotence", "false", "idempotence needs acks=all"});
+  if (acks != "0" && (!all || is_false(*chosen.find("enable.idempotence"))))
+    forced.push_back({"max.in.flight.requests.per.connection", "1",
+                      "without idempotence a retry would reorder records"});
+}
+
+Client::Options configure_producer(const Producer::Options& o) {
   const std::size_t message_max = std::clamp<std::size_t>(o.message_bytes_max, 1000, 1'000'000'000);
   const std::size_t queued = std::max(kQueuedKiB, 2 * message_max / 1024);
-  Properties out{
-      {"linger.ms", o.linger_ms ? std::to_string(*o.linger_ms) : std::string(kLingerMs)},
+  const std::string batch_size = std::to_string(
+      std::min({o.batch_bytes.value_or(message_max), message_max, Producer::kBatchBytesMax}));
+  Client::Options out = o.client;
+  out.presets = {
+      {"linger.ms", std::string(kLingerMs)},
       {"message.max.bytes", std::to_string(message_max)},
-      {"batch.size", std::to_string(std::min({o.batch_bytes.value_or(message_max), message_max,
-                                              Producer::kBatchBytesMax}))},
+      {"batch.size", batch_size},
       {"queue.buffering.max.messages", std::to_string(kMessagesMax)},
       {"queue.buffering.max.kbytes", std::to_string(queued)},
       {"batch.num.messages", "100000"},
-      // Without reports only what went wrong is worth a word.
-      {"delivery.report.only.error", o.report ? "false" : "true"},
-      {"acks", o.acks},
-      {"enable.idempotence", o.acks == "all" || o.acks == "-1" ? "true" : "false"},
-      {"compression.type", std::string(codec_name(o.codec.value_or(Codec::kZstd)))},
+      {"acks", "all"},
+      {"enable.idempotence", "true"},
+      {"compression.type", "zstd"},
   };
-  if (!o.transactional_id.empty()) out.emplace_back("transactional.id", o.transactional_id);
-  if (o.level) out.emplace_back("compression.level", std::to_string(*o.level));
-  if (!o.codec) out.emplace_back("compression.level", "1");
+  if (!o.codec) out.presets.emplace_back("compression.level", "1");
+  out.presets.insert(out.presets.end(), o.client.presets.begin(), o.client.presets.end());
+  out.overrides = {
+      {"delivery.report.only.error", o.report ? "false" : "true", "--report controls reports"},
+      {"queuing.strategy", "fifo", "records are stored in input order"},
+      {"partitioner", "", "spool assigns partitions itself (see produce --partitioner)"},
+  };
+  if (o.codec) out.overrides.push_back({"compression.type", std::string(codec_name(*o.codec))});
+  if (o.level) out.overrides.push_back({"compression.level", std::to_string(*o.level)});
+  if (o.linger_ms) out.overrides.push_back({"linger.ms", std::to_string(*o.linger_ms)});
+  if (o.batch_bytes) out.overrides.push_back({"batch.size", batch_size});
+  configure_delivery(o, out);
   return out;
 }
 
@@ -66,19 +102,7 @@ Producer::Producer(Options options, std::unique_ptr<Client> client)
     : options_(std::move(options)), client_(std::move(client)), rd_(client_->rd()) {}
 
 Result<std::unique_ptr<Producer>> Producer::open(Options options) {
-  Client::Options client_options = options.client;
-  client_options.presets = presets(options);
-  // What was asked for by an option counts more than a file.
-  const auto force = [&](std::string_view name) {
-    for (const auto& [preset, value] : client_options.presets)
-      if (preset == name) client_options.settings.properties.emplace_back(preset, value);
-  };
-  if (options.codec) force("compression.type");
-  if (options.level) force("compression.level");
-  if (options.linger_ms) force("linger.ms");
-  if (options.batch_bytes) force("batch.size");
-  force("delivery.report.only.error");
-  if (!options.transactional_id.empty()) force("transactional.id");
+  Client::Options client_options = configure_producer(options);
   // The callback finds the Producer by a pointer that is set before anything is sent.
   auto slot = std::make_unique<Producer*>(nullptr);
   client_options.owner = slot.get();
@@ -113,6 +137,7 @@ Result<Producer::Topic*> Producer::add_topic(const std::string& name, std::int32
   auto topic = std::make_unique<Topic>();
   topic->name = name;
   topic->partitions = partitions;
+  topic->established.resize(static_cast<std::size_t>(partitions));
   rd_kafka_topic_conf_t* const conf = nullptr;
   topic->handle = rd_.topic_new(client_->handle(), name.c_str(), conf);
   if (topic->handle == nullptr)
@@ -140,7 +165,36 @@ void Producer::poll() {
 bool Producer::push() {
   const bool done = rd_.flush(client_->handle(), kQueueFullMs) == RD_KAFKA_RESP_ERR_NO_ERROR;
   if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+  for (auto& [at, batch] : first_batches_) {
+    batch.open_until_ms = 0;
+    at.first->established[at.second] = done;
+  }
+  if (done) first_batches_.clear();
   return done;
+}
+
+bool Producer::admit(Topic& topic, PartitionId partition, std::size_t bytes) {
+  const auto p = static_cast<std::size_t>(partition.value());
+  if (p >= topic.established.size() || topic.established[p]) return true;
+  const auto [at, first] = first_batches_.try_emplace({&topic, p});
+  FirstBatch& batch = at->second;
+  if (first) {
+    const auto number = [&](std::string_view name) -> std::int64_t {
+      return std::strtoll(client_->resolved().find(name)->c_str(), nullptr, 0);
+    };
+    batch = {std::min(number("batch.size"), number("message.max.bytes")) - kRequestOverhead,
+             number("batch.num.messages"), steady_ms() + number("linger.ms") * 3 / 4};
+  }
+  batch.bytes_left -= static_cast<std::int64_t>(bytes + kRecordOverhead);
+  --batch.records_left;
+  return first ||
+         (batch.bytes_left >= 0 && batch.records_left >= 0 && steady_ms() < batch.open_until_ms);
+}
+
+bool Producer::drain() {
+  while (!push())
+    if (failed() || client_->gives_up()) return false;
+  return !failed();
 }
 
 bool Producer::wait_for_room() {
@@ -176,6 +230,10 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
     if (end == nullptr) break;
     const auto size = static_cast<std::size_t>(static_cast<const char*>(end) - rest.data());
     if (size > piece_max) break;
+    if (!admit(topic, partition, size)) {
+      if (!batch_.empty()) break;
+      if (!drain()) return std::nullopt;
+    }
     rd_kafka_message_t message{};
     message.payload = mutable_data(rest);
     message.len = size;
@@ -228,6 +286,10 @@ bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
     f.u.mem.size = text->size();
     bytes += text->size();
   }
+  std::size_t header_bytes = 0;
+  for (const HeaderView& h : headers)
+    header_bytes += h.name.size() + (h.value ? h.value->size() : 0) + kHeaderOverhead;
+  if (!admit(topic, partition, bytes + header_bytes) && !drain()) return false;
   rd_kafka_headers_t* list = nullptr;
   if (!headers.empty()) {
     list = rd_.headers_new(headers.size());

@@ -34,7 +34,7 @@ class Producer {
  public:
   struct Options {
     Client::Options client;
-    std::string acks = "all";
+    std::optional<std::string> acks;    ///< nullopt: the property, or all
     std::string transactional_id = {};  ///< of whoever uses transactions.h; empty: nobody
     std::optional<Codec> codec;         ///< nullopt: zstd, as long as the settings say nothing
     std::optional<int> level;
@@ -56,7 +56,8 @@ class Producer {
     rd_kafka_topic_t* handle = nullptr;
     std::int32_t partitions = 0;
     std::int64_t added = 0;
-    std::int64_t refused = 0;  ///< that will not be stored, or nobody knows
+    std::int64_t refused = 0;       ///< that will not be stored, or nobody knows
+    std::vector<bool> established;  ///< by partition: a batch has been acknowledged
   };
 
   [[nodiscard]] static Result<std::unique_ptr<Producer>> open(Options options);
@@ -117,6 +118,18 @@ class Producer {
     bool stored = false;
   };
 
+  /// A broker accepts any sequence number from a producer that it does not know yet, so a second
+  /// batch could overtake a refused first one. Until a partition has acknowledged a batch,
+  /// librdkafka therefore gets no more records for it than it will put into one.
+  struct FirstBatch {
+    std::int64_t bytes_left = 0;
+    std::int64_t records_left = 0;
+    std::int64_t open_until_ms = 0;
+  };
+  /// Accounts for a record. False if drain() must come first.
+  [[nodiscard]] bool admit(Topic& topic, PartitionId partition, std::size_t bytes);
+  [[nodiscard]] bool drain();
+
   Producer(Options options, std::unique_ptr<Client> client);
   static void on_message(rd_kafka_t* handle, const rd_kafka_message_t* message, void* opaque);
   void take_report(const rd_kafka_message_t& message);
@@ -135,6 +148,7 @@ class Producer {
   int wake_fd_ = -1;
   std::map<std::string, std::unique_ptr<Topic>> topics_;
   std::vector<rd_kafka_message_t> batch_;
+  std::map<std::pair<Topic*, std::size_t>, FirstBatch> first_batches_;
   std::int64_t added_ = 0;
   std::size_t sticky_bytes_ = 0;
   std::optional<Error> failure_;

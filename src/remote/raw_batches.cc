@@ -1,9 +1,7 @@
 #include "remote/raw_batches.h"
 
 #include <algorithm>
-#include <chrono>
 #include <limits>
-#include <thread>
 
 #include <fmt/format.h>
 
@@ -19,7 +17,9 @@ constexpr std::int32_t kWaitMs = 500;
 /// A leader that has just become one may not give out all that was stable before.
 constexpr int kEmptyRepliesMax = 60;
 constexpr std::int16_t kFetchByNameLast = 12;
-constexpr std::int64_t kThrottleMaxMs = 1000;
+constexpr std::int32_t kRefetchMs = 100;
+/// This many unthrottled empty responses below the last stable offset mean that no batch is left.
+constexpr int kEmptyRepliesCompacted = 4;
 
 /// Where the last whole batch of a reply ends; `from` when there is none.
 Offset end_of(Bytes records, Offset from) {
@@ -40,7 +40,7 @@ RawBatches::~RawBatches() {
 
 Result<void> RawBatches::send(client::Connection& leader) {
   kafka::FetchRequest request;
-  request.max_wait_ms = kWaitMs;
+  request.max_wait_ms = empty_replies_ > 0 && stable_ >= until_ ? kRefetchMs : kWaitMs;
   request.min_bytes = 1;
   request.max_bytes = bytes_;
   request.isolation_level = 1;
@@ -61,22 +61,24 @@ Result<ErrorCode> RawBatches::receive(client::Connection& leader) {
   asked_ = false;
   TRY_ASSIGN(const auto reply, leader.receive<kafka::FetchResponse>());
   if (reply.error_code != ErrorCode::kNone) return reply.error_code;
+  // Kafka answers a client that is over its quota with no partitions at all.
+  if (reply.responses.empty() || reply.responses.front().partitions.empty()) {
+    throttle_ms_ = std::max(reply.throttle_time_ms, kRefetchMs);
+    return ErrorCode::kNone;
+  }
   if (reply.responses.size() != 1 || reply.responses.front().partitions.size() != 1)
     return fail(Errc::kIo, "the cluster answers for another partition");
   const auto& row = reply.responses.front().partitions.front();
   if (row.error_code != ErrorCode::kNone) return row.error_code;
   const auto* const records = std::get_if<Bytes>(&row.records);
   records_ = records == nullptr ? Bytes() : *records;
-  at_ = 0;
   stable_ = Offset(row.last_stable_offset);
   aborted_.clear();
   aborting_.clear();
   if (row.aborted_transactions)
     for (const auto& a : *row.aborted_transactions)
       aborted_.insert({Offset(a.first_offset), a.producer_id});
-  if (records_.empty() && reply.throttle_time_ms > 0)
-    std::this_thread::sleep_for(
-        std::chrono::milliseconds(std::min<std::int64_t>(reply.throttle_time_ms, kThrottleMaxMs)));
+  if (records_.empty()) throttle_ms_ = reply.throttle_time_ms;
   return ErrorCode::kNone;
 }
 
@@ -93,6 +95,8 @@ void RawBatches::ask_ahead(client::Connection& leader) {
 /// On return there are records, or the leader has none for now.
 Result<void> RawBatches::fetch() {
   records_ = {};
+  at_ = 0;
+  TRY(topic_.wait(std::exchange(throttle_ms_, 0)));
   TRY_ASSIGN(const ErrorCode code,
              topic_.ask_leader(partition_, [&](client::Connection& leader) -> Result<ErrorCode> {
                if (!asked_) TRY(send(leader));
@@ -134,9 +138,10 @@ Result<std::optional<BatchView>> RawBatches::next() {
       bytes_ *= 2;
     }
     TRY(fetch());
-    if (!records_.empty()) continue;
-    if (stable_ >= until_) return std::optional<BatchView>();  // the rest was compacted away
-    if (++empty_replies_ > kEmptyRepliesMax)
+    if (!records_.empty() || throttle_ms_ > 0) continue;
+    if (++empty_replies_ >= kEmptyRepliesCompacted && stable_ >= until_)
+      return std::optional<BatchView>();
+    if (empty_replies_ > kEmptyRepliesMax)
       return fail(Errc::kOutOfRange,
                   fmt::format("{} has nothing behind offset {} any more, and ended at {} before",
                               topic_.place(partition_), position_.value(), until_.value()));

@@ -54,6 +54,7 @@ class RawBatches {
   bool asked_ = false;               ///< a reply is on its way
   std::set<Aborted> aborted_;        ///< of the last reply, as far as they are ahead
   std::set<std::int64_t> aborting_;  ///< producers in an aborted transaction
+  std::int32_t throttle_ms_ = 0;     ///< positive if the last response withheld its records
   int empty_replies_ = 0;            ///< one after the other
 };
 

@@ -1,8 +1,6 @@
 #include "remote/raw_topic.h"
 
 #include <algorithm>
-#include <chrono>
-#include <thread>
 
 #include <fmt/format.h>
 
@@ -10,6 +8,7 @@
 #include "kafka/messages/configs.h"
 #include "kafka/messages/list_offsets.h"
 #include "kafka/messages/producers.h"
+#include "remote/retry.h"
 #include "remote/servers.h"
 
 namespace spool::remote {
@@ -20,7 +19,6 @@ using kafka::ErrorCode;
 
 constexpr std::int64_t kPauseFirstMs = 20;
 constexpr std::int64_t kPauseMaxMs = 500;
-constexpr std::int64_t kSliceMs = 20;
 constexpr std::int32_t kIdTimeoutMs = 10'000;
 /// A change of leaders takes about so long, and is not worth a word.
 constexpr std::int64_t kTellAfterMs = 2000;
@@ -33,15 +31,14 @@ constexpr std::int8_t kSetForTopic = 1;
 
 RawTopic::RawTopic(const Client::Options& options, client::Connection::Options connecting,
                    std::string name)
-    : settings_(options.settings),
-      tell_(options.tell),
-      connecting_(std::move(connecting)),
-      name_(std::move(name)) {}
+    : options_(options), connecting_(std::move(connecting)), name_(std::move(name)) {}
 
 Result<std::unique_ptr<RawTopic>> RawTopic::open(const Client::Options& options, std::string name) {
   TRY_ASSIGN(auto connecting, own_connections(options, "topics are read as they are stored"));
   std::unique_ptr<RawTopic> topic(new RawTopic(options, std::move(connecting), std::move(name)));
-  const auto looked = topic->look();
+  const auto server = topic->any_server();
+  const auto looked = server ? with_retries(options, [&] { return topic->look(); })
+                             : Result<void>(fail(server.error()));
   if (looked) return topic;
   if (looked.error().code != Errc::kUnreachable) return fail(looked.error());
   return fail(Errc::kUnreachable, fmt::format("cannot reach the cluster at '{}': {}",
@@ -58,7 +55,7 @@ std::vector<PartitionId> RawTopic::partitions() const {
 /// One that answers: a server that was told of, or one of the settings.
 Result<client::Connection*> RawTopic::any_server() {
   if (first_) return first_.get();
-  auto opened = connect_any(settings_, connecting_);
+  auto opened = connect_any(options_.settings, connecting_);
   for (auto node = nodes_.begin(); !opened && node != nodes_.end(); ++node) {
     if (opened.error().code == Errc::kCancelled) break;
     opened = client::Connection::open(node->second.address, connecting_);
@@ -68,18 +65,21 @@ Result<client::Connection*> RawTopic::any_server() {
   return first_.get();
 }
 
+template <class Response, class Request>
+Result<Response> RawTopic::call_any(const Request& request) {
+  TRY_ASSIGN(client::Connection* const server, any_server());
+  auto response = server->call<Response>(request);
+  if (!response) first_.reset();
+  return response;
+}
+
 /// Asks who leads the partitions.
 Result<void> RawTopic::look() {
-  TRY_ASSIGN(client::Connection* const server, any_server());
   kafka::MetadataRequest request;
   request.topics->push_back({Uuid(), name_});
   request.allow_auto_topic_creation = false;
-  const auto told = server->call<kafka::MetadataResponse>(request);
-  if (!told) {
-    first_.reset();
-    return fail(told.error());
-  }
-  return take(*told);
+  TRY_ASSIGN(const auto told, call_any<kafka::MetadataResponse>(request));
+  return take(told);
 }
 
 Result<void> RawTopic::take(const kafka::MetadataResponse& told) {
@@ -93,6 +93,9 @@ Result<void> RawTopic::take(const kafka::MetadataResponse& told) {
   }
   if (topic.error_code != ErrorCode::kNone && !kafka::is_retriable(topic.error_code))
     return fail(kafka::error_of(topic.error_code, fmt::format("topic '{}'", name_)));
+  if (topic.partitions.empty() ||
+      (topic.error_code != ErrorCode::kNone && id_ && topic.topic_id == Uuid()))
+    return fail(Errc::kUnreachable, fmt::format("topic '{}' has no partition leaders yet", name_));
   const std::optional<Uuid> id =
       topic.topic_id == Uuid() ? std::nullopt : std::optional(topic.topic_id);
   if (found_ && id != id_)
@@ -141,6 +144,10 @@ void RawTopic::drop_leader(PartitionId partition) {
     node->second.connection.reset();
 }
 
+Result<void> RawTopic::wait(std::int64_t ms) const {
+  return back_off(ms, options_.give_up);
+}
+
 /// Before the next try.
 Result<void> RawTopic::pause(const Error& why) {
   const std::int64_t now = steady_ms();
@@ -150,12 +157,9 @@ Result<void> RawTopic::pause(const Error& why) {
   }
   if (!told_ && now - trouble_since_ms_ > kTellAfterMs) {
     told_ = true;
-    if (tell_) tell_(fmt::format("{}, trying again", why.message()));
+    if (options_.tell) options_.tell(fmt::format("{}, trying again", why.message()));
   }
-  for (const std::int64_t end = now + pause_ms_; steady_ms() < end;) {
-    if (connecting_.give_up && connecting_.give_up()) return fail(Errc::kCancelled, "cancelled");
-    std::this_thread::sleep_for(std::chrono::milliseconds(kSliceMs));
-  }
+  TRY(wait(pause_ms_));
   pause_ms_ = std::min(2 * pause_ms_, kPauseMaxMs);
   return {};
 }
@@ -174,8 +178,7 @@ Result<std::int64_t> RawTopic::producer_id() {
   request.transactional_id.reset();
   request.transaction_timeout_ms = kIdTimeoutMs;
   for (;;) {
-    TRY_ASSIGN(client::Connection* const server, any_server());
-    TRY_ASSIGN(const auto told, server->call<kafka::InitProducerIdResponse>(request));
+    TRY_ASSIGN(const auto told, call_any<kafka::InitProducerIdResponse>(request));
     if (told.error_code == ErrorCode::kNone) {
       note_alive();
       return told.producer_id;
@@ -194,19 +197,25 @@ Result<ErrorCode> RawTopic::ask_leader(PartitionId partition, const Ask& ask) {
       note_alive();
       return got;
     }
+    drop_leader(partition);  // a late response must not be taken for that of the next request
     if (!got && got.error().code != Errc::kUnreachable) return got;
-    drop_leader(partition);
     known_ = false;
     TRY(pause(got ? kafka::error_of(*got, place(partition)) : got.error()));
   }
 }
 
 Result<void> RawTopic::ask_each(const std::function<Result<void>(client::Connection&)>& ask) {
-  for (auto& [id, node] : nodes_) {
-    if (!node.connection) {
-      TRY_ASSIGN(node.connection, client::Connection::open(node.address, connecting_));
-    }
-    TRY(ask(*node.connection));
+  for (auto& entry : nodes_) {
+    Node& node = entry.second;
+    const auto once = [&]() -> Result<void> {
+      if (!node.connection) {
+        TRY_ASSIGN(node.connection, client::Connection::open(node.address, connecting_));
+      }
+      auto done = ask(*node.connection);
+      if (!done) node.connection.reset();
+      return done;
+    };
+    TRY(with_retries(options_, once));
   }
   return {};
 }
@@ -217,8 +226,8 @@ Result<std::vector<std::pair<std::string, std::string>>> RawTopic::configs() {
   resource.resource_type = kafka::kTopicResource;
   resource.resource_name = name_;
   resource.configuration_keys.reset();
-  TRY_ASSIGN(client::Connection* const server, any_server());
-  TRY_ASSIGN(const auto told, server->call<kafka::DescribeConfigsResponse>(request));
+  const auto once = [&] { return call_any<kafka::DescribeConfigsResponse>(request); };
+  TRY_ASSIGN(const auto told, with_retries(options_, once));
   std::vector<std::pair<std::string, std::string>> out;
   for (const auto& result : told.results) {
     if (result.error_code != ErrorCode::kNone)
@@ -248,7 +257,8 @@ void RawTopic::list_together(const std::vector<std::pair<TopicPartition, std::in
     request.isolation_level = stable ? 1 : 0;
     request.topics.push_back({name_, std::move(rows)});
     const auto told = server->call<kafka::ListOffsetsResponse>(request);
-    if (!told) return;
+    if (!told)
+      return drop_leader(PartitionId(request.topics.front().partitions.front().partition_index));
     for (const auto& topic : told->topics)
       for (const auto& p : topic.partitions)
         if (p.error_code == ErrorCode::kNone && p.offset >= 0)

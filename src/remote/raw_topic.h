@@ -48,7 +48,7 @@ class RawTopic {
   /// `ask` gives the code that it got, and is called again when another try is due.
   using Ask = std::function<Result<kafka::ErrorCode>(client::Connection& leader)>;
   [[nodiscard]] Result<kafka::ErrorCode> ask_leader(PartitionId partition, const Ask& ask);
-  /// Asks every server of the cluster. The first error ends it.
+  /// Asks every server of the cluster. The first permanent error ends it.
   [[nodiscard]] Result<void> ask_each(const std::function<Result<void>(client::Connection&)>& ask);
   /// Closes the connection to the leader: a reply that nobody waits for may come there.
   void drop_leader(PartitionId partition);
@@ -59,6 +59,8 @@ class RawTopic {
   /// After an answer or a failure that says that another try is due: closes all connections and
   /// waits a moment. Errc::kUnreachable when nothing has gone well for `patience_ms`.
   [[nodiscard]] Result<void> look_again(const Error& why, std::int64_t patience_ms);
+  /// Waits out a throttle time. Errc::kCancelled if the caller gives up first.
+  [[nodiscard]] Result<void> wait(std::int64_t ms) const;
   /// Something went well.
   void note_alive() {
     trouble_since_ms_ = -1;
@@ -81,14 +83,15 @@ class RawTopic {
   RawTopic(const Client::Options& options, client::Connection::Options connecting,
            std::string name);
   [[nodiscard]] Result<client::Connection*> any_server();
+  template <class Response, class Request>
+  [[nodiscard]] Result<Response> call_any(const Request& request);
   [[nodiscard]] Result<void> look();
   [[nodiscard]] Result<void> take(const kafka::MetadataResponse& told);
   [[nodiscard]] Result<void> pause(const Error& why);
   void list_together(const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted,
                      bool stable, std::map<TopicPartition, Offset>& out);
 
-  const Settings settings_;
-  const std::function<void(const std::string&)> tell_;
+  const Client::Options options_;
   const client::Connection::Options connecting_;
   const std::string name_;
   std::optional<Uuid> id_;

@@ -19,14 +19,19 @@ constexpr int kSoonMs = 1;
 
 }  // namespace
 
-Properties reading_presets(bool read_committed, std::size_t partitions) {
+void configure_consumer(Client::Options& client, bool read_committed, std::size_t partitions) {
   const std::size_t n = std::max<std::size_t>(partitions, 1);
-  return {
-      {"isolation.level", read_committed ? "read_committed" : "read_uncommitted"},
-      {"enable.partition.eof", "true"},
-      {"enable.auto.commit", "false"},
-      {"auto.offset.reset", "error"},
-      {"check.crcs", "true"},  // no damaged record is printed
+  constexpr std::string_view kCommits =
+      "offsets are committed only for delivered records (see --commit)";
+  client.overrides = {
+      isolation_level(read_committed),
+      {"enable.partition.eof", "true", "spool must detect the end of a partition"},
+      {"enable.auto.commit", "false", kCommits},
+      {"enable.auto.offset.store", "false", kCommits},
+      {"auto.offset.reset", "error", "use -o or --reset to choose where reading starts"},
+      {"check.crcs", "true", "corrupt records are never delivered"},
+  };
+  client.presets = {
       // Also how long librdkafka pauses when enough is read ahead, so that this must be seldom: a
       // message takes about 400 bytes beside its own, and 40 MB are the most.
       {"fetch.error.backoff.ms", "20"},
@@ -94,7 +99,8 @@ const RecordView& MessageView::of(const rd_kafka_message_t& message) {
 }
 
 Result<std::unique_ptr<Reader>> Reader::open(Options options) {
-  options.client.presets = reading_presets(options.read_committed, options.partitions);
+  configure_consumer(options.client, options.read_committed, options.partitions);
+  options.client.overrides.push_back({"group.id", "", kGroupByFlagOnly});
   options.client.presets.emplace_back("fetch.wait.max.ms", std::to_string(options.wait_ms));
   TRY_ASSIGN(auto client, Client::open(Client::Role::kConsumer, std::move(options.client)));
   std::unique_ptr<Reader> out(new Reader(std::move(client)));

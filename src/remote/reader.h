@@ -40,8 +40,9 @@ class MessageView {
   bool append_time_ = false;
 };
 
-/// The properties of who reads so many partitions, in bounded memory.
-[[nodiscard]] Properties reading_presets(bool read_committed, std::size_t partitions);
+/// Sets the guarantees of every consumer, and defaults that bound the memory for `partitions`.
+void configure_consumer(Client::Options& client, bool read_committed, std::size_t partitions);
+inline constexpr std::string_view kGroupByFlagOnly = "only consume -g selects a consumer group";
 
 /// For one thread.
 class Reader {

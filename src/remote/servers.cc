@@ -4,11 +4,16 @@
 
 #include <fmt/format.h>
 
+#include "remote/retry.h"
+
 namespace spool::remote {
 
 namespace {
 
 constexpr std::string_view kDefaultPort = ":9092";
+/// Few, because a broker that expects another security protocol also disconnects.
+constexpr int kHandshakeRetries = 4;
+constexpr std::int64_t kHandshakeBackoffMs = 40;
 
 /// What the properties say of how a server is spoken to, with librdkafka's defaults.
 struct Security {
@@ -17,13 +22,6 @@ struct Security {
   net::TlsClientOptions files;
   client::Login login{"GSSAPI", "", ""};
 };
-
-std::string lower(std::string_view text) {
-  std::string out(text);
-  for (char& c : out)
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  return out;
-}
 
 Result<void> unheeded(const std::string& name, const std::string& value) {
   return fail(Errc::kUsage, fmt::format("{}={}", name, value));
@@ -55,7 +53,7 @@ Result<bool> take_property(const std::string& name, const std::string& value, Se
   } else if (name == "ssl.endpoint.identification.algorithm") {
     out.files.verify_host = small == "https";
     if (small != "https" && small != "none") TRY(unheeded(name, value));
-  } else if (name == "sasl.mechanism" || name == "sasl.mechanisms") {
+  } else if (name == "sasl.mechanism") {
     out.login.mechanism = value;
   } else if (name == "sasl.username") {
     out.login.user = value;
@@ -79,6 +77,13 @@ Result<Security> read_security(const Settings& settings) {
 }
 
 }  // namespace
+
+bool is_disconnect(std::string_view reason) {
+  const auto has = [&](std::string_view text) {
+    return reason.find(text) != std::string_view::npos;
+  };
+  return has("Disconnected") || has("has gone") || has("reset by peer") || has("Broken pipe");
+}
 
 bool is_of_security(std::string_view name) {
   return name == "security.protocol" || name.starts_with("ssl.") || name.starts_with("sasl.") ||
@@ -123,12 +128,14 @@ Result<std::unique_ptr<client::Connection>> connect_any(
   for (;;) {
     const std::size_t comma = list.find(',');
     std::string server(list.substr(0, comma));
-    std::erase(server, ' ');
-    if (const std::size_t scheme = server.find("://"); scheme != std::string::npos)
-      server.erase(0, scheme + 3);
     if (server.find(':') == std::string::npos) server += kDefaultPort;
     TRY_ASSIGN(const net::Address address, net::parse_address(server));
     auto connection = client::Connection::open(address, options);
+    for (int i = 0;
+         i < kHandshakeRetries && !connection && is_disconnect(connection.error().message()); ++i) {
+      TRY(back_off(kHandshakeBackoffMs, options.give_up));
+      connection = client::Connection::open(address, options);
+    }
     if (connection || comma == std::string_view::npos ||
         connection.error().code == Errc::kCancelled)
       return connection;

@@ -1,8 +1,11 @@
 #include "remote/settings.h"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
+
+#include "net/listener.h"
 
 namespace spool::remote {
 
@@ -57,10 +60,142 @@ std::optional<std::string> jaas_value(std::string_view text, std::string_view na
   return std::nullopt;
 }
 
+/// librdkafka also accepts these with the prefix `topic.`.
+constexpr auto kTopicProperties = std::to_array<std::string_view>(
+    {"acks", "auto.commit.enable", "auto.offset.reset", "compression.codec", "compression.level",
+     "compression.type", "delivery.timeout.ms", "enable.auto.commit", "message.timeout.ms",
+     "partitioner", "queuing.strategy", "request.required.acks", "request.timeout.ms"});
+
+constexpr auto kPropertyAliases = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"auto.commit.enable", "enable.auto.commit"},
+    {"compression.codec", "compression.type"},
+    {"delivery.timeout.ms", "message.timeout.ms"},
+    {"max.in.flight", "max.in.flight.requests.per.connection"},
+    {"max.partition.fetch.bytes", "fetch.message.max.bytes"},
+    {"message.send.max.retries", "retries"},
+    {"metadata.broker.list", "bootstrap.servers"},
+    {"queue.buffering.max.ms", "linger.ms"},
+    {"request.required.acks", "acks"},
+    {"sasl.mechanisms", "sasl.mechanism"},
+});
+
+std::string canonical_name(std::string_view name) {
+  constexpr std::string_view kPrefix = "topic.";
+  if (name.starts_with(kPrefix) &&
+      std::ranges::count(kTopicProperties, name.substr(kPrefix.size())) > 0)
+    name.remove_prefix(kPrefix.size());
+  for (const auto& [alias, canonical] : kPropertyAliases)
+    if (name == alias) return std::string(canonical);
+  return std::string(name);
+}
+
+void remove_property(Settings& settings, std::string_view name) {
+  const std::string canonical = canonical_name(name);
+  std::erase_if(settings.properties, [&](const auto& p) { return p.first == canonical; });
+}
+
+bool means_the_same(std::string_view given, std::string_view required) {
+  const std::string value = lower(given);
+  return value == required || (required == "false" && is_false(value)) ||
+         (required == "true" && (value == "t" || value == "1")) ||
+         (required == "all" && value == "-1");
+}
+
+Result<void> apply_scheme(const std::string& scheme, Settings& settings) {
+  if (scheme != "plaintext" && scheme != "ssl" && scheme != "sasl_plaintext" &&
+      scheme != "sasl_ssl")
+    return fail(
+        Errc::kUsage,
+        fmt::format(
+            "unknown protocol '{}://' in '{}': use plaintext, ssl, sasl_plaintext or sasl_ssl",
+            scheme, settings.servers));
+  const std::string* const protocol = settings.find("security.protocol");
+  if (protocol != nullptr && lower(*protocol) != scheme)
+    return fail(
+        Errc::kUsage,
+        fmt::format(
+            "'{}://' in '{}' conflicts with security.protocol={}: use one protocol for all brokers",
+            scheme, settings.servers, *protocol));
+  settings.set("security.protocol", scheme);
+  return {};
+}
+
 }  // namespace
 
+std::string lower(std::string_view text) {
+  std::string out(text);
+  for (char& c : out)
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  return out;
+}
+
+bool is_false(std::string_view value) {
+  const std::string text = lower(value);
+  return text == "false" || text == "f" || text == "0";
+}
+
+Resolved resolve(const Properties& defaults, const Settings& user,
+                 const std::vector<Override>& overrides) {
+  Resolved out;
+  out.settings.servers = user.servers;
+  for (const Properties* layer : {&defaults, &user.properties})
+    for (const auto& [name, value] : *layer)
+      out.settings.set(name, value);
+  for (const Override& forced : overrides) {
+    const std::string* const given = user.find(forced.name);
+    if (given != nullptr && !forced.reason.empty() && !means_the_same(*given, forced.value))
+      out.warnings.push_back(
+          fmt::format("ignoring property {}={}: {}", forced.name, *given, forced.reason));
+    remove_property(out.settings, forced.name);
+    if (!forced.value.empty()) out.settings.set(forced.name, forced.value);
+  }
+  return out;
+}
+
+Result<bool> resolve_read_committed(const Settings& user, const std::optional<std::string>& flag) {
+  const std::string* const given = flag ? &*flag : user.find("isolation.level");
+  if (given == nullptr || lower(*given) == "read_committed") return true;
+  if (lower(*given) == "read_uncommitted") return false;
+  return fail(
+      Errc::kUsage,
+      fmt::format("property isolation.level must be read_committed or read_uncommitted, not '{}'",
+                  *given));
+}
+
+Override isolation_level(bool read_committed) {
+  return {"isolation.level", read_committed ? "read_committed" : "read_uncommitted"};
+}
+
+Result<void> resolve_servers(Settings& settings) {
+  std::string servers;
+  for (std::string_view rest = settings.servers; !rest.empty();) {
+    std::string_view server = rest.substr(0, rest.find(','));
+    rest.remove_prefix(std::min(rest.size(), server.size() + 1));
+    server = trim(server);
+    for (std::size_t end = 0; (end = server.find("://")) != std::string_view::npos;) {
+      TRY(apply_scheme(lower(server.substr(0, end)), settings));
+      server.remove_prefix(end + 3);
+    }
+    if (server.empty()) continue;
+    // librdkafka accepts any number as a port and uses its low 16 bits.
+    const std::size_t colon = server.rfind(':');
+    if (colon != std::string_view::npos && colon > 0 &&
+        (server.find(':') == colon || server[colon - 1] == ']'))
+      TRY(net::parse_address(server));
+    if (!servers.empty()) servers += ',';
+    servers += server;
+  }
+  if (servers.empty())
+    return fail(Errc::kUsage,
+                fmt::format("'{}' names no broker: give HOST:PORT", settings.servers));
+  settings.servers = std::move(servers);
+  return {};
+}
+
 void Settings::set(std::string name, std::string value) {
-  if (name == "bootstrap.servers" || name == "metadata.broker.list") {
+  if (name.starts_with("topic.compression.") && value == "inherit") return;  // the default
+  name = canonical_name(name);
+  if (name == "bootstrap.servers") {
     servers = std::move(value);
     return;
   }
@@ -69,13 +204,15 @@ void Settings::set(std::string name, std::string value) {
     if (auto password = jaas_value(value, "password")) set("sasl.password", std::move(*password));
     return;
   }
+  remove_property(*this, name);
   properties.emplace_back(std::move(name), std::move(value));
 }
 
 const std::string* Settings::find(std::string_view name) const {
-  const auto found = std::find_if(properties.rbegin(), properties.rend(),
-                                  [&](const auto& p) { return p.first == name; });
-  return found == properties.rend() ? nullptr : &found->second;
+  const std::string canonical = canonical_name(name);
+  for (const auto& [key, value] : properties)
+    if (key == canonical) return &value;
+  return nullptr;
 }
 
 Result<std::pair<std::string, std::string>> parse_property(std::string_view text) {

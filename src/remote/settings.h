@@ -16,15 +16,48 @@
 
 namespace spool::remote {
 
+using Properties = std::vector<std::pair<std::string, std::string>>;
+
 struct Settings {
   std::string servers;  ///< HOST:PORT,..; empty: not said
-  /// In the order in which they were given: the last one of a name counts.
-  std::vector<std::pair<std::string, std::string>> properties;
+  /// One entry per property, under its canonical name.
+  Properties properties;
 
-  /// Puts the property where it belongs.
+  /// Replaces any earlier value, whichever alias or `topic.` prefix it was given with.
   void set(std::string name, std::string value);
   [[nodiscard]] const std::string* find(std::string_view name) const;
 };
+
+/// A value that takes precedence over `-X` and the config file.
+struct Override {
+  std::string name;
+  std::string value;  ///< empty: the property is removed
+  /// The guarantee that requires the value. Empty for an explicit flag, which needs no warning.
+  std::string_view reason = {};
+};
+
+struct Resolved {
+  Settings settings;
+  std::vector<std::string> warnings;  ///< one for each user property that a guarantee replaced
+};
+
+/// The settings that a client runs with. In order of precedence: `overrides` (guarantees and
+/// explicit flags), `user` (`-X`, then the file), `defaults`. In each list the last value wins.
+[[nodiscard]] Resolved resolve(const Properties& defaults, const Settings& user,
+                               const std::vector<Override>& overrides);
+
+/// Whether to read committed records only: by the flag, else by isolation.level, else true.
+[[nodiscard]] Result<bool> resolve_read_committed(const Settings& user,
+                                                  const std::optional<std::string>& flag);
+[[nodiscard]] Override isolation_level(bool read_committed);
+
+/// Moves a `PROTOCOL://` prefix of the servers into security.protocol and validates their ports.
+/// Errc::kUsage for an unknown or contradictory protocol.
+[[nodiscard]] Result<void> resolve_servers(Settings& settings);
+
+/// librdkafka ignores the case of booleans and enumerations.
+[[nodiscard]] std::string lower(std::string_view text);
+[[nodiscard]] bool is_false(std::string_view value);
 
 /// Adds what the file says to `out`. Errc::kUsage names the line that does not fit, and for a
 /// profile that is not there those that are. `path` is for messages.

@@ -69,6 +69,7 @@ Result<void> TopicWatch::check(std::int64_t age_ms) {
 void TopicWatch::look() {
   looked_ms_ = steady_ms();
   if (!connecting_ || looked_ms_ < next_try_ms_) return;
+  const bool reused = server_ != nullptr;
   if (!server_) {
     auto opened = connect_any(settings_, *connecting_);
     if (opened) server_ = std::move(*opened);
@@ -85,11 +86,14 @@ void TopicWatch::look() {
   }
   server_.reset();
   const std::int64_t now = steady_ms();
+  // Brokers close idle connections and those whose SASL session has expired.
+  if (reused && now - looked_ms_ < kWatchAnswerMs) return look();
   next_try_ms_ = now + kWatchPause * (now - looked_ms_);
 }
 
 void TopicWatch::take(const kafka::MetadataResponse& told) {
   const bool sure = steady_ms() - connected_ms_ > kWatchSureMs;
+  looked_ms_ = steady_ms();
   doubts_ = false;
   for (const auto& t : told.topics) {
     const auto at = topics_.find(t.name.value_or(std::string_view()));

@@ -43,6 +43,7 @@ Result<void> Transactions::until_done(const char* what, const Call& call) {
 }
 
 Result<void> Transactions::init() {
+  TRY(producer_.client().reach());  // from here on a lost connection is retried
   return until_done("cannot begin with transactions", [&](int timeout_ms) {
     return producer_.client().rd().init_transactions(producer_.client().handle(), timeout_ms);
   });
