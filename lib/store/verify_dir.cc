@@ -8,6 +8,7 @@
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "log/appender.h"
+#include "log/checkpoint.h"
 #include "store/log_dir.h"
 #include "store/producer_ids.h"
 
