@@ -10,6 +10,7 @@
 #include "group_change.h"
 #include "groups.h"
 #include "remote/admin.h"
+#include "remote/topic_watch.h"
 #include "reset_plan.h"
 #include "topics_actions.h"
 
@@ -202,8 +203,14 @@ int run_cluster_reset_offsets(const Args& args) {
   if (!client) return report_error(client.error());
   ClusterGroupsBook book(**client);
   ClusterEnds ends(**client);
+  remote::TopicWatch watch(cluster->client());  // librdkafka does not report topic IDs
   const auto each = [&](const FileOffsets& file, GroupPlan& plan) -> Result<void> {
-    TRY_ASSIGN(plan.rows, plan_reset(book, ends, *options, plan.group, file));
+    TopicIds ids;
+    for (const auto& [topic, saved] : file.topic_ids) {
+      if (const auto id = watch.add(topic)) ids.emplace(topic, *id);
+      watch.remove(topic);
+    }
+    TRY_ASSIGN(plan.rows, plan_reset(book, ends, *options, plan.group, file, ids));
     if (options->export_csv) return {};
     if (!options->execute) {
       TRY_ASSIGN(const auto group, book.view(plan.group));

@@ -1,11 +1,11 @@
 #include "offsets_file.h"
 
-#include <charconv>
 #include <filesystem>
 #include <system_error>
 
 #include <fmt/format.h>
 
+#include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "store/store.h"
 
@@ -24,24 +24,10 @@ std::string_view next_word(std::string_view& line) {
   return word;
 }
 
-template <class T>
-bool number(std::string_view text, T& out) {
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return problem == std::errc() && end == text.data() + text.size() && out >= 0 && !text.empty();
-}
-
 struct Content {
   std::map<TopicPartition, Offset> offsets;
   TopicIds ids;  ///< of the topics that the offsets are of
 };
-
-/// A comment that says a topic's id; all others say nothing.
-void take_comment(std::string_view line, TopicIds& ids) {
-  if (next_word(line) != "#") return;
-  const std::string topic(next_word(line));
-  const auto id = Uuid::parse(next_word(line));
-  if (id && next_word(line).empty()) ids.insert_or_assign(topic, *id);
-}
 
 Result<Content> read_content(Fs& fs, const std::string& path) {
   Content out;
@@ -64,7 +50,8 @@ Result<Content> read_content(Fs& fs, const std::string& path) {
     const std::size_t first = line.find_first_not_of(" \t");
     if (first == std::string_view::npos) continue;
     if (line[first] == '#') {
-      take_comment(line, out.ids);
+      if (const auto id = parse_topic_id_line(line))
+        out.ids.insert_or_assign(id->first, id->second);
       continue;
     }
     const auto parsed = parse_offset_line(line);
@@ -86,12 +73,20 @@ void leave_out_deleted(const TopicIds& there, Content& content) {
 
 }  // namespace
 
+std::optional<std::pair<std::string, Uuid>> parse_topic_id_line(std::string_view line) {
+  if (next_word(line) != "#") return std::nullopt;
+  const std::string topic(next_word(line));
+  const auto id = Uuid::parse(next_word(line));
+  if (!id || !next_word(line).empty()) return std::nullopt;
+  return std::pair(topic, *id);
+}
+
 std::optional<std::pair<TopicPartition, Offset>> parse_offset_line(std::string_view line) {
   const std::string topic(next_word(line));
   std::int32_t partition = 0;
   std::int64_t offset = 0;
   if (!check_topic_name(topic) || !number(next_word(line), partition) ||
-      !number(next_word(line), offset) || !next_word(line).empty())
+      !number(next_word(line), offset) || partition < 0 || offset < 0 || !next_word(line).empty())
     return std::nullopt;
   return std::pair(TopicPartition{topic, PartitionId(partition)}, Offset(offset));
 }

@@ -21,6 +21,10 @@ namespace spool {
 [[nodiscard]] std::optional<std::pair<TopicPartition, Offset>> parse_offset_line(
     std::string_view line);
 
+/// A `# TOPIC ID` comment; nullopt for any other line.
+[[nodiscard]] std::optional<std::pair<std::string, Uuid>> parse_topic_id_line(
+    std::string_view line);
+
 /// The topics that are there now, as far as they have ids.
 using TopicIds = std::map<std::string, Uuid>;
 

@@ -1,10 +1,13 @@
+/// The file syntaxes of `reset-offsets --from-file`. offsets_rows.h interprets the fields.
+
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/format.h>
 #include <simdjson.h>
 
+#include "base/text_file.h"
 #include "offsets_file.h"
+#include "offsets_rows.h"
 #include "reset_plan.h"
 
 namespace spool {
@@ -13,20 +16,11 @@ namespace {
 
 namespace dom = simdjson::dom;
 
-struct Line {
-  std::string group;
-  std::string topic;
-  std::int64_t partition = -1;
-  std::int64_t offset = -1;
-};
+constexpr std::string_view kPlanLineForms =
+    "expected [GROUP,]TOPIC,PARTITION,OFFSET or TOPIC PARTITION OFFSET";
 
-bool put(const Line& line, FileOffsets& out) {
-  if (!check_topic_name(line.topic) || line.partition < 0 ||
-      line.partition > std::numeric_limits<std::int32_t>::max() || line.offset < 0)
-    return false;
-  out[line.group][{line.topic, PartitionId(static_cast<std::int32_t>(line.partition))}] =
-      Offset(line.offset);
-  return true;
+std::string_view skip_plan_bom(std::string_view text) {
+  return text.starts_with("\xef\xbb\xbf") ? text.substr(3) : text;
 }
 
 /// Fields of a line of CSV; false when a quote does not end.
@@ -54,117 +48,125 @@ bool split_csv(std::string_view line, std::vector<std::string>& out) {
   }
 }
 
-bool number(const std::string& text, std::int64_t& out) {
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), out);
-  return problem == std::errc() && end == text.data() + text.size();
-}
+/// Names the cells of a table by its header, or by position if it has none.
+class PlanTable {
+ public:
+  explicit PlanTable(PlanRows& rows) : rows_(rows) {}
 
-/// Where the columns are: by a line of names, else TOPIC,PARTITION,OFFSET behind a GROUP or not.
-struct Columns {
-  std::optional<std::size_t> group, topic, partition, offset;
-  std::size_t count = 0;
+  Result<void> add(const std::vector<std::string>& cells, const std::string& place) {
+    if (row_.empty()) {
+      set_columns(cells);
+      if (has(PlanColumn::Role::kTopic) && has(PlanColumn::Role::kPartition) &&
+          std::ranges::none_of(cells.end() - 2, cells.end(), is_integer))
+        return {};
+      if (cells.size() == 3) {
+        set_columns({"topic", "partition", "offset"});
+      } else if (cells.size() == 4) {
+        set_columns({"group", "topic", "partition", "offset"});
+      } else {
+        return rows_.invalid(place, kPlanLineForms);
+      }
+    }
+    if (cells.size() != row_.size())
+      return rows_.invalid(place, fmt::format("expected {} fields as in the first row, found {}",
+                                              row_.size(), cells.size()));
+    for (std::size_t i = 0; i < cells.size(); ++i)
+      row_[i].value = cells[i];
+    return rows_.add(row_, place);
+  }
+
+ private:
+  static bool is_integer(const std::string& text) {
+    std::int64_t n = 0;
+    return spool::number(text, n);
+  }
+  void set_columns(const std::vector<std::string>& names) {
+    row_.clear();
+    for (const std::string& name : names)
+      row_.push_back({PlanColumn(name), ""});
+  }
+  [[nodiscard]] bool has(PlanColumn::Role role) const {
+    return std::ranges::any_of(row_, [&](const PlanField& f) { return f.column.role == role; });
+  }
+
+  PlanRows& rows_;
+  PlanRow row_;
 };
 
-std::string plain_name(std::string name) {
-  std::transform(name.begin(), name.end(), name.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c == '-' ? '_' : c;
-  });
-  return name;
-}
-
-/// The names that the listings of groups and reset-offsets have for the offset that counts.
-bool is_offset_name(const std::string& name) {
-  return name == "offset" || name == "new" || name == "new_offset" || name == "current_offset";
-}
-
-std::optional<Columns> named_columns(const std::vector<std::string>& fields) {
-  Columns out;
-  out.count = fields.size();
-  for (std::size_t i = 0; i < fields.size(); ++i) {
-    const std::string name = plain_name(fields[i]);
-    if (name == "group") out.group = i;
-    if (name == "topic") out.topic = i;
-    if (name == "partition") out.partition = i;
-    if (is_offset_name(name)) out.offset = i;
-  }
-  if (!out.topic || !out.partition || !out.offset) return std::nullopt;
-  return out;
-}
-
-tl::unexpected<Error> bad_line(const std::string& name, int line) {
-  return fail(Errc::kInvalid, fmt::format("{}, line {}: neither TOPIC,PARTITION,OFFSET (a group "
-                                          "may stand before) nor TOPIC PARTITION OFFSET",
-                                          name, line));
-}
-
-Result<FileOffsets> parse_lines(std::string_view text, const std::string& name) {
-  FileOffsets out;
-  std::optional<Columns> columns;
-  std::vector<std::string> fields;
-  bool first = true;
-  for (int number_of_line = 1; !text.empty(); ++number_of_line) {
-    std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
+Result<void> parse_plan_lines(std::string_view text, PlanRows& rows) {
+  PlanTable csv(rows);
+  PlanTable words(rows);
+  std::vector<std::string> cells;
+  for (int line_number = 1; !text.empty(); ++line_number) {
+    // Concatenated files have a byte order mark each.
+    std::string_view line = skip_plan_bom(next_line(text));
     if (line.ends_with('\r')) line.remove_suffix(1);
-    if (line.empty() || line.front() == '#') continue;
-    if (line.find(',') == std::string_view::npos) {
-      const auto parsed = parse_offset_line(line);
-      if (!parsed) return bad_line(name, number_of_line);
-      out[""][parsed->first] = parsed->second;
-      continue;
+    if (line.empty()) continue;
+    const std::string place = fmt::format("line {}", line_number);
+    if (line.front() == '#') {
+      if (const auto id = parse_topic_id_line(line))
+        TRY(rows.add_topic_id(id->first, id->second, place));
+    } else if (line.find(',') != std::string_view::npos) {
+      if (!split_csv(line, cells)) return rows.invalid(place, "unclosed or misplaced quote");
+      TRY(csv.add(cells, place));
+    } else if (const auto parsed = parse_offset_line(line)) {
+      const auto& [at, offset] = *parsed;
+      TRY(words.add(
+          {at.topic, std::to_string(at.partition.value()), std::to_string(offset.value())}, place));
+    } else {
+      return rows.invalid(place, kPlanLineForms);
     }
-    if (!split_csv(line, fields)) return bad_line(name, number_of_line);
-    if (std::exchange(first, false)) {
-      columns = named_columns(fields);
-      if (columns) continue;
-    }
-    if (!columns && (fields.size() == 3 || fields.size() == 4)) {
-      const std::size_t at = fields.size() - 3;
-      columns = Columns{at == 1 ? std::optional<std::size_t>(0) : std::nullopt, at, at + 1, at + 2,
-                        fields.size()};
-    }
-    if (!columns || fields.size() != columns->count) return bad_line(name, number_of_line);
-    Line one;
-    if (columns->group) one.group = fields[*columns->group];
-    one.topic = fields[*columns->topic];
-    if (fields[*columns->offset].empty()) continue;  // no offset: nothing to set
-    if (!number(fields[*columns->partition], one.partition) ||
-        !number(fields[*columns->offset], one.offset) || !put(one, out))
-      return bad_line(name, number_of_line);
   }
-  return out;
+  return {};
 }
 
-/// An object with topic, partition and offset; false when it has not these.
-bool take_object(const dom::element& element, FileOffsets& out) {
+Result<PlanRow> plan_json_fields(const dom::element& element, const PlanRows& rows,
+                                 const std::string& place) {
   dom::object object;
-  if (element.get(object) != simdjson::SUCCESS) return false;
-  Line one;
-  bool offset = false;
+  if (element.get(object) != simdjson::SUCCESS)
+    return rows.invalid(place, "expected a JSON object with topic, partition and offset");
+  PlanRow row;
   for (const auto [key, value] : object) {
-    const std::string name = plain_name(std::string(key));
-    std::string_view text;
-    std::int64_t n = 0;
-    if (name == "group" && value.get(text) == simdjson::SUCCESS) one.group = text;
-    if (name == "topic" && value.get(text) == simdjson::SUCCESS) one.topic = text;
-    if (name == "partition" && value.get(n) == simdjson::SUCCESS) one.partition = n;
-    if (!is_offset_name(name)) continue;
-    if (value.is_null()) return true;  // no offset: nothing to set
-    offset = value.get(n) == simdjson::SUCCESS;
-    one.offset = n;
+    PlanField field{PlanColumn(key), ""};
+    if (field.column.role == PlanColumn::Role::kIgnored) continue;
+    if (std::string_view text; value.get(text) == simdjson::SUCCESS) {
+      field.value = text;
+    } else if (!value.is_null()) {
+      field.value = simdjson::minify(value);
+    }
+    row.push_back(std::move(field));
   }
-  return offset && put(one, out);
+  return row;
 }
 
-Result<FileOffsets> parse_json(std::string_view text, const std::string& name) {
-  FileOffsets out;
+/// One row, an array of rows, or an object whose other fields apply to each of its "partitions".
+Result<void> add_plan_document(dom::element root, PlanRows& rows, const std::string& place) {
+  PlanRow shared;
+  if (dom::element inner; root["partitions"].get(inner) == simdjson::SUCCESS) {
+    TRY_ASSIGN(shared, plan_json_fields(root, rows, place));
+    root = inner;
+  }
+  const auto add = [&](const dom::element& element, const std::string& where) -> Result<void> {
+    TRY_ASSIGN(PlanRow row, plan_json_fields(element, rows, where));
+    row.insert(row.end(), shared.begin(), shared.end());
+    return rows.add(row, where);
+  };
+  dom::array list;
+  if (root.get(list) != simdjson::SUCCESS) return add(root, place);
+  int count = 0;
+  for (const dom::element element : list)
+    TRY(add(element, fmt::format("{}, element {}", place, ++count)));
+  return {};
+}
+
+/// `start` is the position of `text` in the file.
+Result<void> parse_plan_json(std::string_view text, std::size_t start, PlanRows& rows) {
   dom::parser parser;
   dom::document_stream documents;
   const simdjson::padded_string padded(text);
+  const auto place = [&](std::size_t at) { return fmt::format("byte {}", start + at); };
   const auto bad = [&](std::size_t at) {
-    return fail(
-        Errc::kInvalid,
-        fmt::format("{}, byte {}: no JSON object with topic, partition and offset", name, at));
+    return rows.invalid(place(at), "the JSON value that starts here is invalid or incomplete");
   };
   if (parser.parse_many(padded, std::max<std::size_t>(text.size(), 64) + 64).get(documents) !=
       simdjson::SUCCESS)
@@ -172,29 +174,23 @@ Result<FileOffsets> parse_json(std::string_view text, const std::string& name) {
   for (auto it = documents.begin(); it != documents.end(); ++it) {
     dom::element root;
     if ((*it).get(root) != simdjson::SUCCESS) return bad(it.current_index());
-    dom::element inner;
-    dom::array list;
-    if (root["partitions"].get(inner) == simdjson::SUCCESS) root = inner;
-    if (root.get(list) != simdjson::SUCCESS) {
-      if (!take_object(root, out)) return bad(it.current_index());
-      continue;
-    }
-    for (const dom::element element : list)
-      if (!take_object(element, out)) return bad(it.current_index());
+    TRY(add_plan_document(root, rows, place(it.current_index())));
   }
-  // What is not whole at the end is no document to the loop.
+  // The loop does not visit a truncated last document.
   if (const std::size_t left = documents.truncated_bytes(); left > 0)
     return bad(text.size() - left);
-  return out;
+  return {};
 }
 
 }  // namespace
 
 Result<FileOffsets> parse_offsets_text(std::string_view text, const std::string& name) {
-  const std::size_t first = text.find_first_not_of(" \t\r\n");
-  if (first != std::string_view::npos && (text[first] == '[' || text[first] == '{'))
-    return parse_json(text, name);
-  return parse_lines(text, name);
+  PlanRows rows(name);
+  const std::string_view body = skip_plan_bom(text);
+  const std::size_t first = body.find_first_not_of(" \t\r\n");
+  const bool json = first != std::string_view::npos && (body[first] == '[' || body[first] == '{');
+  TRY(json ? parse_plan_json(body, text.size() - body.size(), rows) : parse_plan_lines(body, rows));
+  return rows.offsets();
 }
 
 }  // namespace spool

@@ -118,10 +118,15 @@ struct ResetTarget {
 class Planner {
  public:
   Planner(ResetSource& source, LogEnds& ends, const ResetOptions& options, const std::string& group,
-          const FileOffsets& file)
-      : source_(source), ends_(ends), options_(options), group_(group) {
-    if (const auto all = file.find(""); all != file.end()) wanted_ = all->second;
-    if (const auto own = file.find(group); own != file.end())
+          const FileOffsets& file, const TopicIds& topic_ids)
+      : source_(source),
+        ends_(ends),
+        options_(options),
+        group_(group),
+        file_ids_(file.topic_ids),
+        topic_ids_(topic_ids) {
+    if (const auto all = file.groups.find(""); all != file.groups.end()) wanted_ = all->second;
+    if (const auto own = file.groups.find(group); own != file.groups.end())
       for (const auto& [at, offset] : own->second)
         wanted_[at] = offset;
   }
@@ -255,6 +260,7 @@ class Planner {
       case Mode::kBound:
         return by_bound(at, log);
       case Mode::kFile:
+        return from_file(at);
       case Mode::kGroup: {
         const auto known = wanted_.find(at);
         if (known != wanted_.end()) return ResetTarget{known->second, false, "", false};
@@ -273,6 +279,25 @@ class Planner {
       }
     }
     return ResetTarget{};
+  }
+
+  Result<ResetTarget> from_file(const TopicPartition& at) {
+    ResetTarget out{wanted_.at(at), false, "", false};
+    const auto saved = file_ids_.find(at.topic);
+    if (saved == file_ids_.end()) return out;
+    TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(at.topic));
+    std::optional<Uuid> id = topic != nullptr ? topic->id : std::nullopt;
+    if (const auto known = topic_ids_.find(at.topic); known != topic_ids_.end()) id = known->second;
+    if (!id) {
+      out.note = "the file's topic ID was not checked: the current ID is unavailable";
+    } else if (*id != saved->second) {
+      out.skip = true;
+      out.note = fmt::format(
+          "skipped: the offset belongs to a deleted or different topic (ID {}, now {}); remove the "
+          "ID from the file to apply it anyway",
+          saved->second.text(), id->text());
+    }
+    return out;
   }
 
   Result<ResetTarget> by_time(const TopicPartition& at, const LogEnds::Ends& log, std::int64_t ms) {
@@ -305,6 +330,8 @@ class Planner {
   LogEnds& ends_;
   const ResetOptions& options_;
   const std::string& group_;
+  const TopicIds& file_ids_;
+  const TopicIds& topic_ids_;
   std::map<TopicPartition, Offset> wanted_;
   std::map<TopicPartition, Offset> before_;
   OffsetsBefore undo_;
@@ -314,8 +341,8 @@ class Planner {
 
 Result<std::vector<ResetRow>> plan_reset(ResetSource& source, LogEnds& ends,
                                          const ResetOptions& options, const std::string& group,
-                                         const FileOffsets& file) {
-  return Planner(source, ends, options, group, file).plan();
+                                         const FileOffsets& file, const TopicIds& topic_ids) {
+  return Planner(source, ends, options, group, file, topic_ids).plan();
 }
 
 namespace {

@@ -11,6 +11,7 @@
 #include "group/undo_file.h"
 #include "group_view.h"
 #include "offset_spec.h"
+#include "offsets_file.h"
 #include "options.h"
 #include "table.h"
 
@@ -45,8 +46,11 @@ struct ResetOptions {
 /// Errc::kUsage.
 [[nodiscard]] Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now);
 
-/// By group ("" for all groups), then partition.
-using FileOffsets = std::map<std::string, std::map<TopicPartition, Offset>>;
+struct FileOffsets {
+  /// By group ("" for all groups), then partition.
+  std::map<std::string, std::map<TopicPartition, Offset>> groups;
+  TopicIds topic_ids;  ///< the topics that the offsets were taken from, if the file records them
+};
 /// CSV `[GROUP,]TOPIC,PARTITION,OFFSET` with or without a line of names, lines `T P O`, or JSON:
 /// kafka-consumer-groups's CSV, and what `groups` and reset-offsets print. Errc::kInvalid names the
 /// line.
@@ -74,11 +78,13 @@ class ResetSource {
 };
 
 /// The plan for one group. `file` is for Mode::kFile. Errc::kNotFound for a topic or partition that
-/// is not there, Errc::kOutOfRange with --strict.
+/// is not there, Errc::kOutOfRange with --strict. `topic_ids` supplies current topic IDs that
+/// `ends` does not know.
 [[nodiscard]] Result<std::vector<ResetRow>> plan_reset(ResetSource& source, LogEnds& ends,
                                                        const ResetOptions& options,
                                                        const std::string& group,
-                                                       const FileOffsets& file);
+                                                       const FileOffsets& file,
+                                                       const TopicIds& topic_ids = {});
 /// The same for a group of a directory.
 [[nodiscard]] Result<std::vector<ResetRow>> plan_reset(Store& store, OffsetStore& offsets,
                                                        LogEnds& ends, const ResetOptions& options,

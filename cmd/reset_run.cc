@@ -82,7 +82,7 @@ int run_resets(const ResetOptions& options, const Common& common, TableFormat fo
     if (!read) return report_error(read.error());
     file = std::move(*read);
     std::string others;
-    for (const auto& [group, offsets] : file)
+    for (const auto& [group, offsets] : file.groups)
       if (!group.empty() &&
           std::find(options.groups.begin(), options.groups.end(), group) == options.groups.end())
         others += fmt::format("{}'{}'", others.empty() ? "" : ", ", group);
