@@ -6,8 +6,11 @@
 
 #include <fmt/format.h>
 
+#include "base/buffer.h"
+#include "log/find_batch.h"
 #include "log/index_file.h"
 #include "log/old_format.h"
+#include "log/walk.h"
 #include "record/batch.h"
 
 namespace spool {
@@ -17,35 +20,71 @@ namespace {
 constexpr std::size_t kOpenMax = 4;
 /// Headers between two index entries come with one read, mostly.
 constexpr std::size_t kPeekBytes = 4096;
+constexpr std::size_t kPeekBytesMax = 32768;
+/// After a batch of this size, one read per header is cheaper than copying the records too.
+constexpr std::int64_t kPeekLargeBatch = 4096;
 
 /// Reads headers at ascending positions, many with one read where batches are small.
 class Headers {
  public:
-  Headers(File& log, std::int64_t limit) : log_(log), limit_(limit) {}
+  Headers(const std::shared_ptr<File>& log, const SegmentLimits& limits)
+      : log_(log), limits_(limits) {}
 
   /// nullopt at the limit, or where no batch begins.
   Result<std::optional<BatchHeader>> at(std::int64_t position) {
     constexpr auto kHeader = static_cast<std::int64_t>(kBatchHeaderBytes);
-    if (position + kHeader > limit_) return std::optional<BatchHeader>();
+    if (position + kHeader > limits_.bytes) return std::optional<BatchHeader>();
     if (position < from_ || position + kHeader > from_ + static_cast<std::int64_t>(got_)) {
-      TRY_ASSIGN(got_, log_.read_at(bytes_, position));
+      const std::size_t want =
+          large_ ? kBatchHeaderBytes : std::clamp(2 * got_, kPeekBytes, kPeekBytesMax);
+      bytes_.resize(want);
+      TRY_ASSIGN(got_, log_->read_at(bytes_.mutable_bytes(), position));
       from_ = position;
       if (got_ < kBatchHeaderBytes) return std::optional<BatchHeader>();
     }
     const BatchHeader h = BatchHeader::decode(bytes_.data() + (position - from_));
-    if (!h.plausible() || position + h.size() > limit_) return std::optional<BatchHeader>();
+    if (!h.plausible() || position + h.size() > limits_.bytes) return std::optional<BatchHeader>();
+    large_ = h.size() >= kPeekLargeBatch;
     return std::optional(h);
   }
 
+  /// Whether the base offset of `header`, just read at `position`, agrees with its neighbors.
+  /// `expected` is the offset after the previous batch.
+  [[nodiscard]] bool in_sequence(const BatchHeader& header, std::int64_t position, Offset expected,
+                                 bool dense) const {
+    if (header.base_offset == expected) return true;
+    if (!offset_fits(header, expected, dense) || header.next_offset() > limits_.end) return false;
+    const std::int64_t next = position + header.size();
+    const Bytes ahead =
+        bytes_.bytes().first(got_).subspan(std::min(got_, static_cast<std::size_t>(next - from_)));
+    return !offset_grown(log_, header, next, expected, ahead);
+  }
+
  private:
-  File& log_;
-  const std::int64_t limit_;
-  std::array<std::byte, kPeekBytes> bytes_{};
+  const std::shared_ptr<File>& log_;
+  const SegmentLimits limits_;
+  Buffer bytes_;
+  bool large_ = false;
   std::int64_t from_ = 0;
   std::size_t got_ = 0;
 };
 
 }  // namespace
+
+std::int64_t sendable_bytes(const Slice& slice) {
+  Headers headers(slice.file, slice.limits);
+  Offset expected = slice.checked_end;
+  for (std::int64_t bytes = slice.checked_bytes; bytes < slice.bytes;) {
+    const std::int64_t position = slice.position + bytes;
+    const auto header = headers.at(position).value_or(std::nullopt);
+    // The next fetch starts at this batch and gets the error.
+    if (!header || !headers.in_sequence(*header, position, expected, slice.limits.dense))
+      return bytes;
+    expected = header->next_offset();
+    bytes += header->size();
+  }
+  return slice.bytes;
+}
 
 void Slices::forget() {
   bases_.clear();
@@ -57,6 +96,7 @@ Result<void> Slices::list(const Appender::End& end) {
   if (!bases_.empty() && bases_.back() >= end.segment) return {};
   TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
   bases_ = files.segments;
+  swapping_ = files.unfinished_swap;
   // What was the last one has grown since, until it ended.
   open_.clear();
   return {};
@@ -86,22 +126,35 @@ Result<std::int64_t> Slices::hint(Offset base, File& log, Offset offset) {
   if (!index) return 0;  // a hint; without it the segment is read from its start
   TRY_ASSIGN(const std::int64_t count,
              index->partition_point([&](const OffsetEntry& e) { return e.offset <= offset; }));
-  if (count == 0) return 0;
-  TRY_ASSIGN(const OffsetEntry entry, index->at(count - 1));
-  // Its header has to agree. The checksum is left to whoever gets the bytes: this is asked for each
-  // fetch, and would read the log once more.
-  std::array<std::byte, kBatchHeaderBytes> raw{};
-  if (entry.position < 0) return 0;
-  TRY_ASSIGN(const std::size_t got, log.read_at(raw, entry.position));
-  if (got < raw.size()) return 0;
-  const BatchHeader h = BatchHeader::decode(raw.data());
-  // A set of several batches is indexed by its last offset and its first byte.
-  const bool holds = h.plausible() && h.base_offset >= base && h.last_offset() <= entry.offset;
-  return holds ? entry.position : 0;
+  for (std::int64_t back = 1; back <= std::min<std::int64_t>(count, 2); ++back) {
+    TRY_ASSIGN(const OffsetEntry entry, index->at(count - back));
+    // Only the header is compared: verifying the CRC would read the batch again on every fetch.
+    std::array<std::byte, kBatchHeaderBytes> raw{};
+    if (entry.position < 0) return 0;
+    TRY_ASSIGN(const std::size_t got, log.read_at(raw, entry.position));
+    if (got < raw.size()) return 0;
+    const BatchHeader h = BatchHeader::decode(raw.data());
+    if (!h.plausible() || h.base_offset < base || entry.offset > offset) continue;
+    // A batch that ends before its entry's offset is either the first of a set that Kafka indexed
+    // together, or has a corrupt base offset. Starting one entry earlier tells them apart.
+    if (h.last_offset() == entry.offset || (back == 2 && h.last_offset() < entry.offset))
+      return entry.position;
+  }
+  return 0;
 }
 
 Result<Slice> Slices::find(Offset offset, std::int64_t bytes_max, bool whole_first,
                            const Appender::End& end) {
+  auto slice = search(offset, bytes_max, whole_first, end);
+  if (slice || slice.error().code != Errc::kCorrupt) return slice;
+  // Compaction may have merged segments or left gaps since they were listed.
+  forget();
+  gaps_allowed_ = !place_.dense_now();
+  return search(offset, bytes_max, whole_first, end);
+}
+
+Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_first,
+                             const Appender::End& end) {
   if (offset >= end.next_offset) return Slice{};
   TRY(list(end));
   auto at = std::upper_bound(bases_.begin(), bases_.end(), offset);
@@ -111,18 +164,40 @@ Result<Slice> Slices::find(Offset offset, std::int64_t bytes_max, bool whole_fir
     TRY_ASSIGN(Open * open, segment(*at));
     const std::int64_t limit = *at == end.segment ? end.position : open->size;
     TRY_ASSIGN(std::int64_t position, hint(*at, *open->file, offset));
-    Headers headers(*open->file, limit);
+    const bool unbounded = swapping_ || *at == end.segment || at + 1 == bases_.end();
+    const SegmentLimits limits{limit, unbounded ? end.next_offset : at[1],
+                               place_.dense && !gaps_allowed_};
+    Headers headers(open->file, limits);
+    const std::int64_t start = position;
+    Offset expected = *at;
+    std::int64_t corrupt_at = -1;  // position of a corrupt batch that may hold `offset`
     for (;;) {
       TRY_ASSIGN(const auto header, headers.at(position));
       if (!header) break;
+      if (position == start && start > 0) expected = header->base_offset;  // hint() checked it
+      if (!headers.in_sequence(*header, position, expected, limits.dense && corrupt_at < 0)) {
+        if (corrupt_at < 0) corrupt_at = position;
+        position += header->size();
+        continue;
+      }
+      if (corrupt_at >= 0 && header->base_offset > offset) break;
+      corrupt_at = -1;
+      expected = header->next_offset();
       if (header->last_offset() < offset) {
         position += header->size();
         continue;
       }
       if (header->size() > bytes_max && !whole_first) return Slice{};
       const std::int64_t bytes = std::max(bytes_max, header->size());
-      return Slice{open->file, position, std::min(bytes, limit - position), *at};
+      return Slice{open->file,     position, std::min(bytes, limit - position), *at, limits,
+                   header->size(), expected};
     }
+    if (corrupt_at >= 0)
+      return fail(Errc::kCorrupt,
+                  fmt::format("'{}' is damaged at byte {}: the batch expected at offset {} has a "
+                              "corrupt base offset; see 'spool topics repair {}'",
+                              segment_path(place_.dir, *at, kLogSuffix), corrupt_at,
+                              expected.value(), place_.topic));
     if (position < limit) {
       TRY(refuse_old_format(*open->file, position));
       return fail(Errc::kCorrupt, fmt::format("'{}': no whole batch begins at byte {}",

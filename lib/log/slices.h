@@ -14,13 +14,28 @@
 
 namespace spool {
 
+/// The bounds that the batches of one segment must respect.
+struct SegmentLimits {
+  std::int64_t bytes = 0;  ///< readable size
+  Offset end;              ///< base offset of the next segment, or the readable end of the log
+  bool dense = false;      ///< offsets have no gaps
+};
+
 /// Bytes of a .log; the file stays open as long as somebody holds this, also when it is unlinked.
 struct Slice {
   std::shared_ptr<File> file;
   std::int64_t position = 0;
   std::int64_t bytes = 0;
   Offset segment;  ///< whose file it is
+  SegmentLimits limits = {};
+  std::int64_t checked_bytes = 0;  ///< size of the first batch, which Slices::find() validated
+  Offset checked_end = {};         ///< the offset after that batch
 };
+
+/// How much of `slice` may be sent: everything before the first batch with a corrupt header, and at
+/// least the first batch. The CRC does not cover the base offset, so a client cannot check it.
+/// Walks the batch headers; needs no lock.
+[[nodiscard]] std::int64_t sendable_bytes(const Slice& slice);
 
 /// Not thread-safe. For the process that has the directory alone, and knows where the log ends.
 class Slices {
@@ -30,7 +45,8 @@ class Slices {
   /// From the batch that holds `offset`, or else the next one, up to `bytes_max` within one
   /// segment, and not behind `end`. The last batch of it may be cut off; the first one is whole:
   /// where it is longer than `bytes_max`, there is nothing, or all of it with `whole_first`.
-  /// Nothing at the end. Errc::kNotFound when the segment is gone.
+  /// Nothing at the end. Errc::kNotFound when the segment is gone, Errc::kCorrupt when the header
+  /// of the first batch is corrupt. Use sendable_bytes() to validate the others.
   [[nodiscard]] Result<Slice> find(Offset offset, std::int64_t bytes_max, bool whole_first,
                                    const Appender::End& end);
 
@@ -44,6 +60,8 @@ class Slices {
     std::int64_t size = 0;  ///< of a segment that takes no more
     std::uint64_t used = 0;
   };
+  [[nodiscard]] Result<Slice> search(Offset offset, std::int64_t bytes_max, bool whole_first,
+                                     const Appender::End& end);
   [[nodiscard]] Result<void> list(const Appender::End& end);
   [[nodiscard]] Result<Open*> segment(Offset base);
   /// A position where a batch begins that is not behind `offset`, by the offset index.
@@ -54,6 +72,8 @@ class Slices {
   std::vector<Offset> bases_;
   std::map<Offset, Open> open_;  ///< a few of them
   std::uint64_t uses_ = 0;
+  bool swapping_ = false;      ///< listed during a compaction swap, when segments may overlap
+  bool gaps_allowed_ = false;  ///< overrides an outdated place_.dense
 };
 
 }  // namespace spool

@@ -39,15 +39,17 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     kafka::FetchResponse response;
     std::vector<std::pair<FetchPart*, FetchPart::Told>> told;  ///< of each row
     std::vector<FetchPart*> with_records;
+    std::vector<Slice> slices;  ///< of the rows with records, in order
     std::int64_t bytes = 0;
     bool failed = false;  ///< a partition has an error, which is told at once
   };
   [[nodiscard]] Found look();
-  [[nodiscard]] Row read(FetchPart& part, std::int64_t& budget, bool first);
+  [[nodiscard]] Row read(FetchPart& part, std::int64_t& budget, std::vector<Slice>& slices);
   [[nodiscard]] bool is_news(const FetchPart& part, const Row& row) const;
   static void add(Found& found, FetchPart& part, Row row);
   void look_and_answer();
   void wait();
+  static void validate(Found& found);
   static void count(const Found& found);
   void answer(Found found);
   void reply(kafka::FetchResponse& response) const;
@@ -86,7 +88,7 @@ void Fetch::begin() {
             [self = shared_from_this()] { self->look_and_answer(); });
 }
 
-Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, bool first) {
+Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, std::vector<Slice>& slices) {
   Row out;
   out.partition_index = part.index;
   out.records = Bytes{};
@@ -127,7 +129,8 @@ Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, bool first) {
   }
   const std::int64_t bytes_max =
       std::clamp<std::int64_t>(std::min(part.bytes_max, budget), 0, kSliceMax);
-  auto slice = part.partition->read(part.offset, bytes_max, first, committed_);
+  // One batch is given whatever the limits say, or a large one would never be.
+  auto slice = part.partition->read(part.offset, bytes_max, slices.empty(), committed_);
   if (!slice) {
     out.error_code = code_for_reader(slice.error().code);
     if (out.error_code != ErrorCode::kOffsetOutOfRange)
@@ -148,6 +151,7 @@ Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, bool first) {
   out.records = wire::FileSlice{slice->file->descriptor(), slice->position,
                                 static_cast<std::uint32_t>(slice->bytes), slice->file};
   budget -= slice->bytes;
+  slices.push_back(std::move(*slice));
   return out;
 }
 
@@ -179,8 +183,7 @@ Fetch::Found Fetch::look() {
   found.response.session_id = session_->id();
   std::int64_t budget = max_bytes_;
   for (FetchPart& part : session_->parts()) {
-    // One batch is given whatever the limits say, or a large one would never be.
-    Row row = read(part, budget, found.bytes == 0);
+    Row row = read(part, budget, found.slices);
     if (const auto* slice = std::get_if<wire::FileSlice>(&row.records)) {
       found.bytes += slice->bytes;
       found.with_records.push_back(&part);
@@ -224,6 +227,16 @@ void Fetch::wait() {
     if (p.partition) p.partition->when_more(p.seen, tell_);
 }
 
+/// Ends each row before its first corrupt batch. Runs once per response, not on every wake-up of a
+/// fetch that waits for min_bytes.
+void Fetch::validate(Found& found) {
+  auto slice = found.slices.begin();
+  for (auto& topic : found.response.responses)
+    for (Row& row : topic.partitions)
+      if (auto* records = std::get_if<wire::FileSlice>(&row.records))
+        records->bytes = static_cast<std::uint32_t>(sendable_bytes(*slice++));
+}
+
 /// Rows of the reply are in the order in which they were noted.
 void Fetch::count(const Found& found) {
   std::size_t at = 0;
@@ -239,6 +252,7 @@ void Fetch::answer(Found found) {
   answered_ = true;
   if (timer_) context_.connection->loop().cancel(*timer_);
   tell_.reset();
+  validate(found);
   count(found);
   for (const auto& [part, told] : found.told)
     part->told = told;

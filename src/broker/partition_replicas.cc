@@ -520,7 +520,7 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     return out;
   }
   if (slice->bytes == 0) return out;
-  out.records.resize(static_cast<std::size_t>(slice->bytes));
+  out.records.resize(static_cast<std::size_t>(sendable_bytes(*slice)));
   const auto got = slice->file->read_at(
       {reinterpret_cast<std::byte*>(out.records.data()), out.records.size()}, slice->position);
   if (!got) {

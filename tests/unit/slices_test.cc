@@ -130,5 +130,49 @@ TEST_F(SlicesTest, ASegmentThatIsGoneIsNotFoundUntilTheListIsReadAgain) {
   EXPECT_EQ(header(must(slices.find(Offset(0), 1000, true, end))).base_offset, segments[1]);
 }
 
+TEST_F(SlicesTest, ACorruptBaseOffsetIsNeverSentAndOtherBatchesStayReadable) {
+  fill(40);
+  const auto starts = batch_starts(log_file());
+  const std::string intact = slurp(log_file());
+  const auto batch = [&](std::size_t i) {
+    return BatchHeader::decode(as_bytes(intact).data() + starts[i]);
+  };
+  for (const bool dense : {true, false})
+    for (std::size_t bad = 0; bad + 1 < starts.size(); ++bad)
+      for (const unsigned bit : {0U, 1U, 3U, 6U, 20U, 40U}) {
+        place.dense = dense;
+        flip_bit(log_file(), starts[bad] + 7 - bit / 8, bit % 8);
+        Slices slices(p->store->env(), place);
+        for (std::size_t i = 0; i + 1 < starts.size(); ++i) {
+          SCOPED_TRACE(fmt::format("dense {}, batch {}, bit {}, reading {}", dense, bad, bit, i));
+          const auto slice = slices.find(batch(i).last_offset(), 1 << 20, true, appender->end());
+          ASSERT_EQ(slice.has_value(), i != bad);
+          if (!slice) {
+            ASSERT_EQ(slice.error().code, Errc::kCorrupt);
+            continue;
+          }
+          ASSERT_EQ(static_cast<std::size_t>(slice->position), starts[i]);
+          ASSERT_EQ(static_cast<std::size_t>(sendable_bytes(*slice)),
+                    (i < bad ? starts[bad] : starts.back()) - starts[i]);
+        }
+        spew(log_file(), intact);
+      }
+}
+
+TEST_F(SlicesTest, AGapIsCorruptionUntilTheTopicAllowsGaps) {
+  fill(40);
+  const auto starts = batch_starts(log_file());
+  std::string log = slurp(log_file());
+  const Offset removed = BatchHeader::decode(as_bytes(log).data() + starts[1]).base_offset;
+  spew(log_file(), log.erase(starts[1], starts[2] - starts[1]));
+  Slices slices(p->store->env(), place);
+  EXPECT_FALSE(slices.find(removed, 1 << 20, true, appender->end()));
+  must(place.allow_gaps());
+  EXPECT_GT(header(must(slices.find(removed, 1 << 20, true, appender->end()))).base_offset,
+            removed);
+  EXPECT_EQ(sendable_bytes(must(slices.find(Offset(0), 1 << 20, true, appender->end()))),
+            std::ssize(log));
+}
+
 }  // namespace
 }  // namespace spool::test
