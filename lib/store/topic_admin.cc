@@ -15,6 +15,7 @@
 #include "log/trim.h"
 #include "store/internal_topics.h"
 #include "store/log_dir.h"
+#include "store/reserve.h"
 #include "store/store.h"
 
 namespace spool {
@@ -136,6 +137,7 @@ Result<void> write_making_room(const LogEnv& env, const Catalogue& catalogue,
                                const LeavingTopic& topic) {
   auto written = write_catalogue(env.fs, env.root, catalogue, env.file_mode);
   if (written || written.error().code != Errc::kNoSpace) return written;
+  TRY(release_reserve(env));
   TRY(drop_indexes(env, topic));
   return write_catalogue(env.fs, env.root, catalogue, env.file_mode);
 }
@@ -254,6 +256,7 @@ Result<TopicInfo> Store::adopt_topic(const std::string& name, const Uuid& id,
   const auto at = static_cast<std::ptrdiff_t>(find_entry(catalogue, name).at);
   catalogue.topics.insert(catalogue.topics.begin() + at, entry);
   TRY(write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode));
+  fill_reserve(env_);
   return topic_info(entry);
 }
 
@@ -302,6 +305,7 @@ Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange&
                     entry.dense == before.dense;
   if (dry_run || same) return after;
   TRY(write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode));
+  fill_reserve(env_);
   return after;
 }
 
@@ -346,6 +350,7 @@ Result<bool> Store::try_delete(const TopicInfo& topic) {
   // From here on the topic is gone, whatever happens.
   const auto problem = finish_leaving(catalogue, topic.name);
   written = write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode);
+  fill_reserve(env_);
   if (problem)
     return fail(Error{
         problem->code, problem->sys_errno,
