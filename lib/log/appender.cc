@@ -222,7 +222,7 @@ Result<bool> Appender::unchanged() {
     return fail(there.error());
   }
   TRY_ASSIGN(const FileStat ours, tail_.file->stat());
-  if (!there->same_file(ours) || ours.size != tail_.size) return false;
+  if (!there->same_file(ours) || ours.size != tail_.size || !indexes_->unchanged()) return false;
   if (tail_.next_offset > tail_.base) {
     const auto next = env_.fs.stat(segment_path(place_.dir, tail_.next_offset, kLogSuffix));
     if (next) return false;

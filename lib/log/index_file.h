@@ -47,6 +47,11 @@ class IndexFile {
 
   [[nodiscard]] std::int64_t count() const { return count_; }
   [[nodiscard]] Result<Entry> at(std::int64_t i) const;
+  /// Whether the file still holds exactly count() entries. Only after open_append().
+  [[nodiscard]] bool unchanged() const {
+    const auto st = file_->stat();
+    return st && st->size == count_ * Entry::kBytes;
+  }
   /// Number of leading entries for which `before(entry)` holds; it must hold for a prefix.
   template <class Before>
   [[nodiscard]] Result<std::int64_t> partition_point(const Before& before) const {

@@ -31,6 +31,10 @@ class SegmentIndexes {
   /// date.
   [[nodiscard]] std::int64_t resume_position() const { return resume_position_; }
 
+  /// False if another appender has added or removed entries. Merely opening the log can do that,
+  /// for example with a smaller index.interval.bytes.
+  [[nodiscard]] bool unchanged() const { return offsets_.unchanged() && times_.unchanged(); }
+
   /// A batch stands at `position` of `log`, behind all that were noted before.
   [[nodiscard]] Result<void> note(File& log, std::int64_t position, const BatchHeader& header);
   /// Drops entries at or behind `position`, after a failed append.
