@@ -9,6 +9,7 @@
 //   list          list COMMAND..   (of all, in order)
 //   remove ID     removed | failed REASON
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
