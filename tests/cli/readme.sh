@@ -17,6 +17,14 @@ expect_eq 2 "$(wc -l <commands)" 'commands to paste'
 expect_eq 'sh tests/ci.sh' "$(tail -n 1 commands)" 'the second command'
 expect_eq 'sh tests/quickstart.sh' "$(head -n 1 commands)" 'the first command'
 
+# Run the part of the first command that follows the build.
+sed -e '1,/^cmake --build/d' -e 's|build/release/spool|spool|g' \
+	"${readme%/*}/tests/quickstart.sh" >job
+run sh -eu job
+expect_ok
+grep -v spool out >consumed
+expect_file consumed '1\n2\n3\n'
+
 [ "$(wc -l <"$readme")" -le 200 ] || fail 'the README is longer than 200 lines'
 for page in "${readme%/*}"/man/*.[1-8]; do
 	grep -qF "(man/${page##*/})" "$readme" || fail "the README does not link to ${page##*/}"
