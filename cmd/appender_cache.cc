@@ -11,8 +11,8 @@ namespace spool {
 
 namespace {
 
-/// A partition has a log and two indexes open.
-constexpr std::size_t kFilesEach = 3;
+/// A partition has a log, two indexes and spool.synced open.
+constexpr std::size_t kFilesEach = 4;
 /// For everything else: inputs, locks, files that are open for a moment.
 constexpr std::size_t kOtherFiles = 64;
 constexpr std::size_t kOpenMax = 1024;

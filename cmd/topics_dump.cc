@@ -161,7 +161,8 @@ int dump_file(Fs& fs, const std::string& path, bool records, DumpOut& out) {
     options.topic = "__cluster_metadata";
     return dump_log(fs, path, options, out);
   }
-  if (name.starts_with("spool.cut-")) return dump_log(fs, path, options, out);
+  if (name.starts_with("spool.cut-") || name.starts_with("spool.salvaged-"))
+    return dump_log(fs, path, options, out);
   if (const auto base = segment_base(name, kIndexSuffix))
     return dump_offset_index(fs, path, *base, out);
   if (const auto base = segment_base(name, kTimeIndexSuffix))

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "log/repair.h"
+#include "log/salvage.h"
 #include "store/rebuild.h"
 #include "topics_damage.h"
 
@@ -62,6 +63,19 @@ Result<bool> repair_list(Store& store, bool apply, const Common& common, std::ve
   return true;
 }
 
+/// Repairs the log, then salvages what was truncated from it before this run.
+Result<void> repair_partition(const LogEnv& env, const PartitionPlace& place,
+                              const PartitionFacts& facts, bool apply,
+                              std::vector<RepairStep>& steps) {
+  TRY_ASSIGN(const auto cuts, list_cut_files(env, place));
+  const auto wait = [](int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); };
+  PartitionRepair repair(env, place, facts, wait);
+  const auto repaired = repair.run(apply);
+  steps = repair.steps();
+  TRY(repaired);
+  return salvage_cut_files(env, place, cuts, apply, steps);
+}
+
 }  // namespace
 
 int topics_repair(const TopicsCall& call) {
@@ -107,12 +121,12 @@ int topics_repair(const TopicsCall& call) {
     result = std::max(result, report_error(mended.error()));
     if (mended.error().code == Errc::kServed) return result;
   }
-  const auto wait = [](int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); };
   for (const TopicInfo& t : *topics)
     for (const PartitionId p : t.partitions) {
-      PartitionRepair repair((*store)->env(), (*store)->place(t, p), directory.facts(t, p), wait);
-      const auto done = repair.run(apply);
-      for (const RepairStep& s : repair.steps())
+      std::vector<RepairStep> steps;
+      const auto done = repair_partition((*store)->env(), (*store)->place(t, p),
+                                         directory.facts(t, p), apply, steps);
+      for (const RepairStep& s : steps)
         rows.push_back({t.name, p.value(), s});
       if (done) continue;
       result = std::max(result, report_error(done.error()));

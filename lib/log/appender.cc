@@ -172,8 +172,21 @@ Result<void> Appender::refresh(const DirLocks::ByteLock& byte) {
 Result<void> Appender::open_again() {
   open_ = false;
   TRY(open_folder());
+  open_synced_file();
   open_ = true;
   return {};
+}
+
+/// Without the file, as on a full disk, the recovery point still advances on roll and on close.
+void Appender::open_synced_file() {
+  if (synced_file_)
+    if (const auto st = synced_file_->stat(); st && st->named) return;
+  synced_file_.reset();
+  synced_offset_ = Offset(0);  // the log may have been truncated
+  auto file = env_.fs.open(join_path(place_.dir, kSyncedFile), OpenMode::kCreate, env_.file_mode);
+  if (!file) return;
+  synced_file_ = std::move(*file);
+  synced_file_->give_to_owner_of(state_path(place_.dir));
 }
 
 /// Where nobody who keeps to the locks was at the partition: whether nobody else was either, as far
@@ -326,8 +339,8 @@ Result<void> Appender::open_same_life(Offset last) {
   if (tail_.transactional) TRY(note_transactions());
   // A roll that was cut short by a kill may not have synced the names.
   if (point < last) TRY(env_.fs.sync_dir(place_.dir));
-  if (tail_.next_offset < point && place_.ours) return pass_lost_end(point, false);
-  return {};
+  if (tail_.next_offset >= point) return {};
+  return place_.ours ? pass_lost_end(point, false) : lower_recovery_point(last);
 }
 
 Result<void> Appender::open_recovering(const PartitionFiles& files, const FileStat& folder) {
@@ -339,8 +352,12 @@ Result<void> Appender::open_recovering(const PartitionFiles& files, const FileSt
                checkpoint_offset(env_.fs, join_path(env_.root, "recovery-point-offset-checkpoint"),
                                  place_.topic, place_.partition));
     point = known.value_or(Offset(0));
+    TRY(remove_synced_end(env_.fs, place_.dir));
   }
-  TRY_ASSIGN(Tail tail, recover_from(env_, place_, files, point, indexes_));
+  const bool copied = state_ && !state_->same_folder(folder);
+  const RecoveryStart start{point, state_ ? std::min(point, state_->checkpoint) : point, copied,
+                            state_ && place_.ours && !place_.replicated};
+  TRY_ASSIGN(Tail tail, recover_from(env_, place_, files, start, indexes_));
   // A copy may have a newer epoch file than log: its last epoch began behind what is here.
   TRY_ASSIGN(const auto epochs, read_epochs(env_.fs, place_.dir));
   const bool ahead = place_.ours && !epochs.empty() && epochs.back().start > tail.next_offset;
@@ -353,7 +370,6 @@ Result<void> Appender::open_recovering(const PartitionFiles& files, const FileSt
   // A lost state: what was read from the very start says it too.
   const bool all_read = place_.ours && point <= files.segments.front();
   const bool plain = !tail.transactional && ((state_ && state_->plain) || all_read);
-  const bool copied = state_ && !state_->same_folder(folder);
   // A copy made beside a trim may be older than the start that the trim wrote down.
   TRY_ASSIGN(const auto log_start,
              checkpoint_offset(env_.fs, join_path(env_.root, kLogStartCheckpoint), place_.topic,
@@ -362,20 +378,23 @@ Result<void> Appender::open_recovering(const PartitionFiles& files, const FileSt
   if (place_.ours)
     promised = std::max(log_start.value_or(promised), state_ ? state_->recovery_point : promised);
   const Offset end = std::max(tail.next_offset, promised);
-  state_ = PartitionState{env_.boot_id, folder.device, folder.inode, end, plain, false};
+  // A foreign log continues where it ends, even below the recovery point.
+  if (state_ && state_->recovery_point > end) TRY(remove_synced_end(env_.fs, place_.dir));
+  PartitionState recovered{env_.boot_id, folder.device, folder.inode, end, plain, false};
+  state_ = recovered;
   TRY(adopt_tail(std::move(tail), take_over));
   // At once, and before the state says that all is well: the next appender may be another one.
   if (tail_.cut || take_over) TRY(raise_epoch());
   TRY(indexes_->sync());
-  if (tail_.next_offset < promised) TRY(pass_lost_end(promised, copied));
+  if (tail_.next_offset < promised) TRY(pass_lost_end(promised, copied && !tail_.damaged_end));
   if (place_.ours)
     TRY(fit_first_epoch(env_.fs, place_.dir, files.segments.front(), log_start, env_.file_mode));
-  return store_state(*state_, Durability::kNamed);
+  recovered.recovery_point = tail_.next_offset;
+  return store_state(recovered, Durability::kNamed);
 }
 
 /// Takes the found end as the one to append at.
 Result<void> Appender::adopt_tail(Tail tail, bool take_over) {
-  const bool same_segment = tail_.file && tail_.base == tail.base;
   tail_ = std::move(tail);
   std::array<std::byte, kBatchHeaderBytes> raw{};
   TRY_ASSIGN(const std::size_t got, tail_.file->read_at(raw, 0));
@@ -384,11 +403,6 @@ Result<void> Appender::adopt_tail(Tail tail, bool take_over) {
                                  : kNoTimestamp;
   // What was synced before says nothing of what others have made of the segment.
   synced_end_ = state_->recovery_point >= tail_.next_offset ? tail_.size : 0;
-  if (!same_segment) {
-    began_at_ = tail_.next_offset;
-    began_from_ = tail_.size;
-    synced_ = false;  // whatever was synced was another segment
-  }
   ours_from_ = tail_.size;  // what came in between is others'
   TRY_ASSIGN(const auto epochs, read_epochs(env_.fs, place_.dir));
   const Epoch known = epochs.empty() ? Epoch(-1) : epochs.back().epoch;
@@ -433,7 +447,9 @@ Result<Appender::Appended> Appender::write(Bytes batch, const BatchHeader& heade
 
 Result<void> Appender::sync() {
   std::shared_ptr<File> file;
+  std::shared_ptr<File> synced_file;
   Offset base;
+  Offset end;
   std::int64_t upto = 0;
   Result<void> done;
   {
@@ -443,6 +459,8 @@ Result<void> Appender::sync() {
     file = tail_.file;
     base = tail_.base;
     upto = tail_.size;
+    end = tail_.next_offset;
+    synced_file = synced_file_;
   }
   {
     const std::lock_guard one_sync(sync_mutex_);
@@ -455,10 +473,12 @@ Result<void> Appender::sync() {
     on_sync_failure(done.error(), {file, base, true, false});
     return done;
   }
-  if (file == tail_.file) {
-    synced_ = true;
-    synced_end_ = std::max(synced_end_, upto);
-  }
+  if (file == tail_.file) synced_end_ = std::max(synced_end_, upto);
+  // If spool.synced was replaced meanwhile, the log may have been truncated below `end`.
+  if (!state_ || (synced_file ? synced_file != synced_file_ : file != tail_.file)) return {};
+  synced_offset_ = std::max(synced_offset_, end);
+  // The records are stored either way: a failure only leaves an older recovery point.
+  if (synced_file) (void)write_synced_end(*synced_file, *state_, end);
   return {};
 }
 
@@ -475,6 +495,7 @@ Result<void> Appender::load_state() {
 Result<void> Appender::store_state(const PartitionState& next, Durability durability) {
   TRY(write_state(env_.fs, place_.dir, next, env_.file_mode, durability));
   state_ = next;
+  state_->checkpoint = next.recovery_point;
   TRY_ASSIGN(state_file_, env_.fs.stat(state_path(place_.dir)));
   return {};
 }
@@ -490,18 +511,29 @@ Result<void> Appender::note_transactions() {
 /// Raises the recovery point to `recovery_point`, never lowers it. Needs the append byte.
 Result<void> Appender::renew_state(Offset recovery_point, Durability durability) {
   TRY_ASSIGN(auto next, read_state(env_.fs, place_.dir));
-  if (!next || next->recovery_point >= recovery_point) return {};
-  next->recovery_point = recovery_point;
+  if (!next || next->checkpoint >= recovery_point) return {};
+  next->recovery_point = std::max(next->recovery_point, recovery_point);
   return store_state(*next, durability);
+}
+
+/// Durably caps the recovery point at `limit`, before offsets from there on are written again.
+Result<void> Appender::lower_recovery_point(Offset limit) {
+  TRY(remove_synced_end(env_.fs, place_.dir));
+  synced_file_.reset();
+  synced_offset_ = Offset(0);
+  if (!state_) return {};
+  PartitionState next = *state_;
+  next.recovery_point = std::min(next.recovery_point, limit);
+  return store_state(next, Durability::kNamed);
 }
 
 Result<void> Appender::close(std::int64_t least_bytes, bool only_then) {
   const std::lock_guard guard(mutex_);
-  if (failed_ || !open_ || !synced_ || !state_ || state_->recovery_point >= began_at_) return {};
-  const Offset point = state_->recovery_point;
+  if (failed_ || !open_ || !state_ || state_->checkpoint >= synced_offset_) return {};
+  const Offset point = state_->checkpoint;
   const std::int64_t from =
       point <= tail_.base ? 0 : position_for(env_.fs, place_.dir, tail_.base, *tail_.file, point);
-  const bool much = began_from_ - from >= least_bytes;
+  const bool much = synced_end_ - from >= least_bytes;
   if (only_then && !much) return {};
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
@@ -510,7 +542,7 @@ Result<void> Appender::close(std::int64_t least_bytes, bool only_then) {
   if (!same) return {};
   Result<void> done;
   if (much) done = indexes_->sync();
-  if (done) done = renew_state(began_at_, Durability::kSynced);
+  if (done) done = renew_state(synced_offset_, Durability::kSynced);
   if (done || done.error().code != Errc::kNoSpace) return done;
   // All records are stored: the next one to open it looks at more of them, that is all.
   env_.notice(place_.name() + ": " + done.error().message());

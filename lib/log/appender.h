@@ -101,12 +101,13 @@ class Appender {
   /// the segment was copied to a new file, which others notice, or the partition is marked so that
   /// the next append of anybody copies it. A sync that fails where append() ends a segment cuts
   /// nothing, for a caller that never syncs has reported what it appended.
+  /// Success advances the recovery point, without a second fsync (see state_file.h).
   [[nodiscard]] Result<void> sync();
 
   static constexpr std::int64_t kMuch = std::int64_t{1} << 20;
-  /// Renews the recovery point, when something was synced, to where this appender began. Leaving it
-  /// out costs time after a power cut, never safety. The indexes are synced with it where that
-  /// spares `least_bytes` of checking; with `only_then` the recovery point is left otherwise.
+  /// Makes the recovery point of the last sync() durable. Leaving it out costs time after a power
+  /// cut, never safety. The indexes are synced with it where that spares `least_bytes` of checking;
+  /// with `only_then` nothing is done otherwise.
   [[nodiscard]] Result<void> close(std::int64_t least_bytes = kMuch, bool only_then = false);
 
   /// Where the log ends; for whoever has called open() or append(), in the thread that appends.
@@ -178,6 +179,8 @@ class Appender {
   [[nodiscard]] Result<void> store_state(const PartitionState& next, Durability durability);
   [[nodiscard]] Result<void> note_transactions();
   [[nodiscard]] Result<void> renew_state(Offset recovery_point, Durability durability);
+  [[nodiscard]] Result<void> lower_recovery_point(Offset limit);
+  void open_synced_file();
 
   LogEnv env_;
   PartitionPlace place_;  ///< config and `dense` change in the thread that appends, the rest stays
@@ -199,11 +202,8 @@ class Appender {
   /// is ours.
   std::int64_t synced_end_ = 0;
   std::int64_t ours_from_ = 0;
-  /// The log end when this appender began, and its place in the segment; what close() renews the
-  /// recovery point to.
-  Offset began_at_;
-  std::int64_t began_from_ = 0;
-  bool synced_ = false;
+  Offset synced_offset_;               ///< the log end that the last successful sync() covered
+  std::shared_ptr<File> synced_file_;  ///< spool.synced; null if it could not be opened
 
   bool expire_due_ = false;               ///< a segment ended, or it is time to look
   bool compact_due_ = false;              ///< a segment ended

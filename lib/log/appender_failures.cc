@@ -69,8 +69,10 @@ Result<bool> Appender::cut_unsynced() {
   std::array<std::byte, kBatchHeaderBytes> raw{};
   TRY_ASSIGN(const std::size_t got, tail_.file->read_at(raw, synced_end_));
   const Offset first = BatchHeader::decode(raw.data()).base_offset;
+  TRY(load_state());
   // Others may have synced it, and reported what they appended behind.
   if (got < raw.size() || !state_ || first < state_->recovery_point) return false;
+  TRY(lower_recovery_point(first));  // another process may be about to record a later one
   // Readers may have seen what goes: its offsets come again under another epoch.
   TRY_ASSIGN(auto epochs, read_epochs(env_.fs, place_.dir));
   while (!epochs.empty() && epochs.back().start >= first)
@@ -120,9 +122,7 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
   if (place_.replicated) {
     env_.notice(fmt::format("'{}' lost offsets {} to {}: they come again from another replica",
                             path, end.value(), point.value() - 1));
-    PartitionState next = *state_;
-    next.recovery_point = end;
-    return store_state(next, Durability::kNamed);
+    return lower_recovery_point(end);
   }
   if (!tail_.cut) {  // else it has risen already
     epoch_ += 1;

@@ -32,7 +32,10 @@ Result<void> Appender::cut_back(Offset end) {
   TRY(refresh(byte));
   if (end >= tail_.next_offset) return {};
   TRY(cut_files(end, true));
-  return open_again();
+  TRY(open_again());
+  // Truncation synced what is left. A failure only leaves an older recovery point.
+  if (synced_file_) (void)write_synced_end(*synced_file_, *state_, tail_.next_offset);
+  return {};
 }
 
 Result<void> Appender::begin_anew(Offset start, bool keep) {
@@ -56,11 +59,11 @@ Result<void> Appender::cut_files(Offset end, bool keep) {
   // In this order: a log that is longer than these say is cut again, one that is shorter would have
   // lost something.
   TRY(load_state());
-  if (state_ && state_->recovery_point > end) {
-    PartitionState next = *state_;
-    next.recovery_point = end;
-    TRY(store_state(next, Durability::kNamed));
-  }
+  // The log will end below `end` if that is inside a batch or a gap, but not below its segment.
+  TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
+  const auto after = std::ranges::upper_bound(files.segments, end);
+  open_ = false;
+  TRY(lower_recovery_point(after == files.segments.begin() ? end : *(after - 1)));
   // What comes there next was never compacted.
   TRY_ASSIGN(const auto compacted,
              checkpoint_offset(env_.fs, join_path(env_.root, kCleanerCheckpoint), place_.topic,
@@ -72,7 +75,6 @@ Result<void> Appender::cut_files(Offset end, bool keep) {
   while (epochs.size() > 1 && epochs.back().start >= end)
     epochs.pop_back();
   TRY(write_epochs(env_.fs, place_.dir, epochs, env_.file_mode));
-  open_ = false;
   TRY(remove_segments_behind(end, keep));
   TRY(cut_segment(end, keep));
   tail_ = Tail{};

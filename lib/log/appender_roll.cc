@@ -136,9 +136,6 @@ Result<void> Appender::begin_segment(Offset base) {
   indexes_ = std::move(indexes);
   segment_first_timestamp_ = kNoTimestamp;
   synced_end_ = ours_from_ = 0;
-  began_at_ = base;
-  began_from_ = 0;
-  synced_ = false;
   return {};
 }
 

@@ -244,8 +244,12 @@ Result<Offset> Cursor::promised_end() {
   if (!folder && folder.error().code == Errc::kNotFound) return Offset(0);  // found out elsewhere
   if (!folder) return fail(folder.error());
   TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
-  // Of a copy nothing is known: what came later may not have been copied.
-  return state && state->same_folder(*folder) ? state->recovery_point : Offset(0);
+  if (!state) return Offset(0);
+  if (state->same_folder(*folder)) return state->recovery_point;
+  // A copy taken during writes may stop short of its recovery point, but not at a damaged batch.
+  if (!reader_) return Offset(0);
+  TRY_ASSIGN(const bool incomplete, is_incomplete_batch(reader_->file(), reader_->position()));
+  return incomplete ? Offset(0) : state->trusted_point();
 }
 
 /// The log ends here; whether it may.

@@ -249,6 +249,17 @@ Result<std::optional<FoundBatch>> find_behind(File& file, std::int64_t at, const
   return runs.empty() ? first : std::optional(first_in_order(runs, at, sought));
 }
 
+Result<bool> is_incomplete_batch(File& file, std::int64_t at) {
+  TRY_ASSIGN(const FileStat st, file.stat());
+  if (st.size - at < kHeaderSize) return true;
+  TRY_ASSIGN(const auto header, damaged_header(file, at));
+  if (!header || at + header->size() <= st.size) return false;
+  // If the CRC matches what is there, the length field is what is damaged.
+  RunningCrc crc(file, at + static_cast<std::int64_t>(batch_field::kAttributes));
+  TRY_ASSIGN(const std::uint32_t actual, crc.upto(st.size));
+  return actual != header->crc;
+}
+
 bool offset_grown(const std::shared_ptr<File>& file, const BatchHeader& header, std::int64_t end,
                   Offset due, Bytes ahead) {
   if (header.base_offset <= due) return false;

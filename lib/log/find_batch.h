@@ -34,6 +34,10 @@ struct Sought {
                                                             const Sought& sought, bool was_on_disk,
                                                             std::int64_t* ordered_to = nullptr);
 
+/// Whether the bytes from `at` to the end of the file are only the beginning of a batch, as in a
+/// copy taken during a write. False for a batch that is all there and damaged.
+[[nodiscard]] Result<bool> is_incomplete_batch(File& file, std::int64_t at);
+
 /// A base offset is outside of the batch's CRC, and one that a flipped bit made greater looks as if
 /// there was a gap in front of it. Whether that is so with a whole batch that ends at `end`, where
 /// `due` was due: then the batch behind it has a lesser offset, with room for this one before it.

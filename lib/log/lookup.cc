@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "log/checkpoint.h"
+#include "log/find_batch.h"
 #include "log/index_file.h"
 #include "log/segment_indexes.h"
 #include "log/state_file.h"
@@ -54,7 +55,11 @@ Result<std::optional<Offset>> end_after_recovery(const LogEnv& env, const Partit
                              .rot_below = point,
                              .still_dense = place.still_dense},
                             [&](std::int64_t, const BatchView&) { return env.go_on(); }, {}));
-    if (end.next_offset < point) return std::optional<Offset>();
+    if (end.next_offset < point) {
+      // Damage below the recovery point is kept, and its offsets stay taken.
+      TRY_ASSIGN(const bool incomplete, is_incomplete_batch(reader.file(), end.size));
+      return incomplete || segment + 1 != segments.end() ? std::nullopt : std::optional(point);
+    }
     const auto next = segment + 1;
     const bool ends = end.bytes_left || next == segments.end() || *next < end.next_offset ||
                       (*next != end.next_offset && place.dense_now());

@@ -11,7 +11,7 @@
 namespace spool {
 
 /// What is wrong with the records of a whole batch; empty when nothing is. `scratch` is for what
-/// is decompressed.
+/// is decompressed. Exceeding the decompression limit is not a flaw.
 [[nodiscard]] std::string records_flaw(const BatchView& batch, Decompressor& decompressor,
                                        Buffer& scratch);
 

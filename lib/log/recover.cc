@@ -110,8 +110,9 @@ Result<void> cut(const LogEnv& env, const PartitionPlace& place, const std::vect
   tail.cut = true;
   env.notice(fmt::format(
       "{}: the last {} bytes, from offset {} on, do not read as a whole: cut, and saved "
-      "in '{}'",
-      place.name(), saved_size, tail.next_offset.value(), saved));
+      "in '{}'{}",
+      place.name(), saved_size, tail.next_offset.value(), saved,
+      place.replicated ? "" : "; 'spool topics repair' salvages any intact batches in it"));
   return {};
 }
 
@@ -179,8 +180,9 @@ Result<void> pass_whole(const LogEnv& env, const PartitionPlace& place,
 
 /// Checks one segment from `from` (or its base) to its end; `tail` becomes its end and keeps the
 /// epoch. True when it ends in bytes that are no whole batch.
-Result<bool> check_segment(const LogEnv& env, const PartitionPlace& place, Offset base, Offset from,
-                           std::optional<SegmentIndexes>& indexes, Tail& tail, Meter& meter) {
+Result<bool> check_segment(const LogEnv& env, const PartitionPlace& place, Offset base,
+                           const RecoveryStart& from, std::optional<SegmentIndexes>& indexes,
+                           Tail& tail, Meter& meter) {
   const Epoch epoch = tail.epoch;
   const bool transactional = tail.transactional;
   tail = Tail{};
@@ -193,14 +195,16 @@ Result<bool> check_segment(const LogEnv& env, const PartitionPlace& place, Offse
   const auto starts =
       RangeChecks::starts(env.fs, segment_path(place.dir, base, kIndexSuffix), st.size);
   TRY_ASSIGN(SegmentIndexes opened, open_indexes(env, place, tail));
-  TRY(opened.distrust_behind(from));
+  TRY(opened.distrust_behind(from.indexed));
   tail.size = opened.resume_position();
   meter.add(tail.size);
   indexes = std::move(opened);
   std::optional<Offset> expected = tail.size == 0 ? std::optional(tail.next_offset) : std::nullopt;
   if (starts) TRY(pass_whole(env, place, *starts, expected, *indexes, tail, meter));
-  const WalkRules rules{
-      .dense = place.dense, .pass_rot = false, .rot_below = from, .still_dense = place.still_dense};
+  const WalkRules rules{.dense = place.dense,
+                        .pass_rot = false,
+                        .rot_below = from.recovery_point,
+                        .still_dense = place.still_dense};
   return walk(env, place, rules, expected, *indexes, tail, &meter);
 }
 
@@ -232,11 +236,11 @@ Result<Tail> scan_tail(const LogEnv& env, const PartitionPlace& place, Offset ba
 }
 
 Result<Tail> recover_from(const LogEnv& env, const PartitionPlace& place,
-                          const PartitionFiles& files, Offset recovery_point,
+                          const PartitionFiles& files, RecoveryStart start,
                           std::optional<SegmentIndexes>& indexes) {
   CHECK(!files.segments.empty());
   const auto end = files.segments.end();
-  auto segment = std::upper_bound(files.segments.begin(), end, recovery_point);
+  auto segment = std::upper_bound(files.segments.begin(), end, start.indexed);
   if (segment != files.segments.begin()) --segment;
   Meter meter(env, place);
   if (env.checking) {
@@ -247,17 +251,22 @@ Result<Tail> recover_from(const LogEnv& env, const PartitionPlace& place,
   }
   Tail tail;
   for (;;) {
-    TRY_ASSIGN(bool torn,
-               check_segment(env, place, *segment, recovery_point, indexes, tail, meter));
+    TRY_ASSIGN(bool torn, check_segment(env, place, *segment, start, indexes, tail, meter));
     const auto next = segment + 1;
-    if (next == end && tail.next_offset < recovery_point && recovery_point > *segment) {
+    const bool ends_early = tail.next_offset < start.recovery_point;
+    if (next == end && ends_early && start.indexed > *segment) {
       // Beyond the log end (a copy made under writers): the last segment is checked from its base.
-      recovery_point = *segment;
+      start.indexed = *segment;
       continue;
+    }
+    if (torn && ends_early && start.keep_damaged_end) {
+      TRY_ASSIGN(const bool incomplete, is_incomplete_batch(*tail.file, tail.size));
+      tail.damaged_end = !start.copied || !incomplete;
     }
     if (!torn && next != end)
       torn = *next < tail.next_offset || (*next > tail.next_offset && place.dense_now());
-    if (torn) {
+    const bool all_synced = next != end && *next <= start.recovery_point;
+    if (torn && !tail.damaged_end && !all_synced) {
       TRY(cut(env, place, {next, end}, tail));
       TRY(drop_snapshots(env, place, files, tail.next_offset));
       break;

@@ -35,6 +35,15 @@ struct Tail {
   bool rot = false;            ///< damage was met and kept
   bool transactional = false;  ///< a transactional batch was met
   bool cut = false;            ///< bytes were cut
+  bool damaged_end = false;    ///< damage below the recovery point follows `size`, and was kept
+};
+
+/// What is known about a log before it is recovered.
+struct RecoveryStart {
+  Offset recovery_point;
+  Offset indexed;                 ///< index entries below this are kept; at most the recovery point
+  bool copied = false;            ///< the folder is a copy, which may end before the recovery point
+  bool keep_damaged_end = false;  ///< false where other replicas, or Kafka, decide on the log end
 };
 
 /// Scans the last segment from its last index entry. For a partition in the same life. A bad end is
@@ -44,10 +53,11 @@ struct Tail {
                                      Offset recovery_point, SegmentIndexes& indexes,
                                      std::shared_ptr<File> file);
 
-/// Checks everything from `recovery_point` on, cuts at the first bad batch, syncs what it kept.
+/// Checks everything from `start` on, truncates at the first bad batch at or beyond the recovery
+/// point, and syncs what it kept.
 /// `files` must hold at least one segment. Needs the append byte.
 [[nodiscard]] Result<Tail> recover_from(const LogEnv& env, const PartitionPlace& place,
-                                        const PartitionFiles& files, Offset recovery_point,
+                                        const PartitionFiles& files, RecoveryStart start,
                                         std::optional<SegmentIndexes>& indexes);
 
 /// Where bytes that are cut at `offset` are kept.

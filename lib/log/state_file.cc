@@ -1,6 +1,7 @@
 #include "log/state_file.h"
 
 #include <array>
+#include <charconv>
 #include <cstdio>
 
 #include <fmt/format.h>
@@ -32,11 +33,28 @@ std::optional<PartitionState> parse(const std::string& body) {
   s.boot_id = boot.data();
   s.device = device;
   s.inode = inode;
-  s.recovery_point = Offset(point);
+  s.recovery_point = s.checkpoint = Offset(point);
   s.plain = plain == 1;
   s.suspect = suspect == 1;
   s.suspect_from = Offset(suspect_from);
   return s;
+}
+
+std::string synced_text(const PartitionState& state, Offset end) {
+  return with_checksum(fmt::format("spool synced 1\nfolder {:020} {:020}\nrecovery-point {:020}\n",
+                                   state.device, state.inode, end.value()));
+}
+
+/// The offset in spool.synced; 0 if the file is unreadable, torn or from another folder.
+Offset read_synced_end(File& file, const PartitionState& state) {
+  constexpr std::size_t kFileBytes = 122;
+  constexpr std::size_t kOffsetAt = 79;
+  std::array<std::byte, kFileBytes> raw{};
+  if (!file.read_at(raw, 0)) return Offset(0);
+  const std::string_view text = as_text(Bytes(raw));
+  std::int64_t end = 0;
+  std::from_chars(text.data() + kOffsetAt, text.data() + text.size(), end);
+  return Offset(text == synced_text(state, Offset(end)) ? end : 0);
 }
 
 }  // namespace
@@ -57,7 +75,13 @@ Result<std::optional<PartitionState>> read_state(Fs& fs, const std::string& dir)
       version > kVersion)  // NOLINT(cert-err34-c)
     return fail(Errc::kUnsupported, fmt::format("'{}' has version {}; this spool knows up to {}",
                                                 path, version, kVersion));
-  return parse(std::string(*body));
+  auto state = parse(std::string(*body));
+  if (!state) return state;
+  const auto synced = fs.open(join_path(dir, kSyncedFile), OpenMode::kRead, 0);
+  if (!synced && synced.error().code != Errc::kNotFound) return fail(synced.error());
+  if (synced)
+    state->recovery_point = std::max(state->recovery_point, read_synced_end(**synced, *state));
+  return state;
 }
 
 Result<void> write_state(Fs& fs, const std::string& dir, const PartitionState& state,
@@ -67,6 +91,17 @@ Result<void> write_state(Fs& fs, const std::string& dir, const PartitionState& s
       state.boot_id, state.device, state.inode, state.recovery_point.value(), state.plain ? 1 : 0,
       state.suspect ? fmt::format("1 {}", state.suspect_from.value()) : std::string("0")));
   return replace_file(fs, state_path(dir), text, mode, durability);
+}
+
+Result<void> write_synced_end(File& file, const PartitionState& state, Offset end) {
+  if (end <= state.recovery_point || end <= read_synced_end(file, state)) return {};
+  return file.write_at(as_bytes(synced_text(state, end)), 0);
+}
+
+Result<void> remove_synced_end(Fs& fs, const std::string& dir) {
+  auto removed = fs.unlink(join_path(dir, kSyncedFile));
+  if (!removed && removed.error().code == Errc::kNotFound) return {};
+  return removed;
 }
 
 }  // namespace spool

@@ -8,6 +8,7 @@
 #include "log/appender.h"
 #include "log/batch_reader.h"
 #include "log/checkpoint.h"
+#include "log/find_batch.h"
 #include "log/records_flaw.h"
 #include "log/state_file.h"
 #include "log/transactions.h"
@@ -33,6 +34,7 @@ bool is_segment_file(std::string_view name) {
 /// What a file of this name is, when it is not one that is checked by itself; empty otherwise.
 std::string leftover(std::string_view name) {
   if (name.starts_with("spool.cut-")) return "bytes that recovery or repair took out and kept";
+  if (name.starts_with("spool.salvaged-")) return "truncated bytes that repair has salvaged";
   if (name.starts_with("spool.bad-")) return "a damaged file that repair replaced and kept";
   if (name == "spool.upkeep") return "why the last compaction came to nothing";
   if (name.ends_with(".tmp")) return "left by a process that died while it wrote a file";
@@ -57,6 +59,7 @@ Result<void> PartitionCheck::begin() {
   auto entries = env_.fs.list(place_.dir);
   if (!entries && entries.error().code == Errc::kNotFound) return {};
   if (!entries) return fail(entries.error());
+  TRY(check_state());  // first: a later recovery point could be in a segment that is not listed
   TRY_ASSIGN(files_, list_partition(env_.fs, place_.dir));
   check_names(*entries);
   for (const DirEntry& e : *entries) {
@@ -68,7 +71,6 @@ Result<void> PartitionCheck::begin() {
       TRY(check_batches(path(e.name), "a snapshot of metadata", true));
   }
   TRY(check_metadata());
-  TRY(check_state());
   TRY(check_snapshots());
   reports_.resize(files_.segments.size());
   for (const Offset base : files_.segments) {
@@ -87,7 +89,7 @@ void PartitionCheck::check_names(const std::vector<DirEntry>& entries) {
       continue;
     }
     if (e.name == kEpochFile || e.name == kMetadataFile || e.name == kStateFile) continue;
-    if (e.name.ends_with(kCheckpointSuffix)) continue;
+    if (e.name == kSyncedFile || e.name.ends_with(kCheckpointSuffix)) continue;
     if (!is_segment_file(e.name)) {
       const std::string what = leftover(e.name);
       findings_.push_back(
@@ -181,7 +183,9 @@ Result<void> PartitionCheck::check_state() {
   same_life_ = folder && boot && (*state)->same_life(*boot, *folder);
   plain_ = (*state)->plain;
   // A copy made under writers may have a state that is newer than its log.
-  if (same_life_ && (*state)->recovery_point > known_end_) {
+  const bool original = same_life_ || (place_.ours && folder && (*state)->same_folder(*folder));
+  if (place_.ours && !original) copied_end_ = (*state)->trusted_point();
+  if (original && (*state)->recovery_point > known_end_) {
     known_end_ = (*state)->recovery_point;
     known_by_ = kStateFile;
   }
@@ -335,6 +339,13 @@ void PartitionCheck::check_last_batch() {
 /// Whether the log reaches as far as is known of it.
 void PartitionCheck::check_end() {
   SegmentReport& r = reports_.back();
+  if (r.tail && copied_end_ > known_end_) {
+    const auto log = env_.fs.open(r.log_path, OpenMode::kRead, 0);
+    if (log && !is_incomplete_batch(**log, r.tail->position).value_or(true)) {
+      known_end_ = copied_end_;
+      known_by_ = kStateFile;
+    }
+  }
   if (r.gone || r.next_offset >= known_end_) return;
   const std::string why = fmt::format("'{}' says that everything below offset {} was on disk",
                                       known_by_, known_end_.value());
@@ -348,8 +359,7 @@ void PartitionCheck::check_end() {
       damage_at(r.log_path, r.bytes, r.next_offset, known_end_ - 1,
                 fmt::format("the log ends at offset {}, and {}", r.next_offset.value(), why));
   // A copy made under writers looks like this; and a broker's checkpoint has no checksum.
-  if ((!same_life_ && !facts_.clean_stop) || known_by_ == kRecoveryPoints)
-    f.kind = Finding::Kind::kNote;
+  if (known_by_ == kRecoveryPoints) f.kind = Finding::Kind::kNote;
   r.findings.push_back(std::move(f));
 }
 

@@ -102,6 +102,7 @@ class PartitionCheck {
   const PartitionFacts facts_;
   const std::function<void(int)> wait_;
   PartitionFiles files_;
+  Offset copied_end_{0};    ///< the recovery point of a copy, whose log may end before it
   bool same_life_ = false;  ///< spool.state is of this boot and folder
   bool plain_ = false;      ///< spool.state says that there never was a transaction
   Offset known_end_{0};     ///< everything below was on disk once

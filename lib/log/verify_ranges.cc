@@ -4,6 +4,7 @@
 
 #include "log/batch_reader.h"
 #include "log/index_file.h"
+#include "log/lookup.h"
 #include "log/records_flaw.h"
 
 namespace spool {
@@ -20,7 +21,9 @@ constexpr std::size_t kRangeKeep = std::size_t{4} << 20;
 CheckedBatch check_records(const BatchView& batch, std::int64_t position,
                            Decompressor& decompressor, Buffer& scratch, std::string& flaw) {
   CheckedBatch out{batch.header, position, std::nullopt};
-  flaw = records_flaw(batch, decompressor, scratch);
+  auto checked = records_flaw(batch, decompressor, scratch, kDecompressedBytesMax);
+  out.too_large = !checked;
+  flaw = std::move(checked).value_or("");
   scratch.shrink(kRangeKeep);
   if (batch.header.control() && batch.header.count > 0)
     if (const auto type = control_type(batch)) out.control = *type;

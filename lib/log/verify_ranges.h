@@ -24,6 +24,7 @@ struct CheckedBatch {
   BatchHeader header;
   std::int64_t position = 0;
   std::optional<std::int16_t> control;  ///< type of a control batch that has a record
+  bool too_large = false;  ///< exceeds the decompression limit: its records were not checked
 };
 
 /// Whole batches in a row; `end` is behind the last one. What follows there, up to the next range,

@@ -271,6 +271,10 @@ Result<void> SegmentWalk::on_batch(const CheckedBatch& batch, std::string flaw) 
   }
   out_.transactional = out_.transactional || h.transactional();
   if (!flaw.empty()) bad(batch.position, h.base_offset, h.last_offset(), std::move(flaw));
+  if (batch.too_large)
+    out_.findings.push_back(
+        {Finding::Kind::kNote, out_.log_path, batch.position, h.base_offset, h.last_offset(),
+         "the batch exceeds the decompression limit; only its CRC was checked"});
   progress_.records += h.count;
   return indexes_->note({h, batch.position, batch.control});
 }

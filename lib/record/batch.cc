@@ -56,6 +56,9 @@ Result<RecordIterator> open_records(const BatchView& batch, Decompressor& decomp
   if (h.codec() != Codec::kNone && h.count > 0) {
     auto done = decompressor.decompress(h.codec(), block, bytes_max, scratch);
     // Whatever keeps a stored batch from being opened is damage to who reads it.
+    if (!done && done.error().code == Errc::kTooLarge)
+      return fail(Errc::kCorrupt, "its CRC is valid, but it exceeds spool's decompression limit: " +
+                                      done.error().message());
     if (!done) return fail(Errc::kCorrupt, done.error().message());
     block = scratch.bytes();
   } else if (h.count == 0) {

@@ -14,7 +14,7 @@ namespace {
 
 /// For files that are open for a moment, and for clients that come.
 constexpr int kKeptMax = 64;
-/// One use takes fewer: a partition has three files open, and a few more while it is opened.
+/// One use takes fewer: a partition has four files open, and a few more while it is opened.
 constexpr int kForEachUse = 8;
 /// Who reads asks thousands of times, and to count takes a while. Who closes some counts anew.
 constexpr int kUsesWhenFew = 1000;

@@ -19,8 +19,8 @@ using kafka::TxnState;
 namespace {
 
 constexpr std::string_view kOwnIds = "spool-local-";
-/// A partition has a log and two indexes open; the rest is for everything else.
-constexpr std::size_t kFilesEach = 3;
+/// A partition has a log, two indexes and spool.synced open; the rest is for everything else.
+constexpr std::size_t kFilesEach = 4;
 constexpr std::size_t kOtherFiles = 64;
 constexpr std::size_t kOpenMax = 256;
 

@@ -28,12 +28,12 @@ run spool consume t -o 3
 expect_ok
 expect_out 'record 4\nrecord 5\n'
 
-printf 'record 6\n' | spool produce t 2>err
+printf 'record 6\n' | spool produce t --fsync never 2>err
 run spool consume t --skip-damaged
 expect_status 6
 expect_out 'record 1\nrecord 2\nrecord 4\nrecord 5\nrecord 6\n'
 
-# The last batch broken: a torn tail, for nothing whole follows. Not there for readers; the next
+# The last batch broken, and never synced: a torn tail. Not there for readers; the next
 # appender cuts it, says so and keeps a copy.
 printf X | dd of="$log" bs=1 seek=$((6 * batch - 4)) conv=notrunc 2>/dev/null
 run spool consume t -o 3

@@ -77,15 +77,15 @@ truncate -s $((2 * size)) "$log"
 run spool consume t -F '%o\n'
 expect_status 6
 expect_out '0\n1\n'
-expect_err_has "$log" "byte $((2 * size))" 'offsets 2 to 3 do not read'
+expect_err_has "$log" "byte $((2 * size))" 'offsets 2 to 4 do not read'
 echo new >in
 run spool produce t --report <in
 expect_status 0
-expect_out '0 4\n'
-expect_err_has "$log" 'offsets 2 to 3' 'gone'
+expect_out '0 5\n'
+expect_err_has "$log" 'offsets 2 to 4' 'gone'
 run spool consume t --skip-damaged -F '%o %v\n'
 expect_status 6
-expect_out '0 record 0\n1 record 1\n4 new\n'
-run spool consume t -o 4
+expect_out '0 record 0\n1 record 1\n5 new\n'
+run spool consume t -o 5
 expect_ok
 expect_out 'new\n'

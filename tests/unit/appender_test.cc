@@ -45,7 +45,7 @@ TEST_F(AppenderTest, ANewFolderHoldsWhatKafkaPutsThere) {
   EXPECT_EQ(names_in(folder()),
             (std::vector<std::string>{"00000000000000000000.index", "00000000000000000000.log",
                                       "00000000000000000000.timeindex", "leader-epoch-checkpoint",
-                                      "partition.metadata", "spool.state"}));
+                                      "partition.metadata", "spool.state", "spool.synced"}));
   EXPECT_EQ(slurp(file("leader-epoch-checkpoint")), "0\n1\n0 0\n");
   EXPECT_EQ(slurp(file("partition.metadata")), "version: 0\ntopic_id: " + t.id->text());
   EXPECT_EQ(state().recovery_point, Offset(0));
@@ -317,30 +317,29 @@ TEST_F(AppenderTest, AFolderHalfMadeIsFinished) {
   }
 }
 
-TEST_F(AppenderTest, RecoveryPointRisesToWhereTheAppenderBeganAndNeverFalls) {
+TEST_F(AppenderTest, RecoveryPointRisesToTheSyncedEndAndNeverFalls) {
   auto p = new_process();
   (void)p->create("t");
   auto first = p->appender("t");
   must(append(*first, {"a", "b"}));
   must(first->sync());
   must(first->close(0));
-  EXPECT_EQ(state().recovery_point, Offset(0));
+  EXPECT_EQ(state().checkpoint, Offset(2));
   auto late = p->appender("t");
   must(late->open());  // began at 2
   auto later = p->appender("t");
   must(append(*later, {"c"}));
   must(later->sync());
   must(later->close(0));
-  EXPECT_EQ(state().recovery_point, Offset(2));
+  EXPECT_EQ(state().checkpoint, Offset(3));
   auto latest = p->appender("t");
   must(append(*latest, {"d"}));
   must(latest->sync());
   must(latest->close(0));
-  EXPECT_EQ(state().recovery_point, Offset(3));
-  must(append(*late, {"e"}));
+  EXPECT_EQ(state().checkpoint, Offset(4));
   must(late->sync());
   must(late->close(0));
-  EXPECT_EQ(state().recovery_point, Offset(3)) << "lowered by an appender that began before";
+  EXPECT_EQ(state().recovery_point, Offset(4)) << "lowered by an appender that began before";
 }
 
 // Each record by a process of its own would cost two syncs more.
@@ -356,8 +355,57 @@ TEST_F(AppenderTest, ARecoveryPointThatSparesLittleSyncsNoIndexes) {
     must(a->close());
     fs.heal();
     EXPECT_EQ(fs.fired(), 0);
-    EXPECT_EQ(state().recovery_point, Offset(n - 1));
+    EXPECT_EQ(state().recovery_point, Offset(n));
   }
+}
+
+TEST_F(AppenderTest, EverySyncAdvancesTheRecoveryPointWithOneFsync) {
+  FaultFs fs;
+  auto p = new_process(fs);
+  (void)p->create("t");
+  auto a = p->appender("t");
+  for (int n = 1; n <= 3; ++n) {
+    must(append(*a, {"a"}));
+    EXPECT_EQ(state().recovery_point, Offset(n - 1));
+    fs.plan({Call::kSync, 2, EIO, true, ""});
+    must(a->sync());
+    EXPECT_EQ(fs.fired(), 0);
+    fs.heal();
+    EXPECT_EQ(state().recovery_point, Offset(n));
+  }
+  must(append(*a, {"not synced"}));
+  must(a->close());
+  EXPECT_EQ(state().recovery_point, Offset(3));
+}
+
+TEST_F(AppenderTest, SyncedFileHasAFixedFormatAndIsIgnoredWhenTorn) {
+  auto p = new_process();
+  (void)p->create("t");
+  must(p->appender("t")->open());
+  must(write_state(posix_fs(), folder(), {"boot", 1, 2, Offset(3)}, 0600, Durability::kNone));
+  const std::string text = with_checksum(
+      "spool synced 1\nfolder 00000000000000000001 00000000000000000002\n"
+      "recovery-point 00000000000000000007\n");
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    spew(file(kSyncedFile), text);
+    EXPECT_EQ(state().recovery_point, Offset(7));
+    flip_bit(file(kSyncedFile), at);
+    EXPECT_EQ(state().recovery_point, Offset(3)) << at;
+  }
+}
+
+TEST_F(AppenderTest, ALateSyncDoesNotRaiseTheRecoveryPointOfATruncatedLog) {
+  auto p = new_process();
+  (void)p->create("t");
+  auto stale = p->appender("t");
+  must(append(*stale, {"a"}));
+  must(append(*stale, {"b", "c"}));
+  must(stale->sync());
+  must(append(*stale, {"d"}));
+  must(p->appender("t")->cut_back(Offset(2)));
+  must(stale->sync());
+  must(stale->close());
+  EXPECT_EQ(state().recovery_point, Offset(1));
 }
 
 TEST_F(AppenderTest, RecoveryPointStaysWithoutASync) {

@@ -202,7 +202,8 @@ TEST_F(FailedSync, ACutGoesByWhatWasSyncedSinceItLookedAgain) {
   must(a->sync());
   must(append(*a, {std::string(500, 'x')}));
   must(b->open());
-  must(b->sync());  // covers what a appended
+  must(b->sync());              // covers what a appended
+  spew(file(kSyncedFile), "");  // but is not recorded
   fail_next_sync(fs);
   EXPECT_FALSE(a->sync());  // and is cut all the same
   must(append(*b, {std::string(900, 'b')}));

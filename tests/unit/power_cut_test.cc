@@ -124,8 +124,20 @@ TEST_F(PowerCut, ARecoveryPointBehindTheEndMeansTheLastSegment) {
   another_boot(1000);
   auto p = new_process();
   EXPECT_EQ(must(append(*p->appender("t"), {"new"})).base, Offset(1000));
-  EXPECT_TRUE(exists(file("spool.cut-12")));
+  EXPECT_FALSE(exists(file("spool.cut-12"))) << "damage below the recovery point was truncated";
   EXPECT_EQ(state().recovery_point, Offset(1000));
+}
+
+TEST_F(PowerCut, ADamagedLastBatchThatWasSyncedIsKept) {
+  fill();
+  flip_bit(log_file(12), batch_starts(log_file(12))[1] + 65);
+  const std::string damaged = slurp(log_file(12));
+  another_boot(16);
+  auto p = new_process();
+  EXPECT_TRUE(p->read("t").error);
+  EXPECT_EQ(must(append(*p->appender("t"), {"new"})).base, Offset(16));
+  EXPECT_EQ(slurp(log_file(12)), damaged);
+  EXPECT_TRUE(p->read("t").error);
 }
 
 TEST_F(PowerCut, ACopyIsCheckedAsAfterAPowerCut) {

@@ -32,6 +32,7 @@ class RecoverRangesThreads : public LogTest {
     PartitionState s = must(read_state(posix_fs(), folder())).value();
     s.boot_id = "00000000-1111-2222-3333-444444444444";
     s.recovery_point = Offset(0);
+    must(remove_synced_end(posix_fs(), folder()));
     must(write_state(posix_fs(), folder(), s, 0600, Durability::kNone));
     saved_ = files();
   }

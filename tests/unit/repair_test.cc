@@ -117,15 +117,15 @@ TEST_F(Repair, AnyFlippedBitOfOursIsMendedOrTakenOut) {
   const auto before = seen_records();
   ASSERT_EQ(before.size(), 36U);
   repair_each_flip(
-      folder(), "t", 0, 7, [](const std::string&, std::size_t) { return false; },
+      folder(), "t", 0, 7, [](const std::string& name, std::size_t) { return name == kSyncedFile; },
       [&] {
         const auto after = seen_records();
         expect_subset(before, after, 3);
-        // Offsets go on behind all that were ever given out, unless the very end was torn.
+        // Offsets go on behind all that were ever given out.
         auto p = new_process();
         auto to = p->appender("t");
         const auto at = must(append(*to, {"more"}, kStart + 99));
-        EXPECT_GE(at.base, Offset(33));
+        EXPECT_GE(at.base, Offset(36));
       });
 }
 

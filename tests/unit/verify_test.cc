@@ -227,7 +227,9 @@ TEST_F(Verify, ABitFlippedAnywhereInAPartitionOfOursIsTold) {
   }
   ASSERT_EQ(texts(check()), std::vector<std::string>{});
   ASSERT_GE(names_in(folder()).size(), 9U);
-  flip_all(root, "t", 0, [](const std::string&, std::size_t) { return false; });
+  // A torn spool.synced is normal after a power cut, and is ignored.
+  flip_all(root, "t", 0,
+           [](const std::string& name, std::size_t) { return name.ends_with(kSyncedFile); });
 }
 
 TEST_F(Verify, ABitFlippedAnywhereInAPartitionOfKafkasIsTold) {
