@@ -182,13 +182,18 @@ target_include_directories(spool_remote SYSTEM PUBLIC ${RDKAFKA_INCLUDE_DIRS})
 target_link_libraries(spool_remote PUBLIC spool_client
   PRIVATE spool_flags fmt::fmt Threads::Threads ${CMAKE_DL_LIBS})
 
+# backend: the interfaces that commands use, for a directory and for a Kafka cluster.
+file(GLOB_RECURSE SPOOL_BACKEND_SOURCES CONFIGURE_DEPENDS src/backend/*.cc)
+add_library(spool_backend STATIC ${SPOOL_BACKEND_SOURCES})
+target_link_libraries(spool_backend PUBLIC spool_remote PRIVATE spool_flags fmt::fmt Threads::Threads)
+
 # cluster: what several servers agree on and how one partition is replicated; pure decisions.
 file(GLOB SPOOL_CLUSTER_SOURCES CONFIGURE_DEPENDS src/cluster/*.cc)
 add_library(spool_cluster STATIC ${SPOOL_CLUSTER_SOURCES})
 target_link_libraries(spool_cluster PUBLIC spool_wire PRIVATE spool_flags fmt::fmt)
 
 # broker: a directory as a Kafka broker.
-file(GLOB SPOOL_BROKER_SOURCES CONFIGURE_DEPENDS src/broker/*.cc)
+file(GLOB_RECURSE SPOOL_BROKER_SOURCES CONFIGURE_DEPENDS src/broker/*.cc)
 add_library(spool_broker STATIC ${SPOOL_BROKER_SOURCES})
 target_link_libraries(spool_broker PUBLIC spool_net spool_cluster spool_quorum
   PRIVATE spool_flags fmt::fmt Threads::Threads)
@@ -196,18 +201,18 @@ spool_precompile(spool_broker <algorithm> <functional> <map> <optional> <string>
   <fmt/format.h> <tl/expected.hpp>)
 
 # cmd: the program; everything but main is a library, so that unit tests reach it.
-file(GLOB SPOOL_CMD_SOURCES CONFIGURE_DEPENDS cmd/*.cc)
+file(GLOB_RECURSE SPOOL_CMD_SOURCES CONFIGURE_DEPENDS cmd/*.cc)
 list(FILTER SPOOL_CMD_SOURCES EXCLUDE REGEX "/main\\.cc$")
 add_library(spool_cmd STATIC ${SPOOL_CMD_SOURCES})
 target_include_directories(spool_cmd PUBLIC cmd)
 target_compile_definitions(spool_cmd PRIVATE SPOOL_VERSION="${PROJECT_VERSION}")
-target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_client spool_remote
+target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_backend
   PRIVATE spool_flags fmt::fmt CLI11::CLI11 simdjson::simdjson date::date Threads::Threads)
 spool_precompile(spool_cmd <algorithm> <functional> <map> <optional> <string> <vector>
   <fmt/format.h> <tl/expected.hpp>)
 add_executable(spool cmd/main.cc)
 target_link_libraries(spool PRIVATE spool_cmd spool_flags)
-spool_fewer_checks(spool_client spool_remote spool_cluster spool_broker spool_cmd)
+spool_fewer_checks(spool_client spool_remote spool_backend spool_cluster spool_broker spool_cmd)
 
 include(GNUInstallDirs)
 install(TARGETS spool RUNTIME)

@@ -8,12 +8,12 @@
 
 #include <fmt/format.h>
 
-#include "cluster.h"
-#include "complete.h"
-#include "context.h"
-#include "help.h"
-#include "hints.h"
-#include "upkeep_process.h"
+#include "cli/cluster.h"
+#include "cli/complete.h"
+#include "cli/context.h"
+#include "cli/help.h"
+#include "cli/hints.h"
+#include "cli/upkeep_process.h"
 
 namespace spool {
 
@@ -89,6 +89,7 @@ std::string unknown_command_hint(const CommandLine& line) {
 int run_program(int argc, char** argv) {
   keep_standard_descriptors();
   raise_file_limit();
+  before_signal_exit = compact_what_was_kept;
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may grow no more is an error like a full disk
   const std::vector<std::string> args(argv + 1, argv + argc);
   if (!args.empty() && args.front() == "__complete")

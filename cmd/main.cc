@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "cli/context.h"
 #include "commands.h"
-#include "context.h"
 
 int main(int argc, char** argv) {
   using spool::Errc;

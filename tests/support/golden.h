@@ -12,7 +12,7 @@
 #include <tuple>
 #include <vector>
 
-#include "encoding.h"
+#include "format/encoding.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

@@ -1,4 +1,4 @@
-#include "batcher.h"
+#include "produce/batcher.h"
 
 #include <mutex>
 

@@ -1,4 +1,4 @@
-#include "commit_rule.h"
+#include "consume/commit_rule.h"
 
 #include <fcntl.h>
 #include <unistd.h>

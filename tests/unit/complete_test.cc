@@ -1,4 +1,4 @@
-#include "complete.h"
+#include "cli/complete.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -10,8 +10,8 @@
 
 #include <gtest/gtest.h>
 
-#include "complete_names.h"
-#include "options.h"
+#include "cli/complete_names.h"
+#include "cli/options.h"
 #include "store/catalogue.h"
 #include "store/topic_config.h"
 #include "support/temp_dir.h"

@@ -1,4 +1,4 @@
-#include "encoding.h"
+#include "format/encoding.h"
 
 #include <random>
 #include <string>
@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "escapes.h"
-#include "utf8.h"
+#include "format/escapes.h"
+#include "format/utf8.h"
 
 namespace spool {
 namespace {

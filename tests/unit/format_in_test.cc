@@ -1,4 +1,4 @@
-#include "format_in.h"
+#include "format/format_in.h"
 
 #include <random>
 #include <string>
@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "format_out.h"
+#include "format/format_out.h"
 
 namespace spool {
 namespace {

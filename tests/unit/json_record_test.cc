@@ -1,4 +1,4 @@
-#include "json_record.h"
+#include "format/json_record.h"
 
 #include <random>
 #include <string>
@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "json_check.h"
-#include "utf8.h"
+#include "format/json_check.h"
+#include "format/utf8.h"
 
 namespace spool {
 namespace {

@@ -1,9 +1,9 @@
-#include "offset_spec.h"
+#include "cli/offset_spec.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "values.h"
+#include "cli/values.h"
 
 namespace spool {
 namespace {

@@ -1,4 +1,4 @@
-#include "pacer.h"
+#include "replay/pacer.h"
 
 #include <limits>
 

@@ -1,4 +1,4 @@
-#include "pattern.h"
+#include "format/pattern.h"
 
 #include <gtest/gtest.h>
 

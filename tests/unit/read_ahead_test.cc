@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "backend/worker.h"
 #include "support/log_fixture.h"
-#include "worker.h"
 
 namespace spool::test {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <gtest/gtest.h>
 
-#include "crew.h"
+#include "cli/crew.h"
 #include "log/state_file.h"
 #include "support/fault_fs.h"
 #include "support/log_fixture.h"

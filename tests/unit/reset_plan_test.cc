@@ -1,4 +1,4 @@
-#include "reset_plan.h"
+#include "reset_offsets/reset_plan.h"
 
 #include <gtest/gtest.h>
 

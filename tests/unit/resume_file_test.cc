@@ -1,13 +1,13 @@
-#include "resume_file.h"
+#include "replay/resume_file.h"
 
 #include <filesystem>
 #include <limits>
 
 #include <gtest/gtest.h>
 
+#include "consume/offsets_file.h"
 #include "io/atomic_file.h"
 #include "io/posix_fs.h"
-#include "offsets_file.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "crew.h"
+#include "cli/crew.h"
 #include "log/records_flaw.h"
 #include "log/verify.h"
 #include "support/log_fixture.h"

@@ -1,0 +1,30 @@
+#pragma once
+/// Texts of --help; those of commands and of the program are declared in options.h.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/options.h"
+
+namespace spool {
+
+/// One action of a command such as `topics`, with what may follow its name: "create", "T...".
+struct ActionDef {
+  std::string_view name;
+  std::string_view synopsis;
+  std::string_view summary;
+};
+
+/// In the order of help; none for a command that has no actions.
+[[nodiscard]] std::vector<ActionDef> actions_of(const CommandDef& command);
+
+/// What the words ask about: the first one an action, with the options that it takes, else the
+/// whole command.
+[[nodiscard]] std::string help_text(const CommandDef& command,
+                                    const std::vector<std::string>& words);
+
+/// `spool help [COMMAND [ACTION]]`. Errc::kUsage for a command that there is not.
+[[nodiscard]] Result<std::string> help_about(const std::vector<std::string>& words);
+
+}  // namespace spool

@@ -1,0 +1,198 @@
+#include "cli/hints.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "base/nearest.h"
+#include "cli/help.h"
+
+namespace spool {
+
+namespace {
+
+/// An option or an action of others, with what is written here.
+struct ForeignWord {
+  std::string_view command;  ///< of ours, behind which it was written; empty: none, or any
+  std::string_view word;
+  std::string_view here;
+};
+
+// What kcat, rpk and Kafka's own scripts take.
+constexpr auto kForeignWords = std::to_array<ForeignWord>({
+    {"topics", "--list", "'spool topics list'"},
+    {"topics", "--create", "'spool topics create TOPIC'"},
+    {"topics", "--describe", "'spool topics describe TOPIC'"},
+    {"topics", "--alter", "'spool topics alter TOPIC'"},
+    {"topics", "--delete", "'spool topics delete TOPIC'"},
+    {"topics", "--topic", "a word, as in 'spool topics describe TOPIC'"},
+    {"topics", "-t", "a word, as in 'spool topics describe TOPIC'"},
+    {"topics", "--entity-name", "a word, as in 'spool topics describe TOPIC'"},
+    {"topics", "--entity-type", "not said: 'spool topics' is about topics"},
+    {"topics", "--add-config", "-c K=V"},
+    {"topics", "--time", "--at TIME, or start, or end"},
+    {"topics", "--topic-partitions", "-p LIST, behind the topic"},
+    {"topics", "--exclude-internal", "what is done without --internal"},
+    {"topics", "--exclude-internal-topics", "what is done without --internal"},
+    {"topics", "add-partitions", "'spool topics alter TOPIC -p N'"},
+    {"topics", "alter-config", "'spool topics alter TOPIC -c K=V'"},
+    {"topics", "trim-prefix", "'spool topics trim TOPIC -o N'"},
+    {"groups", "--list", "'spool groups list'"},
+    {"groups", "--describe", "'spool groups describe GROUP'"},
+    {"groups", "--delete", "'spool groups delete GROUP'"},
+    {"groups", "--delete-offsets", "'spool groups delete-offsets GROUP -t TOPIC'"},
+    {"groups", "--reset-offsets", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--group", "a word, as in 'spool groups describe GROUP'"},
+    {"groups", "-g", "a word, as in 'spool groups describe GROUP'"},
+    {"groups", "offset-delete", "'spool groups delete-offsets GROUP -t TOPIC'"},
+    {"groups", "--to-earliest", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--to-latest", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--to-offset", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--to-datetime", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--to-current", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--shift-by", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--by-duration", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--from-file", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--all-topics", "'spool reset-offsets -g GROUP'"},
+    {"groups", "--execute", "'spool reset-offsets -g GROUP'"},
+    {"groups", "seek", "'spool reset-offsets -g GROUP'"},
+    {"produce", "-P", "what 'spool produce' does without it"},
+    {"produce", "-f", "-F FMT, or -J for JSON"},
+    {"produce", "--line-reader", "-F FMT, or -J for JSON"},
+    {"produce", "--reader-property", "-K S for keys, -F FMT for more"},
+    {"produce", "--batch-size", "--batch-bytes N"},
+    {"produce", "--max-partition-memory-bytes", "--batch-bytes N"},
+    {"produce", "--message-send-max-retries", "-X retries=N"},
+    {"produce", "--request-timeout-ms", "-X request.timeout.ms=N"},
+    {"produce", "--retry-backoff-ms", "-X retry.backoff.ms=N"},
+    {"produce", "--metadata-expiry-ms", "-X metadata.max.age.ms=N"},
+    {"produce", "--socket-buffer-size", "-X socket.send.buffer.bytes=N"},
+    {"produce", "--max-memory-bytes", "-X queue.buffering.max.kbytes=N"},
+    {"produce", "--sync", "--fsync record in a directory, --linger 0 on a cluster"},
+    {"produce", "--producer-property", "-X K=V"},
+    {"produce", "--producer.config", "--command-config FILE"},
+    {"produce", "--compression-codec", "-z CODEC"},
+    {"produce", "--request-required-acks", "--acks N"},
+    {"consume", "-C", "what 'spool consume' does without it"},
+    {"consume", "-G", "'spool consume TOPIC -g GROUP'"},
+    {"consume", "--consumer-property", "-X K=V"},
+    {"consume", "--consumer.config", "--command-config FILE"},
+    {"consume", "--include", "'spool consume $(spool topics list --regex RE)'"},
+    {"consume", "--whitelist", "'spool consume $(spool topics list --regex RE)'"},
+    {"consume", "--skip-message-on-error", "--skip-damaged"},
+    {"consume", "--regex", "'spool consume $(spool topics list --regex RE)'"},
+    {"consume", "-r", "'spool consume $(spool topics list --regex RE)'"},
+    {"consume", "--formatter", "-F FMT, or -J for JSON"},
+    {"consume", "--formatter-property", "-K S for keys, -F FMT for more"},
+    {"consume", "--key-deserializer", "-F FMT, as in -F '%k{hex}\\n'"},
+    {"consume", "--value-deserializer", "-F FMT, as in -F '%v{hex}\\n'"},
+    {"consume", "-s", "-F FMT, as in -F '%v{hex}\\n'"},
+    {"consume", "--timeout-ms", "--timeout DUR, as in --timeout 500ms"},
+    {"consume", "-m", "--timeout DUR, as in --timeout 500ms"},
+    {"consume", "--print-control-records", "--control"},
+    {"consume", "--read-committed", "the default"},
+    {"replay", "-f", "-F FMT, or -J for JSON"},
+    {"", "-C", "'spool consume TOPIC'"},
+    {"", "-G", "'spool consume TOPIC -g GROUP'"},
+    {"", "-P", "'spool produce TOPIC'"},
+    {"", "-L", "'spool topics describe'"},
+    {"", "-Q", "'spool topics offsets TOPIC --at TIME'"},
+    {"", "--list", "'spool topics list'"},
+    {"", "--create", "'spool topics create TOPIC'"},
+    {"", "--describe", "'spool topics describe TOPIC'"},
+    {"", "--alter", "'spool topics alter TOPIC'"},
+    {"", "--delete", "'spool topics delete TOPIC'"},
+    {"", "--reset-offsets", "'spool reset-offsets -g GROUP'"},
+    {"", "--broker-list", "-b HOST:PORT"},
+    {"", "--zookeeper", "-b HOST:PORT, of a broker"},
+    {"", "reset-offsets", "'spool reset-offsets -g GROUP'"},
+    {"", "reset", "'spool reset-offsets -g GROUP'"},
+    {"", "produce", "'spool produce TOPIC'"},
+    {"", "consume", "'spool consume TOPIC'"},
+});
+
+/// What Kafka's console clients take for --property, by how the name begins.
+constexpr auto kConsoleProperties = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"print.key", "-K S"},
+    {"parse.key", "-K S"},
+    {"key.separator", "-K S"},
+    {"line.separator", "-D S"},
+    {"null.", "--null-marker S"},
+    {"ignore.error", "--on-bad WHAT"},
+    {"print.", "-F FMT"},
+    {"parse.headers", "-F FMT"},
+    {"headers.", "-F FMT"},
+});
+
+/// Actions that take away what does not come back: only one slip of the finger leads to them.
+constexpr auto kDestroying =
+    std::to_array<std::string_view>({"delete", "delete-offsets", "trim", "compact", "abort"});
+
+std::string foreign_hint(const CommandDef& command, std::string_view word) {
+  for (const ForeignWord& f : kForeignWords)
+    if (f.word == word && (f.command.empty() || f.command == command.name))
+      return fmt::format(" (here it is {})", f.here);
+  return {};
+}
+
+}  // namespace
+
+std::string option_hint(const CommandDef& command, std::string_view option) {
+  if (std::string foreign = foreign_hint(command, option); !foreign.empty()) return foreign;
+  if (!option.starts_with("--")) return {};
+  Nearest nearest(option);
+  const auto offer = [&](std::span<const OptionDef> options) {
+    for (const OptionDef& o : options) {
+      nearest.offer(fmt::format("--{}", o.name));
+      for (const std::string_view alias : split(o.aliases, ','))
+        nearest.offer(fmt::format("--{}", alias));
+    }
+  };
+  offer(command.options);
+  offer(common_options());
+  return nearest.question();
+}
+
+std::string command_hint(std::string_view word) {
+  if (std::string foreign = foreign_hint(CommandDef{}, word); !foreign.empty()) return foreign;
+  for (const CommandDef& c : commands())
+    for (const ActionDef& a : actions_of(c))
+      if (a.name == word) return fmt::format(" (here it is 'spool {} {}')", c.name, word);
+  Nearest nearest(word);
+  for (const CommandDef& c : commands())
+    nearest.offer(c.name);
+  return nearest.question();
+}
+
+std::string time_hint(std::int64_t offset) {
+  const std::size_t digits = std::to_string(offset).size();
+  return digits == 10 || digits == 13 ? fmt::format(" (for a time write @{})", offset)
+                                      : std::string();
+}
+
+std::string action_hint(const CommandDef& command, std::string_view word) {
+  if (std::string foreign = foreign_hint(command, word); !foreign.empty()) return foreign;
+  Nearest nearest(word);
+  for (const ActionDef& a : actions_of(command))
+    if (std::find(kDestroying.begin(), kDestroying.end(), a.name) == kDestroying.end() ||
+        edit_distance(word, a.name) <= 1)
+      nearest.offer(a.name);
+  return nearest.question();
+}
+
+std::string property_hint(std::string_view property) {
+  for (const auto& [name, here] : kConsoleProperties)
+    if (property.starts_with(name)) return fmt::format(" (here it is {})", here);
+  return {};
+}
+
+std::string format_word_hint(const Args& args) {
+  const auto& words = args.words();
+  if (!args.has("follow") || words.size() + args.list("topic").size() < 2 ||
+      std::find(words.begin(), words.end(), "json") == words.end())
+    return {};
+  return "-f follows, and what is behind it is a topic; JSON is -J";
+}
+
+}  // namespace spool

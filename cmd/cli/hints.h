@@ -1,0 +1,27 @@
+#pragma once
+/// What to say about a word that this program does not know: the nearest one that it knows, or what
+/// is written here for an option of kcat or of Kafka's own scripts. All give " (..)" for the end of
+/// a message, or nothing.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "cli/options.h"
+
+namespace spool {
+
+/// `option` with its dashes; a command without a name stands for no command.
+[[nodiscard]] std::string option_hint(const CommandDef& command, std::string_view option);
+[[nodiscard]] std::string command_hint(std::string_view word);
+[[nodiscard]] std::string action_hint(const CommandDef& command, std::string_view word);
+/// For a property, K=V, that only Kafka's console clients know.
+[[nodiscard]] std::string property_hint(std::string_view property);
+
+/// For `consume TOPIC -f json` where a topic was not found: a message of its own, or nothing.
+[[nodiscard]] std::string format_word_hint(const Args& args);
+
+/// For an offset that looks like a time in seconds or milliseconds since 1970.
+[[nodiscard]] std::string time_hint(std::int64_t offset);
+
+}  // namespace spool

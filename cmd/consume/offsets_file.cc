@@ -1,0 +1,152 @@
+#include "consume/offsets_file.h"
+
+#include <filesystem>
+#include <system_error>
+
+#include <fmt/format.h>
+
+#include "base/text_file.h"
+#include "io/atomic_file.h"
+#include "store/store.h"
+
+namespace spool {
+
+namespace {
+
+constexpr std::uint32_t kMode = 0644;
+constexpr int kLinksMax = 40;  ///< as the kernel has it
+
+std::string_view next_word(std::string_view& line) {
+  const std::size_t begin = std::min(line.find_first_not_of(" \t"), line.size());
+  const std::size_t end = std::min(line.find_first_of(" \t", begin), line.size());
+  const std::string_view word = line.substr(begin, end - begin);
+  line.remove_prefix(end);
+  return word;
+}
+
+struct Content {
+  std::map<TopicPartition, Offset> offsets;
+  TopicIds ids;  ///< of the topics that the offsets are of
+};
+
+Result<Content> read_content(Fs& fs, const std::string& path) {
+  Content out;
+  TRY(check_replaceable(path));
+  const auto text = read_file(fs, path);
+  if (!text && text.error().code == Errc::kNotFound) {
+    const std::string real = behind_links(path);
+    const std::size_t slash = real.rfind('/');
+    const std::string folder = slash == std::string::npos ? "." : real.substr(0, slash + 1);
+    if (!fs.stat(folder))  // better now than at the first write
+      return fail(Errc::kIo, fmt::format("cannot keep offsets in '{}': there is no folder '{}'",
+                                         path, folder));
+    return out;
+  }
+  if (!text) return fail(text.error());
+  std::string_view left = *text;
+  for (int number_of_line = 1; !left.empty(); ++number_of_line) {
+    const std::string_view line = left.substr(0, left.find('\n'));
+    left.remove_prefix(std::min(left.size(), line.size() + 1));
+    const std::size_t first = line.find_first_not_of(" \t");
+    if (first == std::string_view::npos) continue;
+    if (line[first] == '#') {
+      if (const auto id = parse_topic_id_line(line))
+        out.ids.insert_or_assign(id->first, id->second);
+      continue;
+    }
+    const auto parsed = parse_offset_line(line);
+    if (!parsed)
+      return fail(Errc::kInvalid, fmt::format("'{}', line {}: not a line TOPIC PARTITION OFFSET",
+                                              path, number_of_line));
+    out.offsets[parsed->first] = parsed->second;
+  }
+  return out;
+}
+
+void leave_out_deleted(const TopicIds& there, Content& content) {
+  std::erase_if(content.offsets, [&](const auto& entry) {
+    const auto was = content.ids.find(entry.first.topic);
+    const auto is = there.find(entry.first.topic);
+    return was != content.ids.end() && is != there.end() && was->second != is->second;
+  });
+}
+
+}  // namespace
+
+std::optional<std::pair<std::string, Uuid>> parse_topic_id_line(std::string_view line) {
+  if (next_word(line) != "#") return std::nullopt;
+  const std::string topic(next_word(line));
+  const auto id = Uuid::parse(next_word(line));
+  if (!id || !next_word(line).empty()) return std::nullopt;
+  return std::pair(topic, *id);
+}
+
+std::optional<std::pair<TopicPartition, Offset>> parse_offset_line(std::string_view line) {
+  const std::string topic(next_word(line));
+  std::int32_t partition = 0;
+  std::int64_t offset = 0;
+  if (!check_topic_name(topic) || !number(next_word(line), partition) ||
+      !number(next_word(line), offset) || partition < 0 || offset < 0 || !next_word(line).empty())
+    return std::nullopt;
+  return std::pair(TopicPartition{topic, PartitionId(partition)}, Offset(offset));
+}
+
+Result<std::map<TopicPartition, Offset>> read_offsets_file(Fs& fs, const std::string& path,
+                                                           const TopicIds& ids) {
+  TRY_ASSIGN(Content content, read_content(fs, path));
+  leave_out_deleted(ids, content);
+  return std::move(content.offsets);
+}
+
+Result<void> update_offsets_file(Fs& fs, const std::string& path,
+                                 const std::map<TopicPartition, Offset>& changes,
+                                 const TopicIds& ids) {
+  TRY_ASSIGN(Content content, read_content(fs, path));
+  leave_out_deleted(ids, content);
+  for (const auto& [at, offset] : changes) {
+    content.offsets[at] = offset;
+    const auto id = ids.find(at.topic);
+    if (id == ids.end()) {
+      content.ids.erase(at.topic);
+    } else {
+      content.ids.insert_or_assign(at.topic, id->second);
+    }
+  }
+  std::string text;
+  const std::string* topic = nullptr;
+  for (const auto& [at, offset] : content.offsets) {
+    const auto id = content.ids.find(at.topic);
+    if ((topic == nullptr || *topic != at.topic) && id != content.ids.end())
+      text += fmt::format("# {} {}\n", at.topic, id->second.text());
+    topic = &at.topic;
+    text += fmt::format("{} {} {}\n", at.topic, at.partition.value(), offset.value());
+  }
+  const auto there = fs.stat(path);
+  return replace_file(fs, behind_links(path), text, there ? there->mode : kMode,
+                      Durability::kNamed);
+}
+
+std::string behind_links(const std::string& path) {
+  std::error_code problem;
+  std::filesystem::path at = path;
+  // One by one, since the file at the end may be still to be made.
+  for (int links = 0; links < kLinksMax && std::filesystem::is_symlink(at, problem); ++links)
+    at = at.parent_path() / std::filesystem::read_symlink(at, problem);
+  return at.string();
+}
+
+Result<std::string> name_of_file(Fs& fs, const std::string& path) {
+  const std::string real = behind_links(path);
+  TRY_ASSIGN(const FileStat folder, fs.stat(parent_path(real)));
+  return fmt::format("{} {} {}", folder.device, folder.inode, real.substr(real.rfind('/') + 1));
+}
+
+Result<void> check_replaceable(const std::string& path) {
+  std::error_code problem;
+  const auto there = std::filesystem::status(path, problem);
+  if (!std::filesystem::exists(there) || std::filesystem::is_regular_file(there)) return {};
+  return fail(Errc::kIo,
+              fmt::format("'{}' is no regular file: name one that can be replaced", path));
+}
+
+}  // namespace spool

@@ -1,0 +1,38 @@
+#pragma once
+/// Many batches in a row, printed as their values and a delimiter, by two threads. Each of them
+/// takes whole pieces of the log from reading to writing: a piece that went from thread to thread
+/// would go from one processor's cache to the other's, which can take longer than all the rest.
+///
+/// Only what is plainly in order is taken: whole batches without a transaction, each where it is
+/// due. Whatever else comes, and whatever is wrong, ends the run before it, and is the caller's.
+
+#include <cstdint>
+#include <functional>
+
+#include "base/ids.h"
+#include "consume/lane.h"
+#include "format/output.h"
+#include "format/printer.h"
+
+namespace spool {
+
+class PrintRun {
+ public:
+  /// `before_write` is told the offset behind a piece and how many bytes it prints, before they are
+  /// written; by either thread, in turns. The output must not escape, and the printer be plain().
+  PrintRun(const Printer& printer, Output& output,
+           std::function<void(Offset next, std::size_t bytes)> before_write = {})
+      : printer_(printer), output_(output), before_write_(std::move(before_write)) {}
+
+  /// Prints what there is of a long run at the lane's place, and lets its stream go on behind it;
+  /// gives the records, 0 where there is no such run. False ends up in output.failed().
+  [[nodiscard]] std::int64_t print(Lane& lane);
+
+ private:
+  const Printer& printer_;
+  Output& output_;
+  const std::function<void(Offset, std::size_t)> before_write_;
+  int pause_ = 0;  ///< turns until it is worth to look again
+};
+
+}  // namespace spool

@@ -1,0 +1,233 @@
+#include "format/framing.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include <fmt/format.h>
+
+namespace spool {
+
+namespace {
+
+/// A control byte takes six in a string of JSON, \u0000; and so much comes on top: names of fields,
+/// the topic, numbers.
+constexpr std::size_t kJsonGrowth = 6;
+constexpr std::size_t kJsonFrame = std::size_t{64} << 10;
+
+}  // namespace
+
+Result<Framer> Framer::make(FramingOptions options) {
+  Framer f(std::move(options));
+  const std::size_t most = f.options_.record_bytes_max;
+  if (f.options_.key_delimiter) f.extra_max_ = f.options_.key_delimiter->size();
+  if (f.options_.mode == FramingOptions::Mode::kFormat) {
+    TRY_ASSIGN(f.parser_, InputParser::compile(f.options_.format, f.options_.null_marker));
+    f.extra_max_ = f.parser_->text_max(most) - most;
+  }
+  if (f.options_.mode == FramingOptions::Mode::kJson) {
+    f.json_.emplace();
+    f.extra_max_ = most * (kJsonGrowth - 1) + kJsonFrame;
+  }
+  return f;
+}
+
+void Framer::begin_file(const std::string& name) {
+  file_ = name;
+  number_ = 0;
+  searched_ = 0;
+  whole_done_ = false;
+}
+
+std::string Framer::place() const {
+  const bool lines =
+      parser_ ? parser_->reads_lines()
+              : options_.mode != FramingOptions::Mode::kWhole && options_.delimiter == "\n";
+  const std::string at = fmt::format("{} {}", lines ? "line" : "record", number_);
+  return file_.empty() ? at : fmt::format("'{}' {}", file_, at);
+}
+
+Result<void> Framer::bad(Errc code, const std::string& what) {
+  if (options_.on_bad == FramingOptions::OnBad::kSkip) {
+    ++skipped_;
+    return {};
+  }
+  return fail(code, fmt::format("{}: {}", place(), what));
+}
+
+std::string Framer::too_long(std::size_t bytes) const {
+  return fmt::format("{} bytes or more, and {} is {}", bytes, options_.limit_name,
+                     options_.record_bytes_max);
+}
+
+Result<bool> Framer::take_given(std::optional<std::string_view> value, ParsedRecord& out) {
+  ++number_;
+  if (value && value->size() > options_.record_bytes_max) {
+    TRY(bad(Errc::kTooLarge, too_long(value->size())));
+    return false;
+  }
+  out.clear();
+  out.value = value;
+  out.value_given = true;
+  apply_nulls(out);
+  return true;
+}
+
+Result<Framer::Step> Framer::next(std::string_view buffer, bool eof, ParsedRecord& out) {
+  out.clear();
+  if (discarding_) return discard(buffer, eof);
+  switch (options_.mode) {
+    case FramingOptions::Mode::kWhole:
+      return next_whole(buffer, eof, out);
+    case FramingOptions::Mode::kFormat:
+      return next_formatted(buffer, eof, out);
+    default:
+      return next_delimited(buffer, eof, out);
+  }
+}
+
+Result<Framer::Step> Framer::next_delimited(std::string_view buffer, bool eof, ParsedRecord& out) {
+  const std::string& d = options_.delimiter;
+  const std::size_t at =
+      d.size() == 1 ? buffer.find(d.front(), searched_) : buffer.find(d, searched_);
+  if (at == std::string_view::npos) {
+    // The last bytes may be the beginning of a delimiter.
+    const std::size_t text = buffer.size() - (eof ? 0 : std::min(buffer.size(), d.size() - 1));
+    if (const std::size_t least = least_bytes(text); least > options_.record_bytes_max)
+      return pass_over(Errc::kTooLarge, too_long(least), buffer, eof);
+    if (!eof) {
+      searched_ = buffer.size() - std::min(buffer.size(), d.size() - 1);
+      return Step{Got::kNeedMore, 0};
+    }
+    searched_ = 0;
+    if (buffer.empty()) return Step{Got::kEnd, 0};
+    ++number_;
+    return shape(buffer, buffer.size(), out);
+  }
+  if (const std::size_t least = least_bytes(at); least > options_.record_bytes_max)
+    return pass_over(Errc::kTooLarge, too_long(least), buffer, eof);
+  searched_ = 0;
+  ++number_;
+  return shape(buffer.substr(0, at), at + d.size(), out);
+}
+
+Result<Framer::Step> Framer::next_whole(std::string_view buffer, bool eof, ParsedRecord& out) {
+  if (whole_done_) return Step{Got::kEnd, 0};
+  if (buffer.size() > options_.record_bytes_max) {
+    whole_done_ = true;
+    return pass_over(Errc::kTooLarge, too_long(buffer.size()), buffer, eof);
+  }
+  if (!eof) return Step{Got::kNeedMore, 0};
+  whole_done_ = true;
+  ++number_;
+  return shape(buffer, buffer.size(), out);
+}
+
+Result<Framer::Step> Framer::next_formatted(std::string_view buffer, bool eof, ParsedRecord& out) {
+  auto step = parser_->next(buffer, eof, out);
+  if (!step) return pass_over(step.error().code, step.error().context, buffer, eof);
+  switch (step->kind) {
+    case InputStep::Kind::kEnd:
+      return Step{Got::kEnd, 0};
+    case InputStep::Kind::kNeedMore: {
+      // The last byte may be there only to show where a text ends.
+      const std::size_t least = least_bytes(step->needed - 1);
+      if (least > options_.record_bytes_max)
+        return pass_over(Errc::kTooLarge, too_long(least), buffer, eof);
+      return Step{Got::kNeedMore, 0};
+    }
+    case InputStep::Kind::kRecord:
+      break;
+  }
+  ++number_;
+  if (parser_->ends_with_input()) {
+    const std::string_view text = buffer.substr(0, step->consumed);
+    const auto lines = std::count(text.begin(), text.end(), '\n') + (text.ends_with('\n') ? 0 : 1);
+    if (lines > 1) lines_in_one_ = lines;
+  }
+  return give(step->consumed, out);
+}
+
+void Framer::apply_nulls(ParsedRecord& out) const {
+  const bool plain = options_.mode == FramingOptions::Mode::kDelimiter ||
+                     options_.mode == FramingOptions::Mode::kWhole;
+  if (options_.null_marker && plain) {
+    if (out.key == *options_.null_marker) out.key.reset();
+    if (out.value == *options_.null_marker) out.value.reset();
+  }
+  if (options_.tombstones && out.value && out.value->empty()) out.value.reset();
+}
+
+/// Makes a record of a delimited piece.
+Result<Framer::Step> Framer::shape(std::string_view text, std::size_t consumed, ParsedRecord& out) {
+  if (json_) {
+    // An empty line between JSON lines is no record of anybody's.
+    if (text.find_first_not_of(" \t\r") == std::string_view::npos)
+      return Step{Got::kSkipped, consumed};
+    if (auto parsed = json_->parse(text, out, options_.padded); !parsed) {
+      TRY(bad(parsed.error().code, parsed.error().context));
+      return Step{Got::kSkipped, consumed};
+    }
+    return give(consumed, out);
+  }
+  out.value = text;
+  out.value_given = true;
+  if (options_.key_delimiter) {
+    const std::size_t at = text.find(*options_.key_delimiter);
+    if (at != std::string_view::npos) {
+      out.key = text.substr(0, at);
+      out.value = text.substr(at + options_.key_delimiter->size());
+    } else if (options_.on_bad != FramingOptions::OnBad::kKeyless) {
+      TRY(bad(Errc::kInvalid, fmt::format("no key delimiter '{}' in it", *options_.key_delimiter)));
+      return Step{Got::kSkipped, consumed};
+    }
+  }
+  return give(consumed, out);
+}
+
+/// A record that was read, unless it is too long itself, whatever it took in the input.
+Result<Framer::Step> Framer::give(std::size_t consumed, ParsedRecord& out) {
+  const std::size_t bytes = content_bytes(out.key, out.value, out.headers);
+  if (bytes > options_.record_bytes_max) {
+    TRY(bad(Errc::kTooLarge, too_long(bytes)));
+    return Step{Got::kSkipped, consumed};
+  }
+  apply_nulls(out);
+  return Step{Got::kRecord, consumed};
+}
+
+/// The next record is bad, and where it ends is not known: what comes behind it begins at the end
+/// of the format, where that has one.
+Result<Framer::Step> Framer::pass_over(Errc code, const std::string& what, std::string_view buffer,
+                                       bool eof) {
+  searched_ = 0;
+  if (parser_) parser_->forget();
+  ++number_;
+  const bool endless = parser_ && parser_->final_delimiter().empty() && !parser_->ends_with_input();
+  if (endless && options_.on_bad == FramingOptions::OnBad::kSkip)
+    return fail(code,
+                fmt::format("{}: {}, and the format has no end to go on behind", place(), what));
+  TRY(bad(code, what));
+  discarding_ = true;
+  return discard(buffer, eof);
+}
+
+/// Passes over the rest of a record that is not wanted.
+Result<Framer::Step> Framer::discard(std::string_view buffer, bool eof) {
+  const bool whole = options_.mode == FramingOptions::Mode::kWhole;
+  const std::string_view d = parser_ ? parser_->final_delimiter()
+                             : whole ? std::string_view()
+                                     : options_.delimiter;
+  const std::size_t at = d.empty() ? std::string_view::npos : buffer.find(d);
+  if (at != std::string_view::npos) {
+    discarding_ = false;
+    return Step{Got::kSkipped, at + d.size()};
+  }
+  if (eof) {
+    discarding_ = false;
+    return Step{buffer.empty() ? Got::kEnd : Got::kSkipped, buffer.size()};
+  }
+  const std::size_t keep = std::min(buffer.size(), d.empty() ? 0 : d.size() - 1);
+  return Step{buffer.size() > keep ? Got::kSkipped : Got::kNeedMore, buffer.size() - keep};
+}
+
+}  // namespace spool

@@ -1,0 +1,227 @@
+#include "format/pattern.h"
+
+#include <algorithm>
+#include <array>
+#include <clocale>
+#include <fnmatch.h>
+#include <langinfo.h>
+#include <locale.h>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "format/utf8.h"
+
+namespace spool {
+
+namespace {
+
+/// Letters and digits that mean something behind a backslash, to the C library.
+constexpr std::string_view kKnown = "wWsSbB123456789";
+
+/// What other languages write, and how it is said here; in brackets where those differ.
+struct Foreign {
+  char letter;
+  std::string_view instead;
+  std::string_view in_brackets;
+};
+constexpr auto kForeign = std::to_array<Foreign>({
+    {'d', "[0-9]", "0-9"},
+    {'D', "[^0-9]", ""},
+    {'w', "", "[:alnum:]_"},
+    {'s', "", "[:space:]"},
+    {'h', "[[:blank:]]", "[:blank:]"},
+    {'t', "[[:blank:]], or a tab as the shell's $'\\t'", "[:blank:]"},
+    {'n', "a line end as the shell's $'\\n'", ""},
+    {'A', "^", ""},
+    {'z', "$", ""},
+    {'Z', "$", ""},
+});
+
+bool is_word(char c) {
+  return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z');
+}
+
+/// Where the bracket expression ends that begins at `at`: its closing bracket. One right at the
+/// front is a character, and [:class:] has brackets of its own.
+std::size_t bracket_end(std::string_view text, std::size_t at) {
+  std::size_t i = at + 1;
+  if (i < text.size() && text[i] == '^') ++i;
+  if (i < text.size() && text[i] == ']') ++i;
+  for (; i < text.size() && text[i] != ']'; ++i) {
+    if (text[i] != '[' || i + 1 == text.size()) continue;
+    const char kind = text[i + 1];
+    if (kind != ':' && kind != '.' && kind != '=') continue;
+    const std::size_t end = text.find(std::string{kind, ']'}, i + 2);
+    if (end != std::string_view::npos) i = end + 1;
+  }
+  return i;
+}
+
+std::string advice(char letter, bool in_brackets) {
+  for (const Foreign& f : kForeign) {
+    const std::string_view instead = in_brackets ? f.in_brackets : f.instead;
+    if (f.letter == letter && !instead.empty()) return fmt::format("; write {}", instead);
+  }
+  return {};
+}
+
+/// Errc::kUsage for a backslash that would not mean what its writer thinks.
+Result<void> check_escapes(std::string_view text, std::string_view option) {
+  const auto refuse = [&](std::size_t at, bool in_brackets) {
+    return fail(Errc::kUsage,
+                fmt::format("{} '{}': a POSIX expression knows no \\{}{}{}", option, text, text[at],
+                            in_brackets ? " in brackets" : "", advice(text[at], in_brackets)));
+  };
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '[') {
+      // There a backslash is a character. Only what is plainly meant as a class is refused.
+      const std::size_t end = std::min(bracket_end(text, i), text.size());
+      for (; i + 1 < end; ++i)
+        if (text[i] == '\\' && std::string_view("dDwWsS").find(text[i + 1]) != std::string::npos)
+          return refuse(i + 1, true);
+      i = end;
+    } else if (text[i] == '\\' && i + 1 < text.size()) {
+      ++i;
+      if (is_word(text[i]) && kKnown.find(text[i]) == std::string_view::npos)
+        return refuse(i, false);
+    }
+  }
+  return {};
+}
+
+/// The characters that the user writes; of his locale nothing else is taken.
+struct UserLocale {
+  locale_t characters = nullptr;  ///< null where each byte is one, and only ASCII has letters
+  bool utf8 = false;
+};
+
+const UserLocale& user_locale() {
+  static const UserLocale found = [] {
+    UserLocale l;
+    l.characters = ::newlocale(LC_CTYPE_MASK, "", nullptr);
+    if (l.characters == nullptr) return l;  // not installed: as if none was set
+    const std::string_view codeset = ::nl_langinfo_l(CODESET, l.characters);
+    l.utf8 = codeset == "UTF-8";
+    if (codeset == "ANSI_X3.4-1968") ::freelocale(std::exchange(l.characters, nullptr));
+    return l;
+  }();
+  return found;
+}
+
+/// The calling thread has the user's characters as long as this lives.
+class WithCharacters {
+ public:
+  WithCharacters() : before_(::uselocale(user_locale().characters)) {}
+  ~WithCharacters() { ::uselocale(before_); }
+  WithCharacters(const WithCharacters&) = delete;
+  WithCharacters& operator=(const WithCharacters&) = delete;
+
+ private:
+  const locale_t before_;
+};
+
+/// Whether an expression finds the same in UTF-8 when each byte is a character: it has nothing but
+/// ASCII, and nothing that looks at a character outside of it or stands for one; for any number of
+/// them it may, as in `.*`.
+bool same_by_bytes(std::string_view text) {
+  if (!is_ascii(text)) return false;
+  const auto any_number = [&](std::size_t end) { return text.substr(end).starts_with('*'); };
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '.' && !any_number(i + 1)) return false;
+    if (text[i] == '\\' && i + 1 < text.size()) {
+      ++i;
+      if (is_word(text[i]) || std::string_view("<>`'").find(text[i]) != std::string_view::npos)
+        return false;
+    } else if (text[i] == '[') {
+      const std::size_t end = std::min(bracket_end(text, i), text.size());
+      const std::string_view inside = text.substr(i + 1, end - i - 1);
+      if (inside.find('[') != std::string_view::npos) return false;
+      if (inside.starts_with('^') && !any_number(std::min(end + 1, text.size()))) return false;
+      i = end;
+    }
+  }
+  return true;
+}
+
+/// To the C library a text ends at a NUL byte, or nothing but a negated bracket matches one. So a
+/// control character stands for it, one that the pattern does not name.
+char stand_in_for_nul(std::string_view pattern) {
+  return pattern.find('\x01') == std::string_view::npos ? '\x01' : '\x7f';
+}
+
+std::string without_nul(std::string_view text, char stand_in) {
+  std::string out(text);
+  std::replace(out.begin(), out.end(), '\0', stand_in);
+  return out;
+}
+
+}  // namespace
+
+/// `shown`: as the user wrote it.
+Result<Regex::Compiled> Regex::compile_now(const std::string& text, std::string_view option,
+                                           const std::string& shown) {
+  auto regex = std::make_unique<regex_t>();
+  const int problem = ::regcomp(regex.get(), text.c_str(), REG_EXTENDED | REG_NOSUB);
+  if (problem == 0) return Compiled(regex.release());
+  std::array<char, 256> why{};
+  ::regerror(problem, regex.get(), why.data(), why.size());
+  return fail(Errc::kUsage, fmt::format("{} '{}': {}", option, shown, why.data()));
+}
+
+Result<Regex> Regex::compile_both(const std::string& text, std::string_view option,
+                                  const std::string& shown) {
+  const UserLocale& locale = user_locale();
+  Regex out;
+  out.ascii_ = is_ascii(text);
+  out.nul_ = stand_in_for_nul(text);
+  if (locale.characters != nullptr && !(locale.utf8 && (same_by_bytes(text) || !is_utf8(text)))) {
+    const WithCharacters with;
+    TRY_ASSIGN(out.chars_, compile_now(text, option, shown));
+  }
+  auto bytes = compile_now(text, option, shown);
+  if (bytes) {
+    out.bytes_ = std::move(*bytes);
+  } else if (!out.chars_) {
+    return fail(bytes.error());
+  }
+  return out;
+}
+
+Result<Regex> Regex::compile(const std::string& text, std::string_view option) {
+  TRY(check_escapes(text, option));
+  return compile_both(text, option, text);
+}
+
+Result<Regex> Regex::compile_whole(const std::string& text, std::string_view option) {
+  TRY(compile(text, option));  // alone first: "a)(b" is none
+  return compile_both("^(" + text + ")$", option, text);
+}
+
+bool Regex::matches(std::string_view text) const {
+  if (text.find('\0') != std::string_view::npos) return matches(without_nul(text, nul_));
+  std::array<regmatch_t, 1> span{};
+  span[0].rm_so = 0;
+  span[0].rm_eo = static_cast<regoff_t>(text.size());
+  const auto found = [&](const Compiled& regex) {
+    return ::regexec(regex.get(), text.data(), 1, span.data(), REG_STARTEND) == 0;
+  };
+  const bool by_bytes =
+      !chars_ || (bytes_ && ((ascii_ && is_ascii(text)) || (user_locale().utf8 && !is_utf8(text))));
+  if (by_bytes) return found(bytes_);
+  const WithCharacters with;
+  return found(chars_);
+}
+
+bool glob_matches(const std::string& glob, std::string_view text) {
+  const std::string terminated = without_nul(text, stand_in_for_nul(glob));
+  const auto found = [&] { return ::fnmatch(glob.c_str(), terminated.c_str(), 0) == 0; };
+  if (is_ascii(glob) && is_ascii(text)) return found();
+  const UserLocale& locale = user_locale();
+  if (locale.characters == nullptr || (locale.utf8 && !(is_utf8(glob) && is_utf8(text))))
+    return found();
+  const WithCharacters with;
+  return found();
+}
+
+}  // namespace spool

@@ -1,0 +1,66 @@
+#pragma once
+/// What consume prints of a record, and whether it prints it at all.
+
+#include <cstring>
+#include <optional>
+#include <string>
+
+#include "base/buffer.h"
+#include "consume/consume_options.h"
+#include "format/format_out.h"
+#include "format/pattern.h"
+#include "format/record_context.h"
+
+namespace spool {
+
+/// Not thread-safe.
+class Printer {
+ public:
+  /// Errc::kUsage for a format string or a regular expression that does not compile.
+  [[nodiscard]] static Result<Printer> make(const ConsumeOptions& options);
+
+  /// Whether the filters let it through.
+  [[nodiscard]] bool wants(const RecordView& record) const;
+  void print(const RecordContext& context, std::string& out) const;
+  /// Whether a record is printed as something, its value as it stands, and something; and these
+  /// two.
+  [[nodiscard]] bool value_as_it_stands() const { return !json_ && !format_; }
+  void print_before_value(const RecordContext& context, std::string& out) const;
+  void print_after_value(std::string& out) const { out += delimiter_; }
+  [[nodiscard]] std::string_view null_marker() const { return null_marker_; }
+  /// Whether records are printed as value and a one-byte delimiter, and nothing is filtered.
+  [[nodiscard]] bool plain() const {
+    return !json_ && !format_ && !filters_ && !key_delimiter_ && delimiter_.size() == 1;
+  }
+  /// print() for such. Behind the value up to `readable_end` there is memory that may be read.
+  void print_plain(const std::optional<std::string_view>& value, const std::byte* readable_end,
+                   Buffer& out) const {
+    // A copy of constant size is a handful of instructions; what is too much is written over.
+    constexpr std::size_t kAtOnce = 128;
+    const std::string_view text = value ? *value : std::string_view(null_marker_);
+    out.make_room(text.size() + kAtOnce);
+    std::byte* const to = out.end();
+    const auto* const from = reinterpret_cast<const std::byte*>(text.data());
+    if (value && text.size() <= kAtOnce && readable_end - from >= std::ptrdiff_t{kAtOnce})
+        [[likely]] {
+      std::memcpy(to, from, kAtOnce);
+    } else if (!text.empty()) {
+      std::memcpy(to, from, text.size());
+    }
+    to[text.size()] = static_cast<std::byte>(delimiter_.front());
+    out.set_end(to + text.size() + 1);
+  }
+
+ private:
+  std::string delimiter_;
+  std::optional<std::string> key_delimiter_;
+  std::string null_marker_;
+  bool json_ = false;
+  bool filters_ = false;
+  std::optional<OutputFormat> format_;
+  std::optional<std::string> key_glob_;
+  std::vector<HeaderFilter> headers_;
+  std::optional<Regex> grep_;
+};
+
+}  // namespace spool

@@ -1,0 +1,50 @@
+#pragma once
+/// Prints the record that a lane stands at, as consume does.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "consume/lane.h"
+#include "format/output.h"
+#include "format/printer.h"
+
+namespace spool {
+
+/// A larger value is written from where it stands.
+inline constexpr std::size_t kLargeValue = std::size_t{1} << 20;
+
+/// What there is to print of the record at which the lane stands, the `number`th.
+[[nodiscard]] RecordContext record_context(const Lane& lane, std::int64_t number);
+/// False when writing has failed.
+[[nodiscard]] bool print_record(const RecordContext& context, const Printer& printer,
+                                Output& output);
+/// `number` is of records printed, this one included. False when writing has failed.
+[[nodiscard]] bool print_record(const Lane& lane, std::int64_t number, const Printer& printer,
+                                Output& output);
+
+/// The values of the records, for a printer that prints nothing else. `before_large` is called
+/// before the output gets one that it takes at once, `after_each` behind each: false ends it. False
+/// when that did, or writing has failed.
+template <class BeforeLarge, class AfterEach>
+[[nodiscard]] bool print_values(RecordIterator& records, const Printer& printer, Output& output,
+                                BeforeLarge&& before_large, AfterEach&& after_each) {
+  std::optional<std::string_view> value;
+  while (records.next_value(value)) {
+    if (output.escapes()) {
+      output.text() += value.value_or(printer.null_marker());
+      printer.print_after_value(output.text());
+    } else if (value && value->size() > kLargeValue) {
+      before_large();
+      if (!output.write_through(*value)) return false;
+      printer.print_after_value(output.text());
+    } else {
+      printer.print_plain(value, records.block_end(), output.block());
+    }
+    if (!after_each()) return false;
+  }
+  return true;
+}
+
+}  // namespace spool

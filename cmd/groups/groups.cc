@@ -1,0 +1,459 @@
+#include "groups/groups.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <poll.h>
+#include <set>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "cli/context.h"
+#include "cli/hints.h"
+#include "commands.h"
+#include "format/pattern.h"
+#include "format/table.h"
+#include "groups/group_change.h"
+#include "produce/produce_options.h"
+#include "store/log_dir.h"
+
+namespace spool {
+
+namespace {
+
+constexpr std::array<std::string_view, 6> kActions{"list",           "describe", "delete",
+                                                   "delete-offsets", "export",   "copy"};
+constexpr std::int64_t kWatchSecondsMax = 86400;
+constexpr int kCatchUpMs = 100;
+
+/// The action, its options and its words.
+}  // namespace
+
+Result<GroupsCommand> read_groups_command(const Args& args) {
+  GroupsCommand out;
+  if (args.words().empty())
+    return fail(Errc::kUsage, "no action: list, describe, delete, delete-offsets, export or copy");
+  out.action = args.words().front();
+  if (out.action == "ls") out.action = "list";
+  out.names.assign(args.words().begin() + 1, args.words().end());
+  if (std::find(kActions.begin(), kActions.end(), out.action) == kActions.end())
+    return fail(Errc::kUsage, fmt::format("unknown action '{}'{}", out.action,
+                                          action_hint(*find_command("groups"), out.action)));
+  for (const OptionDef& o : find_command("groups")->options) {
+    if (!args.has(o.name) || o.actions.empty()) continue;
+    if (fmt::format(" {} ", o.actions).find(fmt::format(" {} ", out.action)) == std::string::npos)
+      return fail(Errc::kUsage, fmt::format("--{} does not go with {}", o.name, out.action));
+  }
+  TRY(exclusive(args, {"members", "state", "offsets"}));
+  TRY(exclusive(args, {"watch", "until-caught-up", "max-lag"}));
+  const std::size_t wanted = out.action == "copy"             ? 2
+                             : out.action == "export"         ? 1
+                             : out.action == "delete-offsets" ? 1
+                                                              : 0;
+  if (wanted > 0 && out.names.size() != wanted)
+    return fail(Errc::kUsage, out.action == "copy" ? std::string("copy takes two groups, A and B")
+                                                   : fmt::format("{} takes one group", out.action));
+  if (out.action == "delete" && out.names.empty()) return fail(Errc::kUsage, "no group to delete");
+  if (out.action == "list" && !out.names.empty() && !args.has("regex"))
+    return fail(Errc::kUsage,
+                "list takes names only with --regex; 'groups describe G' shows one group");
+  if (args.has("all-groups") && !out.names.empty())
+    return fail(Errc::kUsage, "--all-groups goes without the name of a group");
+  if (out.action == "delete-offsets" && !args.has("topic"))
+    return fail(Errc::kUsage, "delete-offsets needs -t T or -t T:P");
+  TRY_ASSIGN(out.topics, parse_topic_choices(args.list("topic")));
+  if (const auto n = args.value("max-lag")) {
+    TRY_ASSIGN(out.max_lag, read_number("max-lag", *n, 0, INT64_MAX));
+  }
+  if (args.has("watch")) {
+    std::int64_t seconds = 2;
+    if (const auto n = args.value("watch")) {
+      TRY_ASSIGN(seconds, read_number("watch", *n, 1, kWatchSecondsMax));
+    }
+    out.watch_ms = seconds * 1000;
+  }
+  return out;
+}
+
+namespace {
+
+/// Names of columns: KAFKA'S for people, with underscores for programs.
+Table make_table(TableFormat format, const std::vector<std::string>& columns) {
+  Table out{columns, {}};
+  if (format == TableFormat::kText) return out;
+  for (std::string& name : out.columns) {
+    std::transform(name.begin(), name.end(), name.begin(), [](char c) {
+      return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c == '-' ? '_' : c;
+    });
+    if (name.starts_with('#')) name = "member_" + name.substr(1);
+  }
+  return out;
+}
+
+template <class T>
+Cell cell(const std::optional<T>& value) {
+  if (!value) return std::monostate();
+  if constexpr (std::is_same_v<T, std::int64_t>) {
+    return *value;
+  } else {
+    return value->value();
+  }
+}
+
+/// The groups that the words choose; names that are not there go to `absent`.
+Result<std::vector<GroupView>> choose(GroupSource& source, const Args& args,
+                                      const std::vector<std::string>& names,
+                                      std::vector<std::string>& absent) {
+  std::vector<GroupView> out;
+  if (!args.has("regex") && !names.empty()) {
+    for (const std::string& name : names) {
+      TRY_ASSIGN(auto group, source.view(name));
+      if (group) {
+        out.push_back(std::move(*group));
+      } else {
+        absent.push_back(name);
+      }
+    }
+    return out;
+  }
+  TRY_ASSIGN(auto all, source.view_all());
+  std::vector<std::string> chosen;
+  for (const std::string& pattern : names) {
+    TRY_ASSIGN(const Regex regex, Regex::compile_whole(pattern, "--regex"));
+    for (const auto& [name, group] : all)
+      if (regex.matches(name)) chosen.push_back(name);
+  }
+  for (auto& [name, group] : all)
+    if (names.empty() || std::find(chosen.begin(), chosen.end(), name) != chosen.end())
+      out.push_back(std::move(group));
+  return out;
+}
+
+std::string format_states(const std::vector<GroupView>& groups, TableFormat format) {
+  Table table = make_table(format, {"GROUP", "STATE", "#MEMBERS", "GENERATION", "#TOPICS"});
+  if (format != TableFormat::kText)
+    table.columns = {"group", "state", "members", "generation", "topics"};
+  for (const GroupView& g : groups) {
+    std::set<std::string> topics;
+    for (const auto& [at, value] : g.record.offsets)
+      topics.insert(at.topic);
+    for (const LiveMember& m : g.members)
+      if (!m.record.topic.empty()) topics.insert(m.record.topic);
+    table.rows.push_back({g.name, g.state(), static_cast<std::int64_t>(g.member_count()),
+                          std::int64_t{g.record.generation()},
+                          static_cast<std::int64_t>(topics.size())});
+  }
+  return format_table(table, format);
+}
+
+std::string format_members(const std::vector<GroupView>& groups,
+                           const std::vector<TopicChoice>& choices, TableFormat format) {
+  Table table = make_table(format, {"GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "PID",
+                                    "#PARTITIONS", "ASSIGNMENT", "SINCE", "BLOCKED-SINCE"});
+  if (format != TableFormat::kText) table.columns[5] = "partitions";
+  for (const GroupView& g : groups) {
+    for (const LiveMember& m : g.members) {
+      const auto chosen = [&](std::int32_t p) {
+        return is_chosen(choices, {m.record.topic, PartitionId(p)});
+      };
+      // A topic without partitions chooses -1 too, and so who waits for some.
+      if (!chosen(-1) && std::none_of(m.claimed.begin(), m.claimed.end(), chosen)) continue;
+      std::string assignment = m.record.topic;
+      char separator = ':';
+      for (const std::int32_t p : m.claimed) {
+        assignment += fmt::format("{}{}", separator, p);
+        separator = ',';
+      }
+      const auto blocked = m.record.blocked_since > TimestampMs(0)
+                               ? std::optional(m.record.blocked_since)
+                               : std::nullopt;
+      // Of who came over the network neither is known.
+      const bool here = m.member_id.empty();
+      table.rows.push_back({g.name, member_name(m), m.record.host, m.record.client_id,
+                            here ? Cell(std::int64_t{m.record.pid}) : Cell(std::monostate()),
+                            std::int64_t{m.record.partition_count}, assignment,
+                            here ? Cell(m.record.since.value()) : Cell(std::monostate()),
+                            cell(blocked)});
+    }
+  }
+  return format_table(table, format);
+}
+
+/// How far the groups were at the look before, for rates.
+struct Watched {
+  std::map<std::pair<std::string, TopicPartition>, Offset> committed;
+  std::int64_t at_ms = 0;
+};
+
+struct Totals {
+  std::int64_t committed = 0;
+  std::int64_t end = 0;
+  std::int64_t lag = 0;
+  std::int64_t rate = 0;
+};
+
+class OffsetsPage {
+ public:
+  OffsetsPage(TableFormat format, bool rates)
+      : format_(format),
+        rates_(rates),
+        table_(
+            make_table(format, {"GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-START-OFFSET",
+                                "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID"})) {
+    if (rates) table_.columns.push_back(format == TableFormat::kText ? "RATE" : "rate");
+  }
+
+  void add(const std::string& group, const std::vector<OffsetRow>& rows, const Watched* before,
+           std::int64_t now_ms) {
+    Totals all;
+    for (auto row = rows.begin(); row != rows.end();) {
+      Totals one;
+      const std::string topic = row->at.topic;
+      for (; row != rows.end() && row->at.topic == topic; ++row)
+        add_row(group, *row, before, now_ms, one);
+      total(group, topic, one);
+      all.committed += one.committed;
+      all.end += one.end;
+      all.lag += one.lag;
+      all.rate += one.rate;
+    }
+    if (!rows.empty()) total(group, "TOTAL", all);
+  }
+  [[nodiscard]] std::string text() const { return format_table(table_, format_); }
+
+ private:
+  void add_row(const std::string& group, const OffsetRow& row, const Watched* before,
+               std::int64_t now_ms, Totals& sum) {
+    const MemberRecord* m = row.member == nullptr ? nullptr : &row.member->record;
+    std::vector<Cell> cells{group,
+                            row.at.topic,
+                            std::int64_t{row.at.partition.value()},
+                            cell(row.committed),
+                            cell(row.log_start),
+                            cell(row.log_end),
+                            cell(row.lag)};
+    for (const std::string& text :
+         m == nullptr ? std::vector<std::string>(3)
+                      : std::vector<std::string>{member_name(*row.member), m->host, m->client_id})
+      cells.push_back(m == nullptr ? Cell(std::monostate()) : Cell(text));
+    if (rates_) {
+      std::optional<std::int64_t> rate;
+      if (before != nullptr && row.committed && now_ms > before->at_ms) {
+        const auto known = before->committed.find({group, row.at});
+        if (known != before->committed.end())
+          rate = (*row.committed - known->second) * 1000 / (now_ms - before->at_ms);
+      }
+      sum.rate += rate.value_or(0);
+      cells.push_back(cell(rate));
+    }
+    sum.committed += row.committed ? row.committed->value() : 0;
+    sum.end += row.log_end ? row.log_end->value() : 0;
+    sum.lag += row.lag.value_or(0);
+    table_.rows.push_back(std::move(cells));
+  }
+  /// Only for people: programs add up themselves, and would count twice.
+  void total(const std::string& group, const std::string& topic, const Totals& sum) {
+    if (format_ != TableFormat::kText) return;
+    std::vector<Cell> cells{group,   topic,  "TOTAL", sum.committed, std::monostate(),
+                            sum.end, sum.lag};
+    cells.resize(table_.columns.size(), std::monostate());
+    if (rates_) cells.back() = sum.rate;
+    table_.rows.push_back(std::move(cells));
+  }
+
+  const TableFormat format_;
+  const bool rates_;
+  Table table_;
+};
+
+/// What one look shows, and whether any group is further behind than `max_lag`.
+struct Look {
+  std::string text;
+  std::int64_t lag = 0;        ///< the greatest of a group
+  std::string group;           ///< which has it
+  int missing = status::kOk;   ///< the status for groups that are not there
+  std::vector<Error> unknown;  ///< partitions whose end nobody knows now
+  std::size_t partitions = 0;  ///< of which offsets are shown
+  Watched watched;
+};
+
+/// Errc::kNotFound for a topic or partition that is neither there nor known to a group.
+Result<void> check_choices(LogEnds& ends, const std::vector<GroupView>& groups,
+                           const std::vector<TopicChoice>& choices) {
+  const auto known = [&](const TopicChoice& one) {
+    return std::any_of(groups.begin(), groups.end(), [&](const GroupView& g) {
+      return std::any_of(g.record.offsets.begin(), g.record.offsets.end(),
+                         [&](const auto& offset) { return is_chosen({one}, offset.first); });
+    });
+  };
+  for (const TopicChoice& c : choices) {
+    if (known(c)) continue;
+    TRY_ASSIGN(const TopicInfo* const topic, ends.topic(c.topic));
+    if (topic == nullptr)
+      return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", c.topic));
+    if (!c.partitions) continue;
+    for (const PartitionId p : *c.partitions)
+      if (!std::binary_search(topic->partitions.begin(), topic->partitions.end(), p))
+        return fail(Errc::kNotFound,
+                    fmt::format("topic '{}' has no partition {}", c.topic, p.value()));
+  }
+  return {};
+}
+
+Result<Look> look(GroupSource& source, const Args& args, const GroupsCommand& command,
+                  const Watched* before) {
+  const TableFormat format = table_format(args.value("format").value_or("text"));
+  Look out;
+  std::vector<std::string> absent;
+  TRY_ASSIGN(const std::vector<GroupView> groups, choose(source, args, command.names, absent));
+  // A group that has just been started may need a moment to be one.
+  if (!absent.empty() && args.has("until-caught-up")) {
+    out.lag = 1;
+    return out;
+  }
+  for (const std::string& name : absent)
+    out.missing = of_several(
+        report_error({Errc::kNotFound, 0, fmt::format("group '{}' does not exist", name)}),
+        command.names.size());
+  if (groups.empty() && !absent.empty()) return out;
+  out.watched.at_ms = steady_ms();
+  const std::unique_ptr<LogEnds> found = source.ends();
+  LogEnds& ends = *found;
+  TRY(check_choices(ends, groups, command.topics));
+  OffsetsPage page(format, command.watch_ms.has_value());
+  for (const GroupView& g : groups) {
+    TRY_ASSIGN(const auto rows, offset_rows(ends, g, command.topics));
+    std::int64_t lag = 0;
+    for (const OffsetRow& row : rows) {
+      lag += row.lag.value_or(0);
+      if (row.committed) out.watched.committed[{g.name, row.at}] = *row.committed;
+      if (row.unknown && !args.has("members") && !args.has("state"))
+        out.unknown.push_back(*row.unknown);
+    }
+    out.partitions += rows.size();
+    if (lag > out.lag || out.group.empty()) out.group = g.name;
+    out.lag = std::max(out.lag, lag);
+    page.add(g.name, rows, before, out.watched.at_ms);
+  }
+  out.text = args.has("members") ? format_members(groups, command.topics, format)
+             : args.has("state") ? format_states(groups, format)
+                                 : page.text();
+  return out;
+}
+
+/// Sleeps, or until a signal comes: false then.
+bool pause_for(std::int64_t ms) {
+  pollfd signalled{signal_fd(), POLLIN, 0};
+  (void)::poll(&signalled, 1, static_cast<int>(ms));
+  return pending_signal() == 0;
+}
+
+}  // namespace
+
+int describe_groups(GroupSource& source, const Args& args, const GroupsCommand& command,
+                    const Common& common) {
+  const bool waits = args.has("until-caught-up");
+  if (command.watch_ms || waits) install_signals();
+  const std::int64_t begin = steady_ms();
+  std::optional<Watched> before;
+  for (;;) {
+    auto seen = look(source, args, command, before ? &*before : nullptr);
+    if (!seen) {
+      if (pending_signal() != 0 && seen.error().code == Errc::kCancelled) die_of(pending_signal());
+      return seen.error().code == Errc::kUsage ? usage_error("groups", seen.error())
+                                               : report_error(seen.error());
+    }
+    if (waits && (seen->lag > 0 || !seen->unknown.empty())) {
+      if (common.timeout_ms && steady_ms() - begin >= *common.timeout_ms) {
+        say(fmt::format("not caught up after {} ms", *common.timeout_ms));
+        return status::kTimeout;
+      }
+      if (!pause_for(kCatchUpMs)) die_of(pending_signal());
+      continue;
+    }
+    const int printed = print_out((before ? "\n" : "") + seen->text);
+    if (printed != status::kOk) return printed;
+    for (const Error& error : seen->unknown)
+      seen->missing = of_several(report_error(error), seen->partitions);
+    if (command.max_lag && seen->lag > *command.max_lag) {
+      say(fmt::format("group '{}' is {} records behind, more than {}", seen->group, seen->lag,
+                      *command.max_lag));
+      return status::kFailure;
+    }
+    if (!command.watch_ms || (seen->missing != status::kOk && seen->unknown.empty()))
+      return seen->missing;
+    before = std::move(seen->watched);
+    if (!pause_for(*command.watch_ms)) die_of(pending_signal());
+  }
+}
+
+int list_groups(GroupSource& source, const Args& args, const GroupsCommand& command) {
+  const TableFormat format = table_format(args.value("format").value_or("text"));
+  std::vector<std::string> absent;  // not with a pattern
+  const auto groups = choose(source, args, command.names, absent);
+  if (!groups)
+    return groups.error().code == Errc::kUsage ? usage_error("groups", groups.error())
+                                               : report_error(groups.error());
+  if (args.has("state") || format != TableFormat::kText)
+    return print_out(format_states(*groups, format));
+  std::string out;
+  for (const GroupView& g : *groups)
+    out += g.name + '\n';
+  return print_out(out);
+}
+
+namespace {
+
+/// Offsets that count only when a transaction is committed: they are not in what describe prints.
+Result<void> tell_open_transactions(GroupBook& book, std::vector<std::string> names, bool all) {
+  if (all) {
+    TRY_ASSIGN(const auto groups, book.offsets().groups());
+    names.clear();
+    for (const auto& [name, group] : groups)
+      names.push_back(name);
+  }
+  for (const std::string& name : names) {
+    TRY_ASSIGN(const auto open, book.offsets().undecided(name));
+    std::string where;
+    for (const TopicPartition& at : open)
+      where += fmt::format("{}{}-{}", where.empty() ? "" : ", ", at.topic, at.partition.value());
+    if (!where.empty())
+      say(fmt::format("group '{}': a transaction that is open commits offsets of {}", name, where));
+  }
+  return {};
+}
+
+}  // namespace
+
+int run_groups(const Args& args) {
+  const auto common = read_common(args);
+  if (!common) return usage_error("groups", common.error());
+  const auto command = read_groups_command(args);
+  if (!command) return usage_error("groups", command.error());
+  const bool reads =
+      command->action == "list" || command->action == "describe" || command->action == "export";
+  const auto store = reads ? Store::open(store_options(*common), common->dir)
+                           : Store::open_for_writing(store_options(*common), common->dir, false);
+  if (!store) return report_error(store.error());
+  if (reads)
+    if (const auto good = check_log_dir((*store)->env().fs, common->dir); !good)
+      return report_error(good.error());
+  GroupBook book(**store);
+  if (command->action == "list") return list_groups(book, args, *command);
+  if (command->action == "describe") {
+    const int result = describe_groups(book, args, *command, *common);
+    if (result != status::kOk || common->quiet) return result;
+    const auto told =
+        tell_open_transactions(book, command->names, command->names.empty() || args.has("regex"));
+    return told ? result : report_error(told.error());
+  }
+  if (command->action == "delete") return delete_groups(book, command->names);
+  if (command->action == "delete-offsets")
+    return delete_offsets(book, command->names.front(), command->topics);
+  if (command->action == "export")
+    return export_group(book, command->names.front(), command->topics);
+  return copy_group(book, command->names[0], command->names[1], command->topics);
+}
+
+}  // namespace spool

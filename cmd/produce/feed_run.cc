@@ -1,0 +1,95 @@
+#include "produce/feed_run.h"
+
+#include <cstring>
+#include <string>
+
+#include "backend/relay.h"
+#include "base/clock.h"
+
+namespace spool {
+
+namespace {
+
+/// So long at most before the caller looks around again, and shows how far it is.
+constexpr std::int64_t kRunMsMax = 200;
+
+/// What both threads share, each at its turn.
+struct Feed {
+  Input& input;
+  const FeedRules& rules;
+  std::string rest;  ///< read, behind the last delimiter
+  std::int64_t ends_ms = steady_ms() + kRunMsMax;
+  std::int64_t taken = 0;
+  std::int64_t records = 0;
+};
+
+class FeedHand {
+ public:
+  FeedHand(Feed& feed, Batcher& batcher, Batcher::Topic& topic)
+      : feed_(feed), hand_(batcher, topic) {}
+
+  /// Reads text up to a delimiter.
+  [[nodiscard]] bool take() {
+    if (steady_ms() >= feed_.ends_ms || pending_signal() != 0) return false;
+    order_ = feed_.taken++;
+    text_.clear();
+    text_.append(as_bytes(feed_.rest));
+    feed_.rest.clear();
+    const auto got = feed_.input.read_within(text_, hand_.piece_bytes());
+    const std::string_view text = text_.text();
+    const std::size_t end = text.rfind(feed_.rules.delimiter) + 1;
+    feed_.rest = text.substr(end);
+    text_.resize(end);
+    if (!got || end == 0) return false;
+    partition_ = feed_.rules.next_partition();
+    now_ = feed_.rules.now();
+    return true;
+  }
+
+  void make() {
+    built_ =
+        hand_.build(partition_, now_, text_.text(), feed_.rules.delimiter, feed_.rules.piece_max);
+  }
+
+  [[nodiscard]] bool give() {
+    feed_.records += hand_.records();
+    const bool good = hand_.store();
+    const bool all = built_ == text_.size();
+    text_.consume_front(built_);
+    return good && all;
+  }
+
+  /// What was taken and is not stored: what a piece left that was not plain, or all of one behind
+  /// it.
+  [[nodiscard]] std::string_view left() const { return text_.text(); }
+  [[nodiscard]] std::int64_t order() const { return order_; }
+
+ private:
+  Feed& feed_;
+  Batcher::Hand hand_;
+  Buffer text_;
+  PartitionId partition_;
+  TimestampMs now_;
+  std::size_t built_ = 0;
+  std::int64_t order_ = 0;  ///< of the text in the input
+};
+
+}  // namespace
+
+std::int64_t feed_run(Input& input, Batcher& batcher, Batcher::Topic& topic, const FeedRules& rules,
+                      Buffer& buffer) {
+  if (!batcher.begin_alone()) return 0;
+  Feed feed{input, rules, std::string(buffer.text())};
+  FeedHand one(feed, batcher, topic);
+  FeedHand other(feed, batcher, topic);
+  Relay().run(one, other);
+  batcher.end_alone();
+  buffer.clear();
+  for (const FeedHand* hand :
+       {one.order() < other.order() ? &one : &other, one.order() < other.order() ? &other : &one})
+    buffer.append(as_bytes(hand->left()));
+  buffer.append(as_bytes(feed.rest));
+  return feed.records;
+}
+
+}  // namespace spool

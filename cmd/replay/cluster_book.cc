@@ -1,0 +1,105 @@
+#include "replay/cluster_book.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace spool {
+
+namespace {
+
+constexpr std::uint32_t kFileMode = 0644;
+
+}  // namespace
+
+/// The lock is on the file itself, which each save replaces.
+Result<void> ClusterBook::lock() {
+  for (;;) {
+    TRY_ASSIGN(auto file, fs_.open(path_, OpenMode::kCreate, kFileMode));
+    TRY(file->lock(LockKind::kExclusive, 0, 0));
+    TRY_ASSIGN(const FileStat locked, file->stat());
+    const auto named = fs_.stat(path_);
+    if (!named || !named->same_file(locked)) continue;
+    file_ = std::move(file);
+    return {};
+  }
+}
+
+Result<std::unique_ptr<ClusterBook>> ClusterBook::open(Fs& fs, const std::string& path,
+                                                       TransactionalTarget& target) {
+  std::unique_ptr<ClusterBook> book(new ClusterBook(fs, path, target));
+  TRY(book->lock());
+  TRY_ASSIGN(auto progress, load_progress(fs, path));
+  book->loaded_ = progress.has_value();
+  if (progress) book->progress_ = std::move(*progress);
+  if (book->loaded_ && book->transactional_id().empty())
+    return fail(Errc::kConflict, fmt::format("'{}' is of a replay into a directory, not a cluster: "
+                                             "give another file",
+                                             path));
+  if (!book->loaded_) book->progress_.transactional_id = "spool-replay-" + Uuid::random().text();
+  return book;
+}
+
+void ClusterBook::settle(bool committed) {
+  const auto open = std::exchange(progress_.open, std::nullopt);
+  if (!open || !committed) return;
+  for (const ReplayProgress::End& n : open->next)
+    if (auto* const source = progress_.source(n.topic, n.partition)) source->next = n.offset;
+  progress_.count = open->count;
+}
+
+Result<void> ClusterBook::save() {
+  TRY(save_progress(fs_, path_, progress_));
+  TRY_ASSIGN(auto file, fs_.open(path_, OpenMode::kReadWrite, kFileMode));
+  TRY_ASSIGN(const bool ours, file->try_lock(LockKind::kExclusive, 0, 0));
+  if (!ours) return fail(Errc::kConflict, fmt::format("another replay uses '{}'", path_));
+  file_ = std::move(file);
+  return {};
+}
+
+std::optional<Offset> ClusterBook::known(const std::string& topic, PartitionId partition) {
+  const auto* const source = progress_.source(topic, partition);
+  if (source == nullptr) return std::nullopt;
+  return source->next;
+}
+
+Result<std::size_t> ClusterBook::add_source(const TopicInfo& topic, PartitionId partition,
+                                            Offset start) {
+  if (auto* const source = progress_.source(topic.name, partition)) {
+    if (!is_noted(source->id, topic.id)) return other_topic(path_, topic.name);
+    return static_cast<std::size_t>(source - progress_.sources.data());
+  }
+  progress_.sources.push_back({topic.name, topic.id, partition, 0, start});  // no producer id
+  return progress_.sources.size() - 1;
+}
+
+Result<PartitionRule> ClusterBook::add_target(std::size_t number, const PartitionRule& wanted) {
+  count_before_ = progress_.count;
+  return agree_on_rule(progress_, loaded_, path_, target_.topic(number), wanted);
+}
+
+Result<void> ClusterBook::note(const Positions& next, bool ended) {
+  const std::int64_t count = count_before_ + target_.added();
+  TRY_ASSIGN(auto record, target_.open_record());
+  if (ended)
+    for (auto& target : progress_.targets)
+      target.partitions = 0;
+  if (record) {
+    auto& open = progress_.open.emplace(ReplayProgress::Open{});
+    open.record = std::move(*record);
+    open.count = count;
+    for (const auto& [source, offset] : next)
+      open.next.push_back(
+          {progress_.sources[source].topic, progress_.sources[source].partition, offset});
+  } else {
+    for (const auto& [source, offset] : next)
+      progress_.sources[source].next = std::max(progress_.sources[source].next, offset);
+  }
+  return save();
+}
+
+std::function<Result<void>()> ClusterBook::saving(const Positions& next, bool ended) {
+  return [this, next, ended] { return note(next, ended); };
+}
+
+}  // namespace spool

@@ -1,0 +1,104 @@
+#pragma once
+/// What reset-offsets is to do: its options, and for a group where each partition goes.
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/context.h"
+#include "cli/offset_spec.h"
+#include "cli/options.h"
+#include "consume/offsets_file.h"
+#include "format/table.h"
+#include "group/undo_file.h"
+#include "groups/group_view.h"
+
+namespace spool {
+
+struct ResetOptions {
+  enum class Mode {
+    kEarliest,
+    kLatest,
+    kCurrent,
+    kOffset,
+    kShift,
+    kTime,
+    kFile,
+    kGroup,
+    kBound,
+    kUndo,
+  };
+  std::vector<std::string> groups;
+  std::vector<TopicChoice> topics;
+  bool all_topics = false;
+  Mode mode = Mode::kCurrent;
+  std::int64_t number = 0;  ///< offset, shift, or milliseconds
+  std::optional<Bound> bound;
+  std::string source;  ///< file, or group
+  bool execute = false;
+  bool export_csv = false;
+  bool strict = false;
+  bool force = false;
+};
+
+/// Errc::kUsage.
+[[nodiscard]] Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now);
+
+struct FileOffsets {
+  /// By group ("" for all groups), then partition.
+  std::map<std::string, std::map<TopicPartition, Offset>> groups;
+  TopicIds topic_ids;  ///< the topics that the offsets were taken from, if the file records them
+};
+/// CSV `[GROUP,]TOPIC,PARTITION,OFFSET` with or without a line of names, lines `T P O`, or JSON:
+/// kafka-consumer-groups's CSV, and what `groups` and reset-offsets print. Errc::kInvalid names the
+/// line.
+[[nodiscard]] Result<FileOffsets> parse_offsets_text(std::string_view text,
+                                                     const std::string& name);
+
+struct ResetRow {
+  TopicPartition at;
+  std::optional<Offset> before;
+  std::optional<Offset> after;  ///< unset: the offset goes away, or the row is left out
+  Offset log_end;
+  std::string note;
+  bool skipped = false;  ///< nothing can be done here; `note` says why
+};
+
+/// What a plan is made of, beside the ends of partitions.
+class ResetSource {
+ public:
+  virtual ~ResetSource() = default;
+  /// nullopt when there is no such group.
+  [[nodiscard]] virtual Result<std::optional<std::map<TopicPartition, Offset>>> committed(
+      const std::string& group) = 0;
+  /// What the last executed reset of the group replaced.
+  [[nodiscard]] virtual Result<OffsetsBefore> undo(const std::string& group) = 0;
+};
+
+/// The plan for one group. `file` is for Mode::kFile. Errc::kNotFound for a topic or partition that
+/// is not there, Errc::kOutOfRange with --strict. `topic_ids` supplies current topic IDs that
+/// `ends` does not know.
+[[nodiscard]] Result<std::vector<ResetRow>> plan_reset(ResetSource& source, LogEnds& ends,
+                                                       const ResetOptions& options,
+                                                       const std::string& group,
+                                                       const FileOffsets& file,
+                                                       const TopicIds& topic_ids = {});
+/// The same for a group of a directory.
+[[nodiscard]] Result<std::vector<ResetRow>> plan_reset(Store& store, OffsetStore& offsets,
+                                                       LogEnds& ends, const ResetOptions& options,
+                                                       const std::string& group,
+                                                       const FileOffsets& file);
+
+struct GroupPlan {
+  std::string group;
+  std::vector<ResetRow> rows;
+};
+/// Calls `each` to plan for each group, and with --execute to do it; then prints the plans, with
+/// warnings for their notes. The exit status.
+[[nodiscard]] int run_resets(
+    const ResetOptions& options, const Common& common, TableFormat format,
+    const std::function<Result<void>(const FileOffsets& file, GroupPlan& plan)>& each);
+
+}  // namespace spool

@@ -1,0 +1,149 @@
+/// `spool serve`: the directory as a Kafka broker, until a signal comes.
+
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <mutex>
+#include <optional>
+#include <poll.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "broker/broker.h"
+#include "cli/context.h"
+#include "commands.h"
+#include "quorum/quorum.h"
+#include "serve/serve_log.h"
+#include "serve/serve_options.h"
+
+namespace spool {
+
+namespace {
+
+constexpr std::int64_t kDrainMs = 5000;
+/// For a cluster that is just choosing a leader, and for the change itself.
+constexpr std::int64_t kOrderMs = 20'000;
+
+/// Waits for a signal, or the end of stdin where that was asked for.
+void wait_for_end(bool stdin_too) {
+  std::array<char, 4096> dropped{};
+  for (;;) {
+    std::array<pollfd, 2> fds{
+        {{signal_fd(), POLLIN, 0}, {stdin_too ? STDIN_FILENO : -1, POLLIN, 0}}};
+    (void)::poll(fds.data(), fds.size(), -1);
+    if (pending_signal() != 0) return;
+    if (fds[1].revents == 0) continue;
+    const ssize_t n = ::read(STDIN_FILENO, dropped.data(), dropped.size());
+    if (n == 0 || (n < 0 && errno != EINTR && errno != EAGAIN)) return;
+  }
+}
+
+std::string addresses(const broker::Broker& broker) {
+  std::string out;
+  for (const net::Address& a : broker.addresses())
+    if (!a.local) out += (out.empty() ? "" : ",") + net::format_address(a);
+  return out;
+}
+
+Result<void> tell_ready(const ServeOptions& options, const broker::Broker& broker) {
+  if (options.print_address && !write_all(STDOUT_FILENO, "BROKERS=" + addresses(broker) + "\n"))
+    return fail(system_error(errno, "cannot write to stdout"));
+  if (options.ready_fd) {
+    if (!write_all(*options.ready_fd, "ready\n"))
+      return fail(system_error(errno, "cannot write to --ready-fd"));
+    if (*options.ready_fd > STDERR_FILENO) ::close(*options.ready_fd);
+  }
+  notify_manager("READY=1");
+  return {};
+}
+
+/// Why this node can take no part in its cluster: then the server ends.
+class Refusal {
+ public:
+  void say(const Error& error) {
+    const std::lock_guard guard(mutex_);
+    error_ = error;
+    ::kill(::getpid(), SIGTERM);
+  }
+  [[nodiscard]] std::optional<Error> said() const {
+    const std::lock_guard guard(mutex_);
+    return error_;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::optional<Error> error_;
+};
+
+/// --remove-node, --transfer-leader: nothing is served, and no directory touched.
+int give_order(const ServeOptions& options, std::int64_t timeout_ms) {
+  peer::Options nodes;
+  nodes.certificates = options.cluster->certificates;
+  nodes.plaintext = options.cluster->plaintext;
+  for (const quorum::Member& m : options.cluster->peers)
+    nodes.peers[m.id] = m.address;
+  const auto done = options.remove_node
+                        ? quorum::remove_node(nodes, *options.remove_node, timeout_ms)
+                        : quorum::transfer_leader(nodes, *options.transfer_leader, timeout_ms);
+  return done ? status::kOk : report_error(done.error());
+}
+
+}  // namespace
+
+int run_serve(const Args& args) {
+  const auto common = read_common(args);
+  if (!common) return usage_error("serve", common.error());
+  auto serve = read_serve_options(args, common->dir);
+  if (!serve) return usage_error("serve", serve.error());
+  if (serve->remove_node || serve->transfer_leader) return give_order(*serve, kOrderMs);
+  install_signals();
+  std::signal(SIGPIPE, SIG_IGN);  // sendfile(2) has no flag for a client that has left
+  const auto log = [least = common->quiet     ? broker::LogLevel::kError
+                            : common->verbose ? broker::LogLevel::kInfo
+                                              : broker::LogLevel::kWarn](broker::LogLevel level,
+                                                                         const std::string& text) {
+    if (level >= least) log_line(level, text);
+  };
+  for (const std::string& note : serve->notes)
+    log(broker::LogLevel::kWarn, note);
+  serve->broker.log = log;
+  broker::Broker* running = nullptr;
+  Store::Options options = store_options(*common);
+  options.notice = [&log](const std::string& text) { log(broker::LogLevel::kWarn, text); };
+  options.compact_later = [&running](const LogEnv&, const PartitionPlace& place) {
+    if (running != nullptr) running->compact_later(place);
+  };
+  // What is under way is still answered, also where a log has to be searched for that.
+  options.stop = [] { return ms_since_signal() > kDrainMs; };
+  // What groups have read of a topic is all nodes' to forget.
+  if (serve->cluster) options.on_deleted = {};
+  const auto store = Store::open_for_writing(options, common->dir, true);
+  if (!store) return report_open_error(store.error(), common->dir);
+  if (!serve->cluster && (*store)->env().fs.stat(join_path(common->dir, "spool.quorum")))
+    return report_error({Errc::kConflict, 0,
+                         fmt::format("'{}' is of a node of a cluster: start it with --peers; see "
+                                     "spool-cluster(7) for how to go on without the others",
+                                     common->dir)});
+  broker::Broker broker(**store, std::move(serve->broker));
+  Refusal refusal;
+  if (serve->cluster) {
+    serve->cluster->refused = [&refusal](const Error& error) { refusal.say(error); };
+    broker.join_cluster(*std::move(serve->cluster));
+  }
+  running = &broker;
+  if (const auto started = broker.start(); !started) return report_error(started.error());
+  if (const auto told = tell_ready(*serve, broker); !told) return report_error(told.error());
+  log(broker::LogLevel::kInfo, fmt::format("serving '{}' on {}", common->dir, addresses(broker)));
+  wait_for_end(serve->stdin_eof_exits);
+  notify_manager("STOPPING=1");
+  log(broker::LogLevel::kInfo, "stopping");
+  const auto stopped = broker.stop(kDrainMs);
+  if (!stopped) return report_error(stopped.error());
+  if (const auto error = refusal.said()) return report_error(*error);
+  if (pending_signal() == SIGINT || pending_signal() == SIGTERM) return status::kOk;
+  if (pending_signal() != 0) die_of(pending_signal());
+  return status::kOk;
+}
+
+}  // namespace spool

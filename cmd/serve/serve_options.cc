@@ -1,0 +1,347 @@
+#include "serve/serve_options.h"
+
+#include <algorithm>
+#include <charconv>
+#include <fcntl.h>
+#include <filesystem>
+#include <map>
+
+#include <fmt/format.h>
+
+#include "io/posix_fs.h"
+
+namespace spool {
+
+namespace {
+
+constexpr const char* kListen = "127.0.0.1:9092";
+constexpr std::size_t kPropertiesMax = 1 << 20;
+
+/// One config, and where it was said: "FILE:LINE: ", or nothing for the command line.
+struct Said {
+  std::string name;
+  std::string value;
+  std::string where;
+};
+
+/// Without links, dots and a slash at the end; it need not be there.
+std::filesystem::path real_folder(const std::string& path) {
+  std::error_code problem;
+  auto out = std::filesystem::absolute(path, problem);
+  if (!problem) out = std::filesystem::weakly_canonical(out, problem);
+  return problem ? std::filesystem::path(path) : out.has_filename() ? out : out.parent_path();
+}
+
+template <class Number>
+Result<Number> parse_number(std::string_view name, std::string_view text, Number min, Number max) {
+  Number out{};
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), out);
+  if (problem != std::errc() || end != text.data() + text.size() || out < min || out > max)
+    return fail(Errc::kUsage,
+                fmt::format("{} is a number from {} to {}, not '{}'", name, min, max, text));
+  return out;
+}
+
+std::string_view trim(std::string_view text) {
+  constexpr std::string_view kBlanks = " \t\r\f";
+  const std::size_t from = text.find_first_not_of(kBlanks);
+  if (from == std::string_view::npos) return {};
+  return text.substr(from, text.find_last_not_of(kBlanks) - from + 1);
+}
+
+/// As Java reads properties, without its escapes of single letters: # and ! begin a comment, a
+/// backslash at the end goes on in the next line, and the first = or : ends the name.
+Result<std::vector<Said>> read_properties(const std::string& path) {
+  TRY_ASSIGN(const std::string text, read_file(posix_fs(), path, kPropertiesMax));
+  std::vector<Said> out;
+  std::string_view rest = text;
+  std::string joined;
+  int number = 0;
+  int began = 0;
+  while (!rest.empty()) {
+    const std::size_t end = std::min(rest.find('\n'), rest.size());
+    std::string_view line = trim(rest.substr(0, end));
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+    ++number;
+    if (joined.empty()) {
+      began = number;
+      if (line.empty() || line.front() == '#' || line.front() == '!') continue;
+    }
+    const bool goes_on = line.ends_with('\\');
+    if (goes_on) line.remove_suffix(1);
+    joined += line;
+    if (goes_on && !rest.empty()) continue;
+    const std::size_t sign = joined.find_first_of("=:");
+    const std::string where = fmt::format("{}:{}: ", path, began);
+    if (sign == std::string::npos)
+      return fail(Errc::kUsage, fmt::format("{}'{}' is no NAME=VALUE", where, joined));
+    out.push_back({std::string(trim(std::string_view(joined).substr(0, sign))),
+                   std::string(trim(std::string_view(joined).substr(sign + 1))), where});
+    joined.clear();
+  }
+  return out;
+}
+
+std::vector<std::string_view> split(std::string_view list) {
+  std::vector<std::string_view> out;
+  while (!list.empty()) {
+    const std::size_t comma = std::min(list.find(','), list.size());
+    if (const auto entry = trim(list.substr(0, comma)); !entry.empty()) out.push_back(entry);
+    list.remove_prefix(std::min(comma + 1, list.size()));
+  }
+  return out;
+}
+
+/// Takes in what was said, one config after the other; the last one of a name wins.
+class Reader {
+ public:
+  Reader(ServeOptions& out, std::string dir) : out_(out), dir_(std::move(dir)) {}
+
+  [[nodiscard]] Result<void> take(const std::vector<Said>& all) {
+    for (const Said& s : all) {
+      if (s.name == "listener.security.protocol.map") protocols(s.value);
+      if (s.name == "controller.listener.names") controllers_ = s.value;
+    }
+    for (const Said& s : all)
+      if (const auto taken = take(s); !taken)
+        return fail(taken.error().code, s.where + taken.error().message());
+    return {};
+  }
+
+  void finish() {
+    if (idle_.empty()) return;
+    std::string names;
+    for (const std::string& name : idle_)
+      names += (names.empty() ? "" : ", ") + name;
+    out_.notes.push_back("these configs do nothing here: " + names);
+  }
+
+ private:
+  /// "NAME:PROTOCOL,..": which listeners a client without a password can use.
+  void protocols(std::string_view map) {
+    for (const std::string_view entry : split(map)) {
+      const std::size_t colon = std::min(entry.find(':'), entry.size() - 1);
+      protocols_.insert_or_assign(std::string(entry.substr(0, colon)),
+                                  std::string(entry.substr(colon + 1)));
+    }
+  }
+
+  /// "NAME://HOST:PORT,..", without those of controllers.
+  [[nodiscard]] Result<std::vector<net::Address>> addresses(std::string_view list) {
+    std::vector<net::Address> out;
+    for (const std::string_view entry : split(list)) {
+      const std::size_t sign = entry.find("://");
+      if (sign == std::string_view::npos)
+        return fail(Errc::kUsage, fmt::format("'{}' is no NAME://HOST:PORT", entry));
+      const std::string name(entry.substr(0, sign));
+      const auto controllers = split(controllers_);
+      if (std::ranges::find(controllers, name) != controllers.end()) continue;
+      const auto known = protocols_.find(name);
+      const std::string protocol = known == protocols_.end() ? name : known->second;
+      if (protocol != "PLAINTEXT")
+        return fail(Errc::kUsage,
+                    fmt::format("listener '{}' is {}: there is PLAINTEXT only", name, protocol));
+      std::string address(entry.substr(sign + 3));
+      if (address.starts_with(':')) address.insert(0, "0.0.0.0");
+      TRY_ASSIGN(const net::Address parsed, net::parse_address(address));
+      out.push_back(parsed);
+    }
+    return out;
+  }
+
+  [[nodiscard]] Result<void> take(const Said& s) {
+    if (s.name == "listeners") {
+      TRY_ASSIGN(out_.broker.listen, addresses(s.value));
+      return {};
+    }
+    if (s.name == "advertised.listeners") {
+      TRY_ASSIGN(const auto told, addresses(s.value));
+      if (!told.empty()) out_.broker.advertise = told.front();
+      return {};
+    }
+    if (s.name == "node.id" || s.name == "broker.id") {
+      TRY_ASSIGN(out_.broker.node_id, parse_number<std::int32_t>(s.name, s.value, 0, INT32_MAX));
+      return {};
+    }
+    if (s.name == "log.dirs" || s.name == "log.dir") {
+      if (real_folder(s.value) == real_folder(dir_)) return {};
+      return fail(Errc::kUsage, fmt::format("{} is '{}', and the directory that is served is "
+                                            "'{}': say it with -d",
+                                            s.name, s.value, dir_));
+    }
+    if (s.name == "listener.security.protocol.map") return {};
+    if (out_.cluster && s.name == "default.replication.factor") {
+      TRY_ASSIGN(out_.cluster->replication_factor,
+                 parse_number<std::int32_t>(s.name, s.value, 1, 100));
+      return {};
+    }
+    if (out_.cluster && s.name == "replica.lag.time.max.ms") {
+      TRY_ASSIGN(out_.cluster->lag_ms, parse_number<std::int64_t>(s.name, s.value, 100, INT32_MAX));
+      return {};
+    }
+    if (s.name == "security.inter.broker.protocol" && s.value == "PLAINTEXT") return {};
+    if (const broker::BrokerConfigDef* def = broker::find_broker_config(s.name)) {
+      TRY(broker::validate_broker_config(*def, s.value));
+      out_.broker.configs.insert_or_assign(s.name, s.value);
+      return {};
+    }
+    if (!broker::is_idle_broker_config(s.name))
+      return fail(Errc::kUsage,
+                  fmt::format("broker config '{}' is unknown, or cannot be had here", s.name));
+    idle_.push_back(s.name);
+    return {};
+  }
+
+  ServeOptions& out_;
+  const std::string dir_;
+  std::map<std::string, std::string, std::less<>> protocols_;
+  std::string controllers_;
+  std::vector<std::string> idle_;
+};
+
+Result<void> read_configs(const Args& args, const std::string& dir, ServeOptions& out) {
+  Reader reader(out, dir);
+  if (const auto path = args.value("properties")) {
+    TRY_ASSIGN(const auto said, read_properties(*path));
+    TRY(reader.take(said));
+  }
+  std::vector<Said> said;
+  for (const std::string& text : args.list("config")) {
+    const std::size_t equal = text.find('=');
+    if (equal == std::string::npos)
+      return fail(Errc::kUsage, fmt::format("-c needs NAME=VALUE, not '{}'", text));
+    said.push_back({text.substr(0, equal), text.substr(equal + 1), ""});
+  }
+  TRY(reader.take(said));
+  reader.finish();
+  return {};
+}
+
+/// "N@HOST:PORT,..".
+Result<std::vector<quorum::Member>> read_peers(std::string_view list) {
+  std::vector<quorum::Member> out;
+  for (const std::string_view entry : split(list)) {
+    const std::size_t at = entry.find('@');
+    if (at == std::string_view::npos)
+      return fail(Errc::kUsage, fmt::format("--peers: '{}' is no N@HOST:PORT", entry));
+    quorum::Member member;
+    TRY_ASSIGN(member.id, parse_number<std::int32_t>("--peers: a node's id", entry.substr(0, at), 0,
+                                                     INT32_MAX));
+    TRY_ASSIGN(member.address, net::parse_address(std::string(entry.substr(at + 1))));
+    if (member.address.local)
+      return fail(Errc::kUsage, fmt::format("--peers: '{}' is no N@HOST:PORT", entry));
+    if (std::ranges::find(out, member.id, &quorum::Member::id) != out.end())
+      return fail(Errc::kUsage, fmt::format("--peers names node {} twice", member.id));
+    out.push_back(member);
+  }
+  return out;
+}
+
+Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& args) {
+  const auto peers = args.value("peers");
+  const auto join = args.value("join");
+  if (peers && join) return fail(Errc::kUsage, "--peers and --join exclude each other");
+  if (!peers && !join) {
+    for (const char* name : {"peer-listen", "peer-cert", "peer-key", "peer-ca", "peer-plaintext",
+                             "new-cluster", "rack", "remove-node", "transfer-leader"})
+      if (args.has(name)) return fail(Errc::kUsage, fmt::format("--{} needs --peers", name));
+    return std::optional<broker::ClusterOptions>();
+  }
+  broker::ClusterOptions out;
+  if (peers) {
+    TRY_ASSIGN(out.peers, read_peers(*peers));
+  }
+  if (join) {
+    TRY_ASSIGN(const net::Address address, net::parse_address(*join));
+    out.peers.push_back({peer::kAnybody, address, {}});
+    for (const char* name : {"node-id", "peer-listen"})
+      if (!args.has(name)) return fail(Errc::kUsage, fmt::format("--join needs --{}", name));
+    for (const char* name : {"new-cluster", "remove-node", "transfer-leader"})
+      if (args.has(name))
+        return fail(Errc::kUsage, fmt::format("--join and --{} exclude each other", name));
+  }
+  if (const auto text = args.value("peer-listen")) {
+    TRY_ASSIGN(out.listen, net::parse_address(*text));
+  }
+  const auto certificate = args.value("peer-cert");
+  const auto key = args.value("peer-key");
+  const auto authority = args.value("peer-ca");
+  if (certificate || key || authority) {
+    if (!certificate || !key || !authority)
+      return fail(Errc::kUsage, "--peer-cert, --peer-key and --peer-ca go together");
+    out.certificates = peer::Certificates{*certificate, *key, *authority};
+  }
+  out.plaintext = args.has("peer-plaintext");
+  out.rack = args.value("rack").value_or("");
+  out.new_cluster = args.has("new-cluster");
+  if (out.new_cluster && out.peers.size() != 1)
+    return fail(Errc::kUsage, "--new-cluster needs --peers with this node only: others join later");
+  return std::optional(std::move(out));
+}
+
+Result<void> read_orders(const Args& args, ServeOptions& out) {
+  for (const auto& [name, to] : {std::pair{"remove-node", &out.remove_node},
+                                 std::pair{"transfer-leader", &out.transfer_leader}}) {
+    const auto text = args.value(name);
+    if (!text) continue;
+    TRY_ASSIGN(*to, parse_number<std::int32_t>(fmt::format("--{}", name), *text, 0, INT32_MAX));
+  }
+  if (out.remove_node && out.transfer_leader)
+    return fail(Errc::kUsage, "--remove-node and --transfer-leader exclude each other");
+  return {};
+}
+
+/// This node has to be one of them.
+Result<void> check_member(const ServeOptions& options) {
+  if (!options.cluster) return {};
+  const std::int32_t me = options.broker.node_id;
+  if (std::ranges::find(options.cluster->peers, me, &quorum::Member::id) !=
+      options.cluster->peers.end())
+    return {};
+  return fail(Errc::kUsage, fmt::format("--peers does not name this node, which is {}", me));
+}
+
+}  // namespace
+
+Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir) {
+  ServeOptions out;
+  if (!args.words().empty())
+    return fail(Errc::kUsage, fmt::format("unexpected '{}'", args.words().front()));
+  TRY_ASSIGN(out.cluster, read_cluster_options(args));
+  TRY(read_orders(args, out));
+  if (out.remove_node || out.transfer_leader) return out;
+  TRY(read_configs(args, dir, out));
+  auto listen = args.list("listen");
+  if (!listen.empty()) out.broker.listen.clear();
+  if (listen.empty() && out.broker.listen.empty()) listen.emplace_back(kListen);
+  for (const std::string& text : listen) {
+    TRY_ASSIGN(const net::Address address, net::parse_address(text));
+    out.broker.listen.push_back(address);
+  }
+  if (const auto text = args.value("advertise")) {
+    TRY_ASSIGN(out.broker.advertise, net::parse_address(*text));
+    if (out.broker.advertise->local) return fail(Errc::kUsage, "--advertise needs HOST:PORT");
+  }
+  if (const auto text = args.value("node-id")) {
+    TRY_ASSIGN(out.broker.node_id, parse_number<std::int32_t>("--node-id", *text, 0, INT32_MAX));
+  }
+  if (args.has("join"))
+    out.cluster->peers.push_back({out.broker.node_id, *out.cluster->listen, {}});
+  TRY(check_member(out));
+  for (const auto& [name, to] :
+       {std::pair{"metrics", &out.broker.metrics}, std::pair{"health", &out.broker.health}}) {
+    const auto text = args.value(name);
+    if (!text) continue;
+    TRY_ASSIGN(*to, net::parse_address(*text));
+  }
+  if (const auto text = args.value("ready-fd")) {
+    TRY_ASSIGN(out.ready_fd, parse_number<int>("--ready-fd", *text, 0, 1 << 20));
+    if (::fcntl(*out.ready_fd, F_GETFD) < 0)
+      return fail(Errc::kUsage, fmt::format("--ready-fd {}: there is no such descriptor", *text));
+  }
+  out.print_address = args.has("print-address");
+  out.stdin_eof_exits = args.has("stdin-eof-exits");
+  return out;
+}
+
+}  // namespace spool

@@ -1,0 +1,171 @@
+/// `spool topics compact`: upkeep by the topic's configs, now: the newest record of each key is
+/// kept, and what is beyond the retention goes.
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cli/progress.h"
+#include "store/gaps.h"
+#include "store/internal_topics.h"
+#include "store/upkeep.h"
+#include "topics/topics_actions.h"
+#include "topics/topics_partitions.h"
+
+namespace spool {
+
+namespace {
+
+/// Partitions of all topics, one after the other.
+class Compactor {
+ public:
+  Compactor(const TopicsCall& call, Store& store)
+      : call_(call), store_(store), progress_(call.args, true) {}
+
+  int run(const std::vector<TopicInfo>& topics);
+
+ private:
+  [[nodiscard]] Result<void> take(const TopicInfo& topic);
+  void note(const TopicInfo& topic, PartitionId partition, const Error& error);
+  [[nodiscard]] Result<void> keep_up(const TopicInfo& topic, PartitionId partition);
+  [[nodiscard]] Result<void> add_plan(const TopicInfo& topic, PartitionId partition);
+  [[nodiscard]] int print_plan() const;
+
+  const TopicsCall& call_;
+  Store& store_;
+  Progress progress_;
+  Table plan_{{"topic", "partition", "start_offset", "dirty_from", "dirty_to", "end_offset",
+               "clean_bytes", "dirty_bytes", "dirty_percent"},
+              {}};
+};
+
+Result<void> Compactor::add_plan(const TopicInfo& topic, PartitionId partition) {
+  if (!topic.config.compacts()) return {};
+  const PartitionPlace place = upkeep_place(store_, topic, partition);
+  TRY_ASSIGN(const CompactPlan plan, plan_compaction(store_.env(), place, compact_rules(topic)));
+  if (call_.args.has("if-due") && !plan.due(compact_rules(topic))) return {};
+  plan_.rows.push_back({topic.name, std::int64_t{partition.value()}, plan.log_start.value(),
+                        plan.dirty_from.value(), plan.upto.value(), plan.log_end.value(),
+                        plan.clean_bytes, plan.dirty_bytes,
+                        static_cast<std::int64_t>(plan.dirty_ratio() * 100)});
+  return {};
+}
+
+Result<void> Compactor::keep_up(const TopicInfo& topic, PartitionId partition) {
+  const PartitionPlace place = upkeep_place(store_, topic, partition);
+  // Of a broker's log only what the broker itself would remove.
+  if (topic.ours) TRY(end_if_expired(store_.env(), place));
+  TRY_ASSIGN(const Expired expired, expire(store_.env(), place));
+  if (expired.segments > 0 && call_.common.verbose)
+    say(fmt::format("{}: {} segments of {} bytes were beyond the retention", place.name(),
+                    expired.segments, expired.bytes));
+  if (!topic.config.compacts()) return {};
+  CompactOptions options;
+  options.when_due = call_.args.has("if-due");
+  // Of a broker's log only what the broker itself would compact.
+  options.end_segment = topic.ours && !options.when_due;
+  options.progress = [this](std::int64_t done, std::int64_t total) {
+    progress_.update(done, 0, {done, total});
+  };
+  TRY_ASSIGN(const Compacted done, compact(store_.env(), place, compact_rules(topic), options));
+  progress_.clear();
+  if (topic.ours && (done.passes > 0 || !options.when_due))
+    TRY(leave_upkeep_failure(store_.env(), place, {}));
+  if (call_.common.verbose)
+    say(fmt::format("{}: {} records were removed; {} segments of {} bytes are {} of {} bytes now",
+                    place.name(), done.records_removed, done.segments_before, done.bytes_before,
+                    done.segments_after, done.bytes_after));
+  return {};
+}
+
+/// For whoever asks next, since nobody may be watching. Where even that fails, they meet the cause
+/// themselves.
+void Compactor::note(const TopicInfo& topic, PartitionId partition, const Error& error) {
+  const Errc code = error.code;
+  if (!topic.ours || code == Errc::kCancelled || code == Errc::kConflict || code == Errc::kServed ||
+      code == Errc::kDeleted)
+    return;
+  (void)leave_upkeep_failure(store_.env(), upkeep_place(store_, topic, partition), error.message());
+}
+
+Result<void> Compactor::take(const TopicInfo& found) {
+  if (found.name == kMetadataTopic) TRY(check_not_state(found.name));
+  TRY(may_keep_up(found));
+  TRY_ASSIGN(const auto partitions, chosen_partitions(call_, found));
+  if (!found.config.compacts() && !call_.common.quiet && !call_.args.has("if-due"))
+    say(
+        fmt::format("topic '{}' is not compacted: its cleanup.policy has no 'compact'; only its "
+                    "retention counts",
+                    found.name));
+  if (retention_unknown(found) && !call_.common.quiet)
+    say(
+        fmt::format("topic '{}' has no retention.ms, and what its broker goes by is not known: no "
+                    "record is too old",
+                    found.name));
+  if (call_.args.has("dry-run")) {
+    for (const PartitionId p : partitions)
+      TRY(add_plan(found, p));
+    return {};
+  }
+  TopicInfo topic = found;
+  if (topic.ours && topic.config.compacts()) {
+    TRY_ASSIGN(topic, allow_gaps(store_, found));
+  }
+  Result<void> result;
+  for (const PartitionId p : partitions) {
+    auto done = keep_up(topic, p);
+    progress_.clear();
+    if (done) continue;
+    note(topic, p, done.error());
+    const Errc code = done.error().code;
+    if (code == Errc::kCancelled || code == Errc::kConflict || code == Errc::kServed) return done;
+    if (!result) (void)report_error(result.error());  // the one before; the last is the caller's
+    result = done;
+  }
+  return result;
+}
+
+int Compactor::print_plan() const {
+  Table table = plan_;
+  if (call_.format == TableFormat::kText)
+    table.columns = {"TOPIC",      "PARTITION",   "START-OFFSET", "DIRTY-FROM", "DIRTY-TO",
+                     "END-OFFSET", "CLEAN-BYTES", "DIRTY-BYTES",  "DIRTY-%"};
+  return print_out(format_table(table, call_.format));
+}
+
+int Compactor::run(const std::vector<TopicInfo>& topics) {
+  int result = status::kOk;
+  for (const TopicInfo& topic : topics) {
+    const auto done = take(topic);
+    if (done) continue;
+    if (done.error().code == Errc::kCancelled && pending_signal() != 0) return status::kFailure;
+    const int now = report_topics_error(done.error());
+    result = topics.size() > 1 && now != status::kUsage ? status::kFailure : now;
+    if (done.error().code == Errc::kServed) break;  // it has all the others too
+  }
+  if (call_.args.has("dry-run")) return std::max(result, print_plan());
+  return result;
+}
+
+}  // namespace
+
+int topics_compact(const TopicsCall& call) {
+  if (call.words.empty())
+    return usage_error("topics", Error{Errc::kUsage, 0, "no topic to compact"});
+  if (const auto checked = check_partitions_option(call); !checked)
+    return usage_error("topics", checked.error());
+  const Store::Options options = store_options(call.common);
+  const auto store = call.args.has("dry-run")
+                         ? Store::open(options, call.common.dir)
+                         : Store::open_for_writing(options, call.common.dir, false);
+  if (!store) return report_open_error(store.error(), call.common.dir);
+  int missing = status::kOk;
+  const auto topics = choose_each(**store, call, missing);
+  if (!topics) return report_topics_error(topics.error());
+  const int done = Compactor(call, **store).run(*topics);
+  if (pending_signal() != 0) die_of(pending_signal());
+  if (missing == status::kOk) return done;
+  return call.words.size() == 1 && topics->empty() ? missing : status::kFailure;
+}
+
+}  // namespace spool

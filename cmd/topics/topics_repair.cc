@@ -1,0 +1,146 @@
+// spool topics repair: says what it would do; -y does it.
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "log/repair.h"
+#include "log/salvage.h"
+#include "store/rebuild.h"
+#include "topics/topics_damage.h"
+
+namespace spool {
+
+namespace {
+
+struct Row {
+  std::string topic;
+  std::int64_t partition = -1;
+  RepairStep step;
+};
+
+int print_steps(const std::vector<Row>& rows, TableFormat format) {
+  if (format == TableFormat::kText) {
+    Table text{{"FILE", "BYTE", "OFFSETS", "ACTION"}, {}};
+    for (const Row& r : rows)
+      text.rows.push_back(
+          {r.step.file, r.step.position, offsets_text(r.step.first, r.step.last), r.step.what});
+    return rows.empty() ? status::kOk : print_out(format_table(text, format));
+  }
+  Table all{{"topic", "partition", "file", "position", "first_offset", "last_offset", "action",
+             "possible"},
+            {}};
+  for (const Row& r : rows)
+    all.rows.push_back({r.topic, r.partition, r.step.file, r.step.position, r.step.first.value(),
+                        r.step.last.value(), r.step.what,
+                        std::string(r.step.possible ? "yes" : "no")});
+  return print_out(format_table(all, format));
+}
+
+/// Where the list of topics does not read: what is made of it, and with `apply` makes it. Whether
+/// there is more to be done.
+Result<bool> repair_list(Store& store, bool apply, const Common& common, std::vector<Row>& rows) {
+  const std::string file = join_path(store.root(), "spool.topics");
+  TRY_ASSIGN(const auto planned, plan_catalogue(store));
+  if (!planned) return true;
+  rows.push_back({"", -1, {file, 0, Offset(-1), Offset(-1), "is kept, and made anew", true}});
+  for (const CatalogueEntry& t : planned->topics)
+    rows.push_back({t.name,
+                    -1,
+                    {file, 0, Offset(-1), Offset(-1),
+                     fmt::format("topic {} with {} partition{}, id {}; its configs are not known",
+                                 t.name, t.partitions, t.partitions == 1 ? "" : "s", t.id.text()),
+                     true}});
+  if (!apply) return false;
+  TRY_ASSIGN(const auto kept, rebuild_catalogue(store));
+  if (kept && !common.quiet)
+    say(
+        fmt::format("the configs of topics are not known any more: all records are kept until "
+                    "'spool topics alter' says otherwise; what they were may still be read in '{}'",
+                    *kept));
+  return true;
+}
+
+/// Repairs the log, then salvages what was truncated from it before this run.
+Result<void> repair_partition(const LogEnv& env, const PartitionPlace& place,
+                              const PartitionFacts& facts, bool apply,
+                              std::vector<RepairStep>& steps) {
+  TRY_ASSIGN(const auto cuts, list_cut_files(env, place));
+  const auto wait = [](int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); };
+  PartitionRepair repair(env, place, facts, wait);
+  const auto repaired = repair.run(apply);
+  steps = repair.steps();
+  TRY(repaired);
+  return salvage_cut_files(env, place, cuts, apply, steps);
+}
+
+}  // namespace
+
+int topics_repair(const TopicsCall& call) {
+  if (call.args.has("yes") && call.args.has("dry-run"))
+    return report_topics_error(Error{Errc::kUsage, 0, "--yes and --dry-run exclude each other"});
+  const bool apply = call.args.has("yes");
+  const Store::Options options = store_options(call.common);
+  const auto store = apply ? Store::open_for_writing(options, call.common.dir, false)
+                           : Store::open(options, call.common.dir);
+  if (!store) return report_open_error(store.error(), call.common.dir);
+  std::vector<Row> rows;
+  const auto more = repair_list(**store, apply, call.common, rows);
+  if (!more) return report_error(more.error());
+  if (!*more) {
+    const int printed = print_steps(rows, call.format);
+    if (printed == status::kOk && !call.common.quiet)
+      say("nothing was changed; with --yes it is done, and the partitions are looked at");
+    return printed;
+  }
+  DirectoryCheck directory(**store);
+  if (const auto read = directory.run(); !read) return report_error(read.error());
+  int result = status::kOk;
+  const auto topics = choose_damaged(**store, directory, call, result);
+  if (!topics) return report_topics_error(topics.error());
+  if (topics->empty() && result != status::kOk) return result;
+
+  for (const Finding& f : directory.findings()) {
+    if (!f.damage()) continue;
+    const bool checkpoint = is_checkpoint(**store, f.file);
+    if (!checkpoint && !can_be_missing(**store, f.file)) {
+      rows.push_back({"", -1, {f.file, f.position, f.first, f.last, "stays: " + f.what, false}});
+      continue;
+    }
+    rows.push_back({"",
+                    -1,
+                    {f.file, 0, Offset(-1), Offset(-1),
+                     checkpoint ? "is kept, and made anew of the lines that can be read"
+                                : "is put aside: it is made anew when it is needed",
+                     true}});
+    if (!apply) continue;
+    const auto mended = checkpoint ? mend_checkpoint(**store, f.file) : put_aside(**store, f.file);
+    if (mended) continue;
+    result = std::max(result, report_error(mended.error()));
+    if (mended.error().code == Errc::kServed) return result;
+  }
+  for (const TopicInfo& t : *topics)
+    for (const PartitionId p : t.partitions) {
+      std::vector<RepairStep> steps;
+      const auto done = repair_partition((*store)->env(), (*store)->place(t, p),
+                                         directory.facts(t, p), apply, steps);
+      for (const RepairStep& s : steps)
+        rows.push_back({t.name, p.value(), s});
+      if (done) continue;
+      result = std::max(result, report_error(done.error()));
+      const Errc code = done.error().code;
+      if (code == Errc::kConflict || code == Errc::kServed) return result;
+    }
+  const int printed = print_steps(rows, call.format);
+  if (printed != status::kOk) return printed;
+  const bool stays =
+      std::any_of(rows.begin(), rows.end(), [](const Row& r) { return !r.step.possible; });
+  const bool would =
+      !apply && std::any_of(rows.begin(), rows.end(), [](const Row& r) { return r.step.possible; });
+  if (would && !call.common.quiet) say("nothing was changed; with --yes it is done");
+  return stays ? std::max(result, status::kDamaged) : result;
+}
+
+}  // namespace spool
