@@ -138,15 +138,4 @@ int print_properties() {
   return print_out(*text);
 }
 
-int run_on_cluster(std::string_view name, const Args& args) {
-  if (name == "produce") return run_cluster_produce(args);
-  if (name == "consume") return run_cluster_consume(args);
-  if (name == "topics") return run_cluster_topics(args);
-  if (name == "groups") return run_cluster_groups(args);
-  if (name == "reset-offsets") return run_cluster_reset_offsets(args);
-  if (name == "replay") return run_cluster_replay(args);
-  return usage_error(
-      name, {Errc::kUsage, 0, fmt::format("{} works on directories only: give --dir", name)});
-}
-
 }  // namespace spool

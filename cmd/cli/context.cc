@@ -35,6 +35,7 @@ int status_of(const Error& error) {
     case Errc::kConflict:
     case Errc::kExists:
     case Errc::kServed:
+    case Errc::kRebalancing:
       return status::kConflict;
     case Errc::kUnreachable:
       return status::kUnreachable;
@@ -191,17 +192,20 @@ Store::Options store_options(const Common& common) {
   return options;
 }
 
-int report_open_error(const Error& error, const std::string& dir) {
+Error explain_open_error(const Error& error, const std::string& dir) {
   std::string path = dir;
   while (path.size() > 1 && path.ends_with('/'))
     path.pop_back();
   std::array<char, PATH_MAX> target{};
   const ssize_t n = ::readlink(path.c_str(), target.data(), target.size());
-  if (error.code != Errc::kNotFound || n <= 0 || ::access(path.c_str(), F_OK) == 0)
-    return report_error(error);
-  return report_error({error.code, 0,
-                       fmt::format("'{}' is a symbolic link to '{}', which does not exist", path,
-                                   std::string_view(target.data(), static_cast<std::size_t>(n)))});
+  if (error.code != Errc::kNotFound || n <= 0 || ::access(path.c_str(), F_OK) == 0) return error;
+  return {error.code, 0,
+          fmt::format("'{}' is a symbolic link to '{}', which does not exist", path,
+                      std::string_view(target.data(), static_cast<std::size_t>(n)))};
+}
+
+int report_open_error(const Error& error, const std::string& dir) {
+  return report_error(explain_open_error(error, dir));
 }
 
 namespace {

@@ -51,7 +51,8 @@ struct Common {
 /// Real file system and clock, warnings to stderr unless quiet.
 [[nodiscard]] Store::Options store_options(const Common& common);
 
-/// report_error() for a directory that could not be opened: says it when it is a link to nowhere.
+/// Says so if the directory could not be opened because it is a dangling link.
+[[nodiscard]] Error explain_open_error(const Error& error, const std::string& dir);
 [[nodiscard]] int report_open_error(const Error& error, const std::string& dir);
 
 /// For a write to stdout that failed with errno `problem`; dies of SIGPIPE where its reader has

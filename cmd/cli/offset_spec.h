@@ -8,6 +8,7 @@
 ///   stored                   from where a group, or a file of offsets, has stopped
 ///   P=SPEC                   for partition P alone
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 
@@ -20,6 +21,13 @@ struct Bound {
   enum class Kind { kStart, kEnd, kOffset, kFromStart, kFromEnd, kTime };
   Kind kind = Kind::kStart;
   std::int64_t value = 0;  ///< offset, count, or milliseconds
+
+  /// The offset that it names in a log of [start, end). A time needs a look-up instead.
+  [[nodiscard]] Offset offset_in(Offset start, Offset end) const {
+    if (kind == Kind::kOffset) return Offset(value);
+    const std::int64_t step = std::min(value, end - start);
+    return kind == Kind::kEnd || kind == Kind::kFromEnd ? end - step : start + step;
+  }
 };
 
 struct OffsetSpec {

@@ -4,16 +4,6 @@
 
 namespace spool {
 
-TopicInfo topic_info(const remote::TopicMeta& topic) {
-  TopicInfo out;
-  out.name = topic.name;
-  for (const remote::PartitionMeta& p : topic.partitions) {
-    out.partitions.push_back(p.id);
-    out.replicas[p.id] = {p.replicas, p.in_sync, p.leader, Epoch(-1)};
-  }
-  return out;
-}
-
 Error without_leader(const TopicPartition& at) {
   return {Errc::kUnreachable, 0,
           fmt::format("{}-{}: the partition has no leader at the moment", at.topic,

@@ -5,14 +5,12 @@
 #include <optional>
 #include <string>
 
+#include "backend/kafka/kafka_backend.h"
 #include "cli/cluster.h"
 #include "groups/group_view.h"
 #include "remote/offset_finder.h"
 
 namespace spool {
-
-/// A topic of a cluster as one of a directory; its configs are not known.
-[[nodiscard]] TopicInfo topic_info(const remote::TopicMeta& topic);
 
 /// All servers that have the partition are away.
 [[nodiscard]] Error without_leader(const TopicPartition& at);

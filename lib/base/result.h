@@ -19,6 +19,7 @@ enum class Errc {
   kExists,       ///< it is there already
   kConflict,     ///< owned by somebody else
   kServed,       ///< a spool server has the directory: ask it instead
+  kRebalancing,  ///< a group is rebalancing or changing coordinator: commit again later
   kUnreachable,  ///< no server answers there, or it went away
   kOutOfRange,   ///< an offset outside the log
   kUnsupported,  ///< known, and not done here (file system, format version)

@@ -67,7 +67,12 @@ Result<bool> take_property(const std::string& name, const std::string& value, Se
 
 Result<Security> read_security(const Settings& settings) {
   Security out;
+  if (const std::string* const protocol = settings.find("security.protocol"))
+    TRY(take_property("security.protocol", *protocol, out));
   for (const auto& [name, value] : settings.properties) {
+    // librdkafka does not use these either.
+    if ((!out.tls && name.starts_with("ssl.")) || (!out.sasl && name.starts_with("sasl.")))
+      continue;
     TRY_ASSIGN(const bool known, take_property(name, value, out));
     if (!known && is_of_security(name)) return fail(Errc::kUsage, name);
   }
@@ -88,6 +93,11 @@ bool is_disconnect(std::string_view reason) {
 bool is_of_security(std::string_view name) {
   return name == "security.protocol" || name.starts_with("ssl.") || name.starts_with("sasl.") ||
          name.starts_with("enable.sasl") || name.starts_with("enable.ssl");
+}
+
+std::optional<std::string> unsupported_security(const Settings& settings) {
+  const auto security = read_security(settings);
+  return security ? std::nullopt : std::optional(security.error().context);
 }
 
 bool logs_in_by_scram(const Settings& settings) {

@@ -20,6 +20,8 @@ namespace spool::remote {
 /// no property says anything that they do not heed.
 [[nodiscard]] bool suits_own_connections(const Settings& settings);
 
+/// The first security property that the native client cannot honour.
+[[nodiscard]] std::optional<std::string> unsupported_security(const Settings& settings);
 /// Whether the properties ask for a login by SCRAM, and for nothing that our connections do not
 /// know.
 [[nodiscard]] bool logs_in_by_scram(const Settings& settings);

@@ -1,0 +1,35 @@
+#pragma once
+/// The directory or cluster that a command line names. This is the only part of cmd/ that knows
+/// both backends.
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "backend/backend.h"
+#include "cli/context.h"
+#include "remote/settings.h"
+
+namespace spool {
+
+/// What a command does to a directory; a cluster decides that for each request.
+enum class Intent : std::uint8_t { kRead, kWrite, kCreate };
+
+struct Endpoint {
+  Common common;  ///< without a directory for a cluster
+  std::optional<remote::Settings> cluster = {};
+  bool read_committed = true;  ///< by --isolation-level, else by the client properties
+
+  [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
+};
+
+/// Reads the options, the environment and the client config file. Errc::kUsage.
+[[nodiscard]] Result<Endpoint> read_endpoint(std::string_view command, const Args& args);
+/// The cluster at `servers`, with the command's client properties.
+[[nodiscard]] Result<Endpoint> cluster_endpoint(const Args& args, const std::string& servers);
+
+/// Reports an error and returns its exit status. A usage error also points to the help, and an
+/// operation that a signal cancelled ends the process by that signal.
+[[nodiscard]] int report_failure(std::string_view command, const Error& error);
+
+}  // namespace spool

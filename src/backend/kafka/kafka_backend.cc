@@ -1,0 +1,126 @@
+#include "backend/kafka/kafka_backend.h"
+
+#include <fmt/format.h>
+
+#include "remote/offset_finder.h"
+#include "remote/servers.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kNativePatienceMs = 2000;
+constexpr std::int64_t kNativeRetryMs = 30'000;
+/// Each has its own connections.
+constexpr std::size_t kNativeTopicsMax = 8;
+
+}  // namespace
+
+KafkaBackend::KafkaBackend(remote::Client::Options options, NativeClient native,
+                           std::string scratch_dir)
+    : options_(std::move(options)), scratch_dir_(std::move(scratch_dir)) {
+  if (native == NativeClient::kOff) {
+    capabilities_.no_native = "SPOOL_NATIVE_CLIENT is off";
+  } else if (const auto property = remote::unsupported_security(options_.settings)) {
+    capabilities_.no_native =
+        fmt::format("spool's native client does not support the property '{}'", *property);
+  }
+  capabilities_.fast_paths =
+      native == NativeClient::kAuto && remote::suits_own_connections(options_.settings);
+  if (options_.log && options_.tell)
+    options_.tell(!capabilities_.native() ? "using librdkafka only: " + capabilities_.no_native
+                  : capabilities_.fast_paths
+                      ? "using librdkafka and the native client, fast paths on"
+                      : "using librdkafka and the native client, fast paths off");
+}
+
+Result<void> KafkaBackend::require_native(std::string_view feature) const {
+  if (capabilities_.native()) return {};
+  return fail(Errc::kUsage,
+              fmt::format("{} is not available: {}", feature, capabilities_.no_native));
+}
+
+bool KafkaBackend::native_or_warn(const std::string& consequence) {
+  if (!capabilities_.native() && options_.tell && warned_.insert(consequence).second)
+    options_.tell(fmt::format("{}: {}", consequence, capabilities_.no_native));
+  return capabilities_.native();
+}
+
+Result<remote::Client*> KafkaBackend::client(bool read_committed) {
+  auto& client = clients_[read_committed ? 1 : 0];
+  if (!client) {
+    remote::Client::Options options = options_;
+    options.overrides = {remote::isolation_level(read_committed), {"group.id", ""}};
+    TRY_ASSIGN(client, remote::Client::open(remote::Client::Role::kConsumer, std::move(options)));
+  }
+  return client.get();
+}
+
+Result<std::string> KafkaBackend::cluster_id() {
+  TRY_ASSIGN(remote::Client* const asking, client());
+  TRY(asking->reach());
+  return asking->cluster_id();
+}
+
+void KafkaBackend::set_native_optional() {
+  native_required_ = false;
+  native_deadline_ms_ = steady_ms() + std::min(kNativePatienceMs, options_.reach_ms);
+}
+
+void KafkaBackend::set_native_required(std::optional<std::int64_t> timeout_ms) {
+  native_required_ = true;
+  native_deadline_ms_ = timeout_ms ? steady_ms() + *timeout_ms : INT64_MAX;
+}
+
+Result<std::shared_ptr<remote::RawTopic>> KafkaBackend::native_topic(const std::string& name) {
+  if (native_topics_.contains(name)) return native_topics_.at(name);
+  TRY(require_native("reading stored batches"));
+  if (native_topics_.size() >= kNativeTopicsMax) native_topics_.clear();
+  remote::Client::Options options = options_;
+  options.tell = [this](const std::string& text) {
+    if (native_required_ && options_.tell) options_.tell(text);
+  };
+  options.give_up = [this] {
+    return (options_.give_up && options_.give_up()) || steady_ms() > native_deadline_ms_;
+  };
+  TRY_ASSIGN(auto topic, remote::RawTopic::open(options, name));
+  return native_topics_[name] = std::move(topic);
+}
+
+Result<std::map<TopicPartition, Offset>> KafkaBackend::list_offsets(
+    const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable) {
+  std::map<std::string, remote::OffsetsWanted> by_topic;
+  for (const TopicPartition& at : partitions)
+    by_topic[at.topic].emplace_back(at, when);
+  remote::OffsetsFound out;
+  for (const auto& [name, wanted] : by_topic) {
+    // Only the native client can tell a transaction marker from a record of that time.
+    if (capabilities_.native() && (when >= 0 || steady_ms() >= native_retry_ms_)) {
+      const auto alive = [this] { set_native_optional(); };
+      alive();
+      if (const auto topic = native_topic(name))
+        if (auto found = remote::list_record_offsets(**topic, wanted, stable, alive)) {
+          out.merge(*found);
+          continue;
+        }
+      forget_topic(name);
+      native_retry_ms_ = steady_ms() + kNativeRetryMs;
+    }
+    TRY_ASSIGN(remote::Client* const asking, client(stable));
+    TRY(asking->reach());
+    TRY_ASSIGN(auto found, asking->list_offsets(wanted));
+    out.merge(found);
+  }
+  return out;
+}
+
+TopicInfo topic_info(const remote::TopicMeta& topic) {
+  TopicInfo out;
+  out.name = topic.name;
+  for (const remote::PartitionMeta& p : topic.partitions) {
+    out.partitions.push_back(p.id);
+    out.replicas[p.id] = {p.replicas, p.in_sync, p.leader, Epoch(-1)};
+  }
+  return out;
+}
+
+}  // namespace spool

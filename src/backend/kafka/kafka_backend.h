@@ -1,0 +1,89 @@
+#pragma once
+/// A Kafka cluster as a Backend, and the one place that chooses between its two clients.
+///
+/// librdkafka is the complete data path and takes any client property. The native client supplies
+/// what librdkafka lacks, such as topic ids and stored batches, and is faster for bulk transfers,
+/// but it supports fewer properties.
+
+#include <array>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "backend/backend.h"
+#include "remote/client.h"
+#include "remote/raw_topic.h"
+
+namespace spool {
+
+/// SPOOL_NATIVE_CLIENT.
+enum class NativeClient : std::uint8_t {
+  kAuto,
+  kMinimal,  ///< only for what librdkafka cannot do
+  kOff,
+};
+
+struct Capabilities {
+  /// Why the native client cannot connect; empty if it can.
+  std::string no_native;
+  /// The native client honours every property, so it may replace librdkafka for bulk transfers.
+  bool fast_paths = false;
+
+  [[nodiscard]] bool native() const { return no_native.empty(); }
+};
+
+class KafkaBackend final : public Backend {
+ public:
+  /// Connects to nothing yet.
+  KafkaBackend(remote::Client::Options options, NativeClient native, std::string scratch_dir);
+
+  //CResult<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
+
+  //PResult<std::unique_ptr<Producer>> producer(const ProducerOptions& options) override;
+
+  //AResult<std::unique_ptr<Admin>> admin() override;
+
+  Store* store() override { return nullptr; }
+  Result<std::string> cluster_id() override;
+  std::string scratch_dir() const override { return scratch_dir_; }
+
+  [[nodiscard]] const remote::Client::Options& options() const { return options_; }
+  [[nodiscard]] const Capabilities& capabilities() const { return capabilities_; }
+  /// Errc::kUsage, naming `feature`, if the native client cannot connect.
+  [[nodiscard]] Result<void> require_native(std::string_view feature) const;
+  /// False if the native client cannot connect; then warns once of the `consequence`.
+  [[nodiscard]] bool native_or_warn(const std::string& consequence);
+
+  /// librdkafka for metadata and admin requests, opened on first use. It never creates topics.
+  [[nodiscard]] Result<remote::Client*> client(bool read_committed = false);
+  /// The native client's connections for a topic. Call a set_native_*() before each use.
+  [[nodiscard]] Result<std::shared_ptr<remote::RawTopic>> native_topic(const std::string& name);
+  void forget_topic(const std::string& name) { native_topics_.erase(name); }
+  /// Native requests are cancelled soon and silently, for librdkafka to take over.
+  void set_native_optional();
+  /// Native requests are retried until a signal, or until `timeout_ms` from now.
+  void set_native_required(std::optional<std::int64_t> timeout_ms);
+
+  /// The offsets at a time, remote::kAtStart or remote::kAtEnd. `stable`: the end is the last
+  /// stable offset rather than the high watermark.
+  [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
+      const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable);
+
+ private:
+  const remote::Client::Options options_;
+  const std::string scratch_dir_;
+  Capabilities capabilities_;
+  std::array<std::unique_ptr<remote::Client>, 2> clients_;  ///< by read_committed
+  std::map<std::string, std::shared_ptr<remote::RawTopic>> native_topics_;
+  std::set<std::string> warned_;
+  std::int64_t native_deadline_ms_ = 0;
+  std::int64_t native_retry_ms_ = 0;  ///< after a failure, offsets come from librdkafka until then
+  bool native_required_ = false;
+};
+
+/// A topic as the cluster's metadata has it; its id and configs are unknown.
+[[nodiscard]] TopicInfo topic_info(const remote::TopicMeta& topic);
+
+}  // namespace spool
