@@ -13,8 +13,6 @@ namespace spool {
 
 namespace {
 
-using remote::Producer;
-
 /// After a signal the cluster's answers are waited for so long.
 constexpr std::int64_t kAckGraceMs = 5000;
 /// A topic that was just made may not be known to every server yet.
@@ -63,17 +61,17 @@ Result<TopicInfo> ClusterTarget::create_topic(const std::string& name, std::int3
 std::size_t ClusterTarget::add_topic(TopicInfo topic) {
   Topic& t = topics_.emplace_back();
   t.record_bytes_max = static_cast<std::size_t>(
-      topic.config.max_message_bytes().value_or(Producer::kMessageBytesMax));
+      topic.config.max_message_bytes().value_or(remote::Producer::kMessageBytesMax));
   t.info = std::move(topic);
   return topics_.size() - 1;
 }
 
 /// When all topics are known.
 Result<void> ClusterTarget::open_producer() {
-  Producer::Options o;
+  remote::Producer::Options o;
   o.client = cluster_.client();
   o.client.give_up = [] { return ms_since_signal() >= kAckGraceMs; };
-  std::size_t least = Producer::kBatchBytesMax;
+  std::size_t least = remote::Producer::kBatchBytesMax;
   for (const Topic& t : topics_) {
     o.message_bytes_max = std::max(o.message_bytes_max, t.record_bytes_max);
     least = std::min(least, t.record_bytes_max);
@@ -88,7 +86,7 @@ Result<void> ClusterTarget::open_producer() {
         acknowledged_ = {std::string(d->topic), d->partition, d->offset};
     };
   }
-  TRY_ASSIGN(producer_, Producer::open(std::move(o)));
+  TRY_ASSIGN(producer_, remote::Producer::open(std::move(o)));
   for (Topic& t : topics_) {
     TRY_ASSIGN(t.topic, producer_->add_topic(t.info.name,
                                              static_cast<std::int32_t>(t.info.partitions.size())));
@@ -249,10 +247,10 @@ Result<bool> ClusterTarget::was_committed(const ReplayProgress::End& record) {
 
 /// Sees that nothing of an earlier run is open, and what became of the last transaction.
 Result<void> ClusterTarget::finish_earlier_run(ClusterBook& book) {
-  Producer::Options o;
+  remote::Producer::Options o;
   o.client = cluster_.client();
   o.transactional_id = book.transactional_id();
-  TRY_ASSIGN(const auto producer, Producer::open(std::move(o)));
+  TRY_ASSIGN(const auto producer, remote::Producer::open(std::move(o)));
   TRY(remote::Transactions(*producer).init());
   if (!book.open_transaction()) return {};
   TRY_ASSIGN(const bool committed, was_committed(book.open_transaction()->record));
