@@ -182,7 +182,7 @@ foreach(name members swap force transactions)
 endforeach()
 
 # Against a real Apache Kafka, where SPOOL_KAFKA says how to run one; otherwise skipped.
-foreach(name append clone compact dump groups import metadata scenarios transactions)
+foreach(name append clone compact differential dump groups import metadata scenarios transactions)
   add_test(NAME kafka.${name}
     COMMAND timeout --kill-after=5 590 sh ${CMAKE_CURRENT_SOURCE_DIR}/kafka/${name}.sh)
   set_tests_properties(kafka.${name} PROPERTIES
