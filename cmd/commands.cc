@@ -64,7 +64,7 @@ int run_command(std::string_view name, const Args& args) {
           {Errc::kUsage, 0, fmt::format("'{}' is no property of librdkafka{}", property, hint)});
   const auto on_cluster = asks_for_cluster(name, args);
   if (!on_cluster) return usage_error(name, on_cluster.error());
-  if (name == "produce") return *on_cluster ? run_cluster_produce(args) : run_produce(args);
+  if (name == "produce") return run_produce(args);
 
   if (name == "consume") return *on_cluster ? run_cluster_consume(args) : run_consume(args);
 

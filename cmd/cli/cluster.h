@@ -42,7 +42,6 @@ struct ClusterCommon {
 /// Prints the properties of librdkafka: `-X list`.
 [[nodiscard]] int print_properties();
 
-[[nodiscard]] int run_cluster_produce(const Args& args);
 [[nodiscard]] int run_cluster_consume(const Args& args);
 [[nodiscard]] int run_cluster_topics(const Args& args);
 [[nodiscard]] int run_cluster_groups(const Args& args);

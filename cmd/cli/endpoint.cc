@@ -24,7 +24,8 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
   if (cluster) {
     TRY_ASSIGN(const NativeClient native, read_native_client());
     return std::make_unique<KafkaBackend>(ClusterCommon{common, *cluster}.client(), native,
-                                          environment("TMPDIR").value_or("/tmp"));
+                                          environment("TMPDIR").value_or("/tmp"),
+                                          common.timeout_ms);
   }
   const Store::Options options = store_options(common);
   auto store = mode == Intent::kRead

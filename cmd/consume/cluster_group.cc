@@ -239,7 +239,9 @@ Result<std::map<TopicPartition, Offset>> ClusterGroup::ends_of(
 
 Result<void> ClusterGroup::begin() {
   if (group_.to) {
-    TRY_ASSIGN(to_, ClusterExecTopic::open(cluster_, options_));
+    const Endpoint endpoint{cluster_.common, cluster_.settings};
+    TRY_ASSIGN(backend_, endpoint.open(Intent::kWrite));
+    TRY_ASSIGN(to_, ExecTopic::open(*backend_, options_));
   }
   remote::GroupReader::Options o;
   o.client = cluster_.client();

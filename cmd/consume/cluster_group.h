@@ -14,16 +14,18 @@
 #include <vector>
 
 #include "cli/cluster.h"
+#include "cli/endpoint.h"
 #include "consume/ack_fd.h"
-#include "consume/cluster_exec_topic.h"
 #include "consume/cluster_lanes.h"
 #include "consume/commit_rule.h"
 #include "consume/exec.h"
+#include "consume/exec_topic.h"
 #include "consume/offsets_file.h"
 #include "format/output.h"
 #include "format/printer.h"
 #include "remote/group_reader.h"
 #include "remote/topic_watch.h"
+#include "remote/transactions.h"
 
 namespace spool {
 
@@ -146,7 +148,8 @@ class ClusterGroup final : public remote::GroupReader::Owner {
   std::unique_ptr<remote::GroupReader> reader_;
   std::optional<remote::MessageView> view_;
   std::optional<ExecPool> exec_;
-  std::unique_ptr<ClusterExecTopic> to_;
+  std::unique_ptr<Backend> backend_;
+  std::unique_ptr<ExecTopic> to_;
   std::deque<ExecEnd> printed_by_;    ///< what these have printed is not stored yet
   std::int64_t moved_since_ms_ = -1;  ///< so long it cannot be
   std::optional<AckReader> acks_;

@@ -89,7 +89,7 @@ Result<void> ClusterGroup::commit_outputs() {
     return true;
   });
   if (printed_by_.empty()) return {};
-  to_->drop();
+  to_->producer().discard();
   std::vector<LaneCommit> lanes;
   std::map<TopicPartition, Offset> offsets;
   for (const ExecEnd& end : printed_by_) {
@@ -98,8 +98,11 @@ Result<void> ClusterGroup::commit_outputs() {
     const std::lock_guard guard(known_mutex_);
     offsets[known_.at(end.lane)] = end.next;
   }
-  const auto done = committer_.commit_by(
-      lanes, [&](const std::vector<LaneCommit>&) { return to_->commit(*reader_, offsets); });
+  const auto done = committer_.commit_by(lanes, [&](const std::vector<LaneCommit>&) {
+    TransactionOffsets consumed;
+    consumed.add_remote = [&](remote::Transactions& t) { return t.add_offsets(*reader_, offsets); };
+    return to_->producer().commit_transaction(&consumed);
+  });
   const bool moved = !done && done.error().code == Errc::kConflict;
   {
     const std::lock_guard guard(known_mutex_);
@@ -230,7 +233,7 @@ int ClusterGroup::last_word(std::int64_t left, bool written) {
 
 int ClusterGroup::finish(Result<void> done) {
   if (auto commands = finish_commands(done.has_value()); !commands && done) done = commands;
-  if (to_) to_->wait_until_shown(cluster_);
+  if (to_) (void)to_->producer().close();
   committer_.publish();
   const bool written = output_.finish();
   if (done && written && acks_) done = finish_acks();

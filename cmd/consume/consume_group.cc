@@ -444,7 +444,8 @@ Result<void> GroupConsumer::work() {
   // What is printed and can never be committed would come again each time.
   if (group_.name && group_.commit != CommitRule::kNever) TRY(offset_store_.may_commit());
   if (group_.to) {
-    TRY_ASSIGN(to_, ExecTopic::open(store_, options_));
+    TRY_ASSIGN(backend_, Endpoint{common_}.open(Intent::kWrite));
+    TRY_ASSIGN(to_, ExecTopic::open(*backend_, options_));
   }
   for (const std::string& topic : options_.topics)
     TRY(join(topic, false));

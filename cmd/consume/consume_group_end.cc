@@ -62,7 +62,7 @@ Result<void> GroupConsumer::collect_commands() {
 Result<void> GroupConsumer::settle_outputs() {
   const std::size_t tried = std::exchange(tried_, 0);
   if (tried == 0) return {};
-  TRY_ASSIGN(const bool committed, to_->transaction().settle());
+  TRY_ASSIGN(const bool committed, to_->producer().settle());
   if (committed) return outputs_stored(tried);
   return {};
 }
@@ -92,8 +92,8 @@ Result<void> GroupConsumer::commit_outputs() {
   for (const ExecEnd& end : printed_by_)
     if (lost(end)) ::close(end.output);
   std::erase_if(printed_by_, lost);
-  if (printed_by_.empty()) return to_->transaction().abort();
-  to_->transaction().drop();
+  if (printed_by_.empty()) return to_->producer().abort_transaction();
+  to_->producer().discard();
   std::vector<LaneCommit> lanes;
   std::map<TopicPartition, Offset> offsets;
   std::map<TopicPartition, PartitionPlace> places;
@@ -107,7 +107,11 @@ Result<void> GroupConsumer::commit_outputs() {
   }
   tried_ = printed_by_.size();
   const auto done = committer_.commit_by(lanes, [&](const std::vector<LaneCommit>&) {
-    return offsets_.commit_in(to_->transaction(), offsets, places);
+    TransactionOffsets consumed;
+    consumed.commit_local = [&](client::Transaction& t) {
+      return offsets_.commit_in(t, offsets, places);
+    };
+    return to_->producer().commit_transaction(&consumed);
   });
   if (!done && done.error().code == Errc::kServed) return {};
   if (!done) return done;
@@ -320,7 +324,7 @@ int GroupConsumer::finish(Result<void> done) {
   const auto failure = committer_.failure();
   const Result<void> committed = failure ? fail(*failure) : commit_last(extent);
   committer_.stop();
-  if (to_) (void)to_->transaction().close();
+  if (to_) (void)to_->producer().close();
   if (seat_) seat_->end();
   if (const auto gone = offsets_.take_gone();
       done && committed && !gone.empty() && !(options_.follow && options_.retry))

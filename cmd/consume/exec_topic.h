@@ -1,47 +1,32 @@
 #pragma once
-/// What the commands of `consume --exec` print (exec_output.h), as records of the topic that --to
-/// names.
+/// Turns the output of `consume --exec` commands into records for the --to topic. The output is
+/// split by the same delimiters as the commands' input; with -J it is JSON.
 
-#include <map>
 #include <memory>
-#include <optional>
-#include <string>
 
-#include "client/transaction.h"
+#include "backend/producer.h"
 #include "consume/consume_options.h"
 #include "format/framing.h"
-#include "record/builder.h"
-#include "store/partitioner.h"
-#include "store/store.h"
 
 namespace spool {
 
-/// Not thread-safe.
 class ExecTopic {
  public:
-  /// Makes the topic where it is missing.
-  [[nodiscard]] static Result<std::unique_ptr<ExecTopic>> open(Store& store,
+  /// Creates the topic if it is missing.
+  [[nodiscard]] static Result<std::unique_ptr<ExecTopic>> open(Backend& backend,
                                                                const ConsumeOptions& options);
 
-  /// Adds what a command has printed, the whole file `output`, to what the transaction holds.
-  /// Errc::kInvalid, Errc::kTooLarge name the record that does not fit.
+  /// Adds the records of the whole file `output` to the producer's transaction. Errc::kInvalid and
+  /// Errc::kTooLarge name the bad record.
   [[nodiscard]] Result<void> hold(int output);
-  [[nodiscard]] client::Transaction& transaction() { return transaction_; }
+  [[nodiscard]] Producer& producer() { return *producer_; }
 
  private:
-  ExecTopic(Store& store, TopicInfo topic, FramingOptions framing);
-  [[nodiscard]] Result<void> add(const ParsedRecord& record, Framer& framer);
-  [[nodiscard]] Result<void> seal(PartitionId partition, BatchBuilder& builder);
+  [[nodiscard]] Result<void> send(const ParsedRecord& parsed, TimestampMs now, Framer& framer);
 
-  Store& store_;
-  const TopicInfo topic_;
-  const FramingOptions framing_;
-  const Codec codec_;
-  std::unique_ptr<Compressor> compressor_;
-  Partitioner partitioner_;
-  std::map<PartitionId, BatchBuilder> open_;
-  TimestampMs now_;
-  client::Transaction transaction_;
+  std::unique_ptr<Producer> producer_;
+  TopicProducer* topic_ = nullptr;
+  FramingOptions framing_;
 };
 
 }  // namespace spool

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "backend/worker.h"
-#include "cli/context.h"
+#include "cli/endpoint.h"
 #include "consume/ack_fd.h"
 #include "consume/commit_rule.h"
 #include "consume/consume_options.h"
@@ -166,6 +166,7 @@ class GroupConsumer {
   const std::unique_ptr<GroupSeat> seat_;  ///< without -g none
   GroupOffsets offsets_;
   std::optional<ExecPool> exec_;
+  std::unique_ptr<Backend> backend_;
   std::unique_ptr<ExecTopic> to_;   ///< with --to
   std::deque<ExecEnd> printed_by_;  ///< commands whose output is to go there
   std::size_t tried_ = 0;           ///< so many in front are in a commit without an answer

@@ -1,8 +1,5 @@
 #include "consume/offsets_file.h"
 
-#include <filesystem>
-#include <system_error>
-
 #include <fmt/format.h>
 
 #include "base/text_file.h"
@@ -14,7 +11,6 @@ namespace spool {
 namespace {
 
 constexpr std::uint32_t kMode = 0644;
-constexpr int kLinksMax = 40;  ///< as the kernel has it
 
 std::string_view next_word(std::string_view& line) {
   const std::size_t begin = std::min(line.find_first_not_of(" \t"), line.size());
@@ -124,29 +120,6 @@ Result<void> update_offsets_file(Fs& fs, const std::string& path,
   const auto there = fs.stat(path);
   return replace_file(fs, behind_links(path), text, there ? there->mode : kMode,
                       Durability::kNamed);
-}
-
-std::string behind_links(const std::string& path) {
-  std::error_code problem;
-  std::filesystem::path at = path;
-  // One by one, since the file at the end may be still to be made.
-  for (int links = 0; links < kLinksMax && std::filesystem::is_symlink(at, problem); ++links)
-    at = at.parent_path() / std::filesystem::read_symlink(at, problem);
-  return at.string();
-}
-
-Result<std::string> name_of_file(Fs& fs, const std::string& path) {
-  const std::string real = behind_links(path);
-  TRY_ASSIGN(const FileStat folder, fs.stat(parent_path(real)));
-  return fmt::format("{} {} {}", folder.device, folder.inode, real.substr(real.rfind('/') + 1));
-}
-
-Result<void> check_replaceable(const std::string& path) {
-  std::error_code problem;
-  const auto there = std::filesystem::status(path, problem);
-  if (!std::filesystem::exists(there) || std::filesystem::is_regular_file(there)) return {};
-  return fail(Errc::kIo,
-              fmt::format("'{}' is no regular file: name one that can be replaced", path));
 }
 
 }  // namespace spool

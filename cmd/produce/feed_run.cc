@@ -16,6 +16,7 @@ constexpr std::int64_t kRunMsMax = 200;
 /// What both threads share, each at its turn.
 struct Feed {
   Input& input;
+  TopicProducer& topic;
   const FeedRules& rules;
   std::string rest;  ///< read, behind the last delimiter
   std::int64_t ends_ms = steady_ms() + kRunMsMax;
@@ -25,8 +26,7 @@ struct Feed {
 
 class FeedHand {
  public:
-  FeedHand(Feed& feed, Batcher& batcher, Batcher::Topic& topic)
-      : feed_(feed), hand_(batcher, topic) {}
+  FeedHand(Feed& feed, BulkWriter& writer) : feed_(feed), writer_(writer) {}
 
   /// Reads text up to a delimiter.
   [[nodiscard]] bool take() {
@@ -35,25 +35,26 @@ class FeedHand {
     text_.clear();
     text_.append(as_bytes(feed_.rest));
     feed_.rest.clear();
-    const auto got = feed_.input.read_within(text_, hand_.piece_bytes());
+    const auto got = feed_.input.read_within(text_, writer_.piece_bytes());
     const std::string_view text = text_.text();
     const std::size_t end = text.rfind(feed_.rules.delimiter) + 1;
     feed_.rest = text.substr(end);
     text_.resize(end);
     if (!got || end == 0) return false;
-    partition_ = feed_.rules.next_partition();
-    now_ = feed_.rules.now();
+    partition_ = feed_.topic.partition_for(std::nullopt);
+    feed_.topic.rotate();
+    now_ = feed_.rules.timestamp.value_or(SystemClock().now());
     return true;
   }
 
   void make() {
     built_ =
-        hand_.build(partition_, now_, text_.text(), feed_.rules.delimiter, feed_.rules.piece_max);
+        writer_.build(partition_, now_, text_.text(), feed_.rules.delimiter, feed_.rules.piece_max);
   }
 
   [[nodiscard]] bool give() {
-    feed_.records += hand_.records();
-    const bool good = hand_.store();
+    feed_.records += writer_.records();
+    const bool good = writer_.store();
     const bool all = built_ == text_.size();
     text_.consume_front(built_);
     return good && all;
@@ -66,7 +67,7 @@ class FeedHand {
 
  private:
   Feed& feed_;
-  Batcher::Hand hand_;
+  BulkWriter& writer_;
   Buffer text_;
   PartitionId partition_;
   TimestampMs now_;
@@ -76,19 +77,19 @@ class FeedHand {
 
 }  // namespace
 
-std::int64_t feed_run(Input& input, Batcher& batcher, Batcher::Topic& topic, const FeedRules& rules,
-                      Buffer& buffer) {
-  if (!batcher.begin_alone()) return 0;
-  Feed feed{input, rules, std::string(buffer.text())};
-  FeedHand one(feed, batcher, topic);
-  FeedHand other(feed, batcher, topic);
-  Relay().run(one, other);
-  batcher.end_alone();
-  buffer.clear();
-  for (const FeedHand* hand :
-       {one.order() < other.order() ? &one : &other, one.order() < other.order() ? &other : &one})
-    buffer.append(as_bytes(hand->left()));
-  buffer.append(as_bytes(feed.rest));
+std::int64_t feed_run(Input& input, TopicProducer& topic, const FeedRules& rules, Buffer& buffer) {
+  Feed feed{input, topic, rules, {}};
+  topic.write_bulk([&](BulkWriter& first, BulkWriter& second) {
+    feed.rest = buffer.text();
+    FeedHand one(feed, first);
+    FeedHand other(feed, second);
+    Relay().run(one, other);
+    buffer.clear();
+    for (const FeedHand* hand :
+         {one.order() < other.order() ? &one : &other, one.order() < other.order() ? &other : &one})
+      buffer.append(as_bytes(hand->left()));
+    buffer.append(as_bytes(feed.rest));
+  });
   return feed.records;
 }
 

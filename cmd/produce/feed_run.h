@@ -2,25 +2,24 @@
 /// Much plain text of a file, stored by two threads that take whole pieces of it (relay.h).
 
 #include <cstdint>
-#include <functional>
+#include <optional>
 
-#include "produce/batcher.h"
+#include "backend/producer.h"
 #include "produce/input.h"
 
 namespace spool {
 
 struct FeedRules {
   char delimiter = '\n';
-  std::size_t piece_max = 0;  ///< longer ones are for the careful way
-  std::function<PartitionId()> next_partition;
-  std::function<TimestampMs()> now;
+  std::size_t piece_max = 0;             ///< longer ones are for the careful way
+  std::optional<TimestampMs> timestamp;  ///< unset: now
 };
 
 /// Stores most of what the open file has in pieces that end in the delimiter. `buffer` holds what
 /// was read before and is no whole piece; on return it holds what comes next and is not stored. The
-/// records that were taken; failures are the batcher's, and those of reading come again.
-[[nodiscard]] std::int64_t feed_run(Input& input, Batcher& batcher, Batcher::Topic& topic,
-                                    const FeedRules& rules, Buffer& buffer);
+/// records that were taken; failures are the producer's, and those of reading come again.
+[[nodiscard]] std::int64_t feed_run(Input& input, TopicProducer& topic, const FeedRules& rules,
+                                    Buffer& buffer);
 
 /// Of a file with less left it is not worth a thread.
 inline constexpr std::int64_t kFeedBytesMin = std::int64_t{4} << 20;

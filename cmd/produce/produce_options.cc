@@ -30,7 +30,7 @@ Result<void> read_codec(const std::string& text, ProduceOptions& out) {
         Errc::kUsage,
         fmt::format("-z takes none, gzip, snappy, lz4 or zstd, and a level behind ':', not '{}'",
                     text));
-  out.codec = codec;
+  out.producer.codec = codec;
   if (colon == std::string::npos) return {};
   const CodecLevels levels = codec_levels(*codec);
   int level = 0;
@@ -43,7 +43,7 @@ Result<void> read_codec(const std::string& text, ProduceOptions& out) {
                     ? fmt::format("{} has no levels", codec_name(*codec))
                     : fmt::format("levels of {} are {} to {}, not '{}'", codec_name(*codec),
                                   levels.min, levels.max, digits));
-  out.level = level;
+  out.producer.level = level;
   return {};
 }
 
@@ -137,9 +137,10 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
   }
   if (const auto p = args.value("partition")) {
     TRY_ASSIGN(const std::int64_t n, read_number("partition", *p, 0, kInt32Max));
-    out.partition = PartitionId(static_cast<std::int32_t>(n));
+    out.producer.partition = PartitionId(static_cast<std::int32_t>(n));
   }
-  if (const auto p = args.value("partitioner")) out.partitioner = partitioner_from_name(*p);
+  if (const auto p = args.value("partitioner"))
+    out.producer.partitioner = partitioner_from_name(*p);
   if (const auto t = args.value("timestamp")) {
     TRY_ASSIGN(out.timestamp, parse_time(*t, now));
   }
@@ -148,18 +149,20 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
 
 Result<void> read_flow(const Args& args, ProduceOptions& out) {
   if (const auto z = args.value("compression")) TRY(read_codec(*z, out));
+  out.producer.acks = args.value("acks");
   if (const auto f = args.value("fsync")) {
-    if (*f == "never") out.fsync = Fsync::kNever;
-    if (*f == "record") out.fsync = Fsync::kRecord;
+    out.producer.fsync = Fsync::kBatch;
+    if (*f == "never") out.producer.fsync = Fsync::kNever;
+    if (*f == "record") out.producer.fsync = Fsync::kRecord;
   }
   if (const auto l = args.value("linger")) {
-    TRY_ASSIGN(out.linger_ms, parse_duration_ms(*l));
+    TRY_ASSIGN(out.producer.linger_ms, parse_duration_ms(*l));
   }
   if (const auto b = args.value("batch-bytes")) {
     TRY_ASSIGN(const std::int64_t bytes, parse_size_bytes(*b));
     if (bytes < 1 || bytes > kBatchOptionMax)
       return fail(Errc::kUsage, fmt::format("--batch-bytes takes 1 to {}", kBatchOptionMax));
-    out.batch_bytes = static_cast<std::size_t>(bytes);
+    out.producer.batch_bytes = static_cast<std::size_t>(bytes);
   }
   if (const auto c = args.value("count")) {
     TRY_ASSIGN(out.count, read_number("count", *c, 0, std::numeric_limits<std::int64_t>::max()));
@@ -177,15 +180,16 @@ Result<void> read_flow(const Args& args, ProduceOptions& out) {
   return {};
 }
 
-Result<void> read_creation(const Args& args, ProduceOptions& out) {
+Result<void> read_creation(const Args& args, bool validate_config, ProduceOptions& out) {
   for (const std::string_view name : {"partitions", "config-topic"})
     TRY(exclusive(args, {"no-create", name}));
-  out.create = !args.has("no-create");
+  out.producer.create = !args.has("no-create");
   if (const auto p = args.value("partitions")) {
     TRY_ASSIGN(const std::int64_t n, read_number("partitions", *p, 1, kPartitionsMax));
-    out.new_partitions = static_cast<std::int32_t>(n);
+    out.producer.new_partitions = static_cast<std::int32_t>(n);
   }
-  TRY_ASSIGN(out.new_config, read_topic_config(args.list("config-topic")));
+  TRY_ASSIGN(out.producer.new_config,
+             read_topic_config(args.list("config-topic"), validate_config));
   return {};
 }
 
@@ -207,7 +211,7 @@ Result<std::int64_t> read_number(std::string_view option, std::string_view text,
   return n;
 }
 
-Result<TopicConfig> read_topic_config(const std::vector<std::string>& pairs) {
+Result<TopicConfig> read_topic_config(const std::vector<std::string>& pairs, bool validate) {
   TopicConfig config;
   for (const std::string& pair : pairs) {
     const std::size_t equals = pair.find('=');
@@ -215,21 +219,26 @@ Result<TopicConfig> read_topic_config(const std::vector<std::string>& pairs) {
       return fail(Errc::kUsage, fmt::format("a config is NAME=VALUE, not {}", in_quotes(pair)));
     const std::string name = pair.substr(0, equals);
     TRY_ASSIGN(const std::string value, plain_config_value(name, pair.substr(equals + 1)));
-    TRY(config.set(name, value));
+    if (validate) {
+      TRY(config.set(name, value));
+    } else {
+      config.keep(name, value);
+    }
   }
-  TRY(config.validate());
+  if (validate) TRY(config.validate());
   return config;
 }
 
-Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now) {
+Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
+                                            bool validate_config) {
   ProduceOptions out;
   TRY(read_framing(args, out.framing));
   TRY(read_sources(args, out));
   TRY(read_placing(args, now, out));
   TRY(read_flow(args, out));
-  TRY(read_creation(args, out));
+  TRY(read_creation(args, validate_config, out));
   TRY(exclusive(args, {"transaction", "report"}));
-  out.transaction = args.has("transaction");
+  out.producer.transactional = args.has("transaction");
   if (!out.command.empty() && !out.read_input)
     return fail(Errc::kUsage, "the input is what the command prints: --value and -Z exclude that");
   return out;

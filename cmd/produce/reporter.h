@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
+#include "backend/producer.h"
 #include "format/format_out.h"
-#include "produce/batcher.h"
 
 namespace spool {
 
@@ -17,7 +17,7 @@ class Reporter {
  public:
   /// Errc::kUsage for a format that does not compile.
   [[nodiscard]] static Result<std::unique_ptr<Reporter>> make(std::string format);
-  /// As Batcher::Options::on_stored.
+  /// As ProducerOptions::on_stored.
   void on_stored(const StoredRecord* stored);
 
   [[nodiscard]] bool needs_contents() const { return !simple_; }

@@ -5,11 +5,11 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/replay_writer.h"
 #include "cli/progress.h"
 #include "consume/cluster_lanes.h"
 #include "remote/raw_batches.h"
 #include "replay/replay_verbatim.h"
-#include "replay/replay_writer.h"
 #include "store/internal_topics.h"
 #include "store/shared_id.h"
 

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/dir_owner.h"
+#include "cli/endpoint.h"
 #include "commands.h"
 #include "io/posix_fs.h"
 #include "replay/cluster_clone.h"
@@ -84,15 +85,15 @@ class Target {
     } else {
       cluster_ = *from_cluster;
     }
-    auto opened = ClusterTarget::open(*cluster_, posix_fs());
+    auto opened = Endpoint{cluster_->common, cluster_->settings}.open(Intent::kCreate);
     if (!opened) return fail_with(opened.error());
-    cluster_target_ = std::move(*opened);
-    if (const auto reached = cluster_target_->client().reach(); !reached)
-      return fail_with(reached.error());
+    backend_ = std::move(*opened);
+    cluster_target_ = backend_->replay_target();
+    const auto id = backend_->cluster_id();
+    if (!id) return fail_with(id.error());
     const std::string from =
         input != nullptr ? input->client().cluster_id() : cluster_of(from_dir->env());
-    if (const auto other = check_clusters(from, cluster_target_->client().cluster_id()); !other)
-      return fail_with(other.error());
+    if (const auto other = check_clusters(from, *id); !other) return fail_with(other.error());
     ends.target = cluster_target_.get();
     return status::kOk;
   }
@@ -108,7 +109,8 @@ class Target {
   std::unique_ptr<Store> store_;
   std::optional<ReplayWriter> writer_;
   std::optional<ClusterCommon> cluster_;
-  std::unique_ptr<ClusterTarget> cluster_target_;
+  std::unique_ptr<Backend> backend_;
+  std::unique_ptr<ReplayTarget> cluster_target_;
 };
 
 /// Before anything is made for them.

@@ -5,9 +5,9 @@
 #include <functional>
 #include <optional>
 
+#include "backend/directory/replay_writer.h"
 #include "consume/lane.h"
 #include "log/cursor.h"
-#include "replay/replay_writer.h"
 
 namespace spool {
 

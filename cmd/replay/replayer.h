@@ -13,6 +13,8 @@
 #include <unistd.h>
 #include <vector>
 
+#include "backend/directory/replay_writer.h"
+#include "backend/replay_target.h"
 #include "base/clock.h"
 #include "cli/context.h"
 #include "cli/progress.h"
@@ -21,8 +23,6 @@
 #include "replay/pacer.h"
 #include "replay/replay_input.h"
 #include "replay/replay_options.h"
-#include "replay/replay_target.h"
-#include "replay/replay_writer.h"
 
 namespace spool {
 

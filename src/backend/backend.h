@@ -13,6 +13,7 @@ namespace spool {
 class Admin;
 class Consumer;
 class Producer;
+class ReplayTarget;
 class Store;
 struct ConsumerOptions;
 struct ProducerOptions;
@@ -23,11 +24,13 @@ class Backend {
   virtual ~Backend() = default;
 
   // Each fails with Errc::kUsage for an option that the backend cannot honour.
-  //C[[nodiscard]] virtual Result<std::unique_ptr<Consumer>> consumer(const ConsumerOptions&) = 0;
+  // C[[nodiscard]] virtual Result<std::unique_ptr<Consumer>> consumer(const ConsumerOptions&) = 0;
 
-  //P[[nodiscard]] virtual Result<std::unique_ptr<Producer>> producer(const ProducerOptions&) = 0;
+  [[nodiscard]] virtual Result<std::unique_ptr<Producer>> producer(const ProducerOptions&) = 0;
 
-  //A[[nodiscard]] virtual Result<std::unique_ptr<Admin>> admin() = 0;
+  // A[[nodiscard]] virtual Result<std::unique_ptr<Admin>> admin() = 0;
+
+  [[nodiscard]] virtual std::unique_ptr<ReplayTarget> replay_target() = 0;
 
   /// For the commands that work on segment files; null for a cluster.
   [[nodiscard]] virtual Store* store() = 0;

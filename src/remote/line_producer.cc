@@ -17,6 +17,8 @@ using kafka::ErrorCode;
 /// A broker remembers so many batches of a producer in a partition.
 constexpr std::size_t kUnderWayMax = 5;
 constexpr std::size_t kQueueMax = 4;
+/// Of all partitions together.
+constexpr std::size_t kOpenBatchBytesMax = std::size_t{8} << 20;
 constexpr std::int16_t kAllReplicas = -1;
 constexpr std::int32_t kReplicasMs = 30'000;
 /// As librdkafka's message.timeout.ms.
@@ -72,13 +74,37 @@ std::optional<LineProducer::Taken> LineProducer::add_delimited(PartitionId parti
   if (failed()) return std::nullopt;
   auto& builder = open_[partition];
   if (!builder) builder = spare_builder();
+  // A longer piece could push the batch beyond max.message.bytes.
+  piece_max = std::min(piece_max, options_.message_bytes_max / kPieceShare);
   SystemClock clock;
   const BatchBuilder::Taken taken =
       builder->add_delimited(clock.now(), text, delimiter, piece_max, batch_bytes());
   added_ += taken.records;
   const bool full = builder->size() >= batch_bytes();
   if (full && !hand_over(partition, builder, options_.client.give_up)) return std::nullopt;
-  return Taken{taken.records, taken.bytes, full};
+  batch_done_ = full;
+  return taken;
+}
+
+bool LineProducer::add(PartitionId partition, TimestampMs timestamp,
+                       std::optional<std::string_view> key, std::optional<std::string_view> value,
+                       std::span<const HeaderView> headers) {
+  std::size_t bytes =
+      (key ? key->size() : 0) + (value ? value->size() : 0) + spool::kRecordOverhead;
+  for (const HeaderView& h : headers)
+    bytes += h.name.size() + (h.value ? h.value->size() : 0) + kHeaderOverheadMax;
+  const GiveUp& give_up = options_.client.give_up;
+  if (unflushed_bytes_ > kOpenBatchBytesMax && !hand_over_all(give_up)) return false;
+  auto& builder = open_[partition];
+  batch_done_ = builder && !builder->empty() && builder->size() + bytes > batch_bytes();
+  if (batch_done_ && !hand_over(partition, builder, give_up)) return false;
+  if (!builder) builder = spare_builder();
+  builder->add(timestamp < TimestampMs(0) ? SystemClock().now() : timestamp, key, value, headers);
+  ++added_;
+  unflushed_bytes_ += bytes;
+  if (builder->size() < batch_bytes()) return true;
+  batch_done_ = true;
+  return hand_over(partition, builder, give_up);
 }
 
 /// Waits for its turn. False when `give_up` says so, or something has failed: the caller keeps it.
@@ -98,6 +124,7 @@ bool LineProducer::hand_over(PartitionId partition, std::unique_ptr<BatchBuilder
 }
 
 bool LineProducer::hand_over_all(const GiveUp& give_up) {
+  unflushed_bytes_ = 0;
   for (auto& [partition, builder] : open_)
     if (builder && !builder->empty() && !hand_over(partition, builder, give_up)) return false;
   return true;

@@ -1,5 +1,5 @@
 #pragma once
-/// Plain lines to one topic, in batches of our own making: librdkafka handles each record by
+/// Records to one topic, in batches of our own making: librdkafka handles each record by
 /// itself, and that takes several times as long as all the rest. As there nothing is lost, stored
 /// twice or out of order in a partition: batches have a producer id and sequence numbers, and what
 /// was not answered is sent again.
@@ -19,6 +19,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "record/builder.h"
@@ -44,18 +45,18 @@ class LineProducer {
   LineProducer(const LineProducer&) = delete;
   LineProducer& operator=(const LineProducer&) = delete;
 
-  struct Taken {
-    std::int64_t records = 0;
-    std::size_t bytes = 0;
-    bool batch_done = false;  ///< time for another partition
-  };
+  using Taken = BatchBuilder::Taken;
   /// Adds the delimited pieces at the front of `text`, up to one that is longer than `piece_max` or
   /// has no end, or until a batch is full. Waits when too much is under way; nullopt when something
   /// has failed, or the client's give_up() says so.
   [[nodiscard]] std::optional<Taken> add_delimited(PartitionId partition, std::string_view text,
                                                    char delimiter, std::size_t piece_max);
-  /// Longer pieces might make a batch that the topic does not take.
-  [[nodiscard]] std::size_t piece_max() const { return options_.message_bytes_max / kPieceShare; }
+  /// Adds any record that the topic accepts. A negative timestamp means now. False on failure.
+  [[nodiscard]] bool add(PartitionId partition, TimestampMs timestamp,
+                         std::optional<std::string_view> key, std::optional<std::string_view> value,
+                         std::span<const HeaderView> headers);
+  /// Whether a batch was filled since the last call.
+  [[nodiscard]] bool take_batch_done() { return std::exchange(batch_done_, false); }
   /// Sends what was added, and waits a few milliseconds: whether all is acknowledged.
   [[nodiscard]] bool push();
   [[nodiscard]] bool failed();
@@ -79,7 +80,7 @@ class LineProducer {
 
   explicit LineProducer(Options options) : options_(std::move(options)) {}
   [[nodiscard]] std::size_t batch_bytes() const {
-    return options_.message_bytes_max - 2 * piece_max();
+    return options_.message_bytes_max - 2 * (options_.message_bytes_max / kPieceShare);
   }
   [[nodiscard]] bool hand_over(PartitionId partition, std::unique_ptr<BatchBuilder>& builder,
                                const GiveUp& give_up);
@@ -104,6 +105,8 @@ class LineProducer {
   std::atomic<bool> opened_{false};
   std::map<PartitionId, std::unique_ptr<BatchBuilder>> open_;
   std::int64_t added_ = 0;
+  std::size_t unflushed_bytes_ = 0;  ///< given to add() since hand_over_all()
+  bool batch_done_ = false;
 
   std::int64_t producer_id_ = -1;
   std::map<PartitionId, std::int32_t> sequences_;  ///< the next ones

@@ -149,10 +149,8 @@ std::int64_t Producer::under_way() const {
   return rd_.outq_len(client_->handle());
 }
 
-void Producer::fail_with(Error error, std::int64_t record) {
-  if (failure_) return;
-  failure_ = std::move(error);
-  failed_record_ = record;
+void Producer::fail_with(Error error) {
+  if (!failure_) failure_ = std::move(error);
 }
 
 void Producer::poll() {
@@ -252,9 +250,7 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
     // The first one that is refused is followed by others that are, so that the order stays.
     const rd_kafka_message_t& stuck = batch_[done];
     const bool full = stuck.err == RD_KAFKA_RESP_ERR__QUEUE_FULL;
-    if (!full)
-      fail_with(error_of(rd_, stuck.err, fmt::format("topic '{}'", topic.name)),
-                added_ + static_cast<std::int64_t>(done) + 1);
+    if (!full) fail_with(error_of(rd_, stuck.err, fmt::format("topic '{}'", topic.name)));
     if (!full || !wait_for_room()) {
       (void)take_in(topic, static_cast<std::int64_t>(done), 0);
       return std::nullopt;
@@ -309,7 +305,7 @@ bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
     if (code == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
       if (wait_for_room()) continue;
     } else {
-      fail_with(error_of(rd_, code, fmt::format("topic '{}'", topic.name), why), added_ + 1);
+      fail_with(error_of(rd_, code, fmt::format("topic '{}'", topic.name), why));
     }
     if (list != nullptr) rd_.headers_destroy(list);
     return false;
@@ -386,7 +382,7 @@ void Producer::refuse(const rd_kafka_message_t& message) {
                                message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
                                    ? "no acknowledgement in time: " + client_->last_problem()
                                    : std::string());
-  fail_with(std::move(error), reinterpret_cast<std::int64_t>(message._private));  // NOLINT
+  fail_with(std::move(error));
 }
 
 Result<void> Producer::finish(const std::function<bool()>& give_up) {

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "record/builder.h"
 #include "record/compress.h"
 #include "record/record.h"
 #include "remote/client.h"
@@ -73,10 +74,7 @@ class Producer {
   [[nodiscard]] bool add(Topic& topic, PartitionId partition, TimestampMs timestamp,
                          std::optional<std::string_view> key, std::optional<std::string_view> value,
                          std::span<const HeaderView> headers);
-  struct Taken {
-    std::int64_t records = 0;
-    std::size_t bytes = 0;
-  };
+  using Taken = BatchBuilder::Taken;
   /// Adds the delimited pieces at the front of `text`, up to a batch of them, up to one that is
   /// longer than `piece_max` or has no end. Their time is now. nullopt as add() has false.
   [[nodiscard]] std::optional<Taken> add_delimited(Topic& topic, PartitionId partition,
@@ -88,6 +86,8 @@ class Producer {
   /// Sends what was added, and waits a few milliseconds for the acknowledgement: whether all is
   /// acknowledged. For when the input pauses.
   bool push();
+  /// Pushes until everything is acknowledged. False on failure, or if the client gives up.
+  [[nodiscard]] bool drain();
   /// Readable when poll() has something to do.
   [[nodiscard]] int wake_fd() const { return wake_fd_; }
   void poll();
@@ -97,14 +97,8 @@ class Producer {
   /// was; Errc::kCancelled where only that is wrong.
   [[nodiscard]] Result<void> finish(const std::function<bool()>& give_up);
 
-  [[nodiscard]] std::int64_t added() const { return added_; }
   /// Records that nobody has spoken of yet. After finish() none.
   [[nodiscard]] std::int64_t under_way() const;
-  /// Which of the adds, from 1, the failure is of; 0: none in particular.
-  [[nodiscard]] std::int64_t failed_record() const { return failed_record_; }
-  [[nodiscard]] const std::map<std::string, std::unique_ptr<Topic>>& topics() const {
-    return topics_;
-  }
 
  private:
   /// A copy of an acknowledged record that others have to be reported before.
@@ -128,7 +122,6 @@ class Producer {
   };
   /// Accounts for a record. False if drain() must come first.
   [[nodiscard]] bool admit(Topic& topic, PartitionId partition, std::size_t bytes);
-  [[nodiscard]] bool drain();
 
   Producer(Options options, std::unique_ptr<Client> client);
   static void on_message(rd_kafka_t* handle, const rd_kafka_message_t* message, void* opaque);
@@ -139,7 +132,7 @@ class Producer {
   [[nodiscard]] bool wait_for_room();
   void expect_reports(std::int64_t records);
   [[nodiscard]] bool take_in(Topic& topic, std::int64_t records, std::size_t bytes);
-  void fail_with(Error error, std::int64_t record);
+  void fail_with(Error error);
 
   const Options options_;
   std::unique_ptr<Producer*> self_;  ///< where the callback finds this
@@ -152,7 +145,6 @@ class Producer {
   std::int64_t added_ = 0;
   std::size_t sticky_bytes_ = 0;
   std::optional<Error> failure_;
-  std::int64_t failed_record_ = 0;
   std::deque<Kept> reports_;  ///< from record `reported_` + 1 on
   std::int64_t reported_ = 0;
   bool said_some_ = false;

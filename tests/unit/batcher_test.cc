@@ -1,4 +1,4 @@
-#include "produce/batcher.h"
+#include "backend/directory/batcher.h"
 
 #include <mutex>
 

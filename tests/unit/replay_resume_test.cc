@@ -1,9 +1,9 @@
-#include "replay/replay_resume.h"
+#include "backend/replay_resume.h"
 
 #include <gtest/gtest.h>
 
+#include "backend/directory/replay_writer.h"
 #include "record/builder.h"
-#include "replay/replay_writer.h"
 #include "store/partitioner.h"
 #include "support/log_fixture.h"
 

@@ -1,4 +1,4 @@
-#include "replay/resume_file.h"
+#include "backend/resume_file.h"
 
 #include <filesystem>
 #include <limits>

@@ -14,12 +14,13 @@ class DirectoryBackend final : public Backend {
   DirectoryBackend(std::unique_ptr<Store> store, Store::Options options, bool verbose)
       : store_(std::move(store)), options_(std::move(options)), verbose_(verbose) {}
 
-  //CResult<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
+  // CResult<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
 
-  //PResult<std::unique_ptr<Producer>> producer(const ProducerOptions& options) override;
+  Result<std::unique_ptr<Producer>> producer(const ProducerOptions& options) override;
 
-  //AResult<std::unique_ptr<Admin>> admin() override;
+  // AResult<std::unique_ptr<Admin>> admin() override;
 
+  std::unique_ptr<ReplayTarget> replay_target() override;
   Store* store() override { return store_.get(); }
   Result<std::string> cluster_id() override { return cluster_of(store_->env()); }
   std::string scratch_dir() const override { return store_->root(); }

@@ -16,8 +16,10 @@ constexpr std::size_t kNativeTopicsMax = 8;
 }  // namespace
 
 KafkaBackend::KafkaBackend(remote::Client::Options options, NativeClient native,
-                           std::string scratch_dir)
-    : options_(std::move(options)), scratch_dir_(std::move(scratch_dir)) {
+                           std::string scratch_dir, std::optional<std::int64_t> idle_timeout_ms)
+    : options_(std::move(options)),
+      scratch_dir_(std::move(scratch_dir)),
+      idle_timeout_ms_(idle_timeout_ms) {
   if (native == NativeClient::kOff) {
     capabilities_.no_native = "SPOOL_NATIVE_CLIENT is off";
   } else if (const auto property = remote::unsupported_security(options_.settings)) {

@@ -37,19 +37,23 @@ struct Capabilities {
 class KafkaBackend final : public Backend {
  public:
   /// Connects to nothing yet.
-  KafkaBackend(remote::Client::Options options, NativeClient native, std::string scratch_dir);
+  KafkaBackend(remote::Client::Options options, NativeClient native, std::string scratch_dir,
+               std::optional<std::int64_t> idle_timeout_ms = {});
 
-  //CResult<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
+  // CResult<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
 
-  //PResult<std::unique_ptr<Producer>> producer(const ProducerOptions& options) override;
+  Result<std::unique_ptr<Producer>> producer(const ProducerOptions& options) override;
 
-  //AResult<std::unique_ptr<Admin>> admin() override;
+  // AResult<std::unique_ptr<Admin>> admin() override;
 
+  std::unique_ptr<ReplayTarget> replay_target() override;
   Store* store() override { return nullptr; }
   Result<std::string> cluster_id() override;
   std::string scratch_dir() const override { return scratch_dir_; }
 
   [[nodiscard]] const remote::Client::Options& options() const { return options_; }
+  /// How long to wait for the next acknowledgement, if there is a limit.
+  [[nodiscard]] std::optional<std::int64_t> idle_timeout_ms() const { return idle_timeout_ms_; }
   [[nodiscard]] const Capabilities& capabilities() const { return capabilities_; }
   /// Errc::kUsage, naming `feature`, if the native client cannot connect.
   [[nodiscard]] Result<void> require_native(std::string_view feature) const;
@@ -74,6 +78,7 @@ class KafkaBackend final : public Backend {
  private:
   const remote::Client::Options options_;
   const std::string scratch_dir_;
+  const std::optional<std::int64_t> idle_timeout_ms_;
   Capabilities capabilities_;
   std::array<std::unique_ptr<remote::Client>, 2> clients_;  ///< by read_committed
   std::map<std::string, std::shared_ptr<remote::RawTopic>> native_topics_;

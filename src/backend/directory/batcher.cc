@@ -1,4 +1,4 @@
-#include "produce/batcher.h"
+#include "backend/directory/batcher.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -266,8 +266,10 @@ void Batcher::drain() {
 }
 
 bool Batcher::wait_for_room(std::unique_lock<std::mutex>& guard, auto done) {
+  // consume --exec may begin a transaction long after a signal, when its last command ends.
+  const std::int64_t deadline = kDiskGraceMs + (options_.hold ? ms_since_signal() : 0);
   while (!done()) {
-    if (ms_since_signal() >= kDiskGraceMs) return false;
+    if (ms_since_signal() >= deadline) return false;
     room_.wait_for(guard, std::chrono::milliseconds(kSyncTickMs));  // a signal wakes nobody
   }
   return true;

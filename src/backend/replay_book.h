@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "replay/replay_resume.h"
+#include "backend/replay_resume.h"
 
 namespace spool {
 

@@ -18,27 +18,12 @@
 #include <utility>
 #include <vector>
 
-#include "produce/appender_cache.h"
+#include "backend/directory/appender_cache.h"
+#include "backend/producer.h"
 #include "record/builder.h"
 #include "store/store.h"
 
 namespace spool {
-
-enum class Fsync : std::uint8_t {
-  kNever,   ///< acknowledged when written
-  kBatch,   ///< acknowledged when on disk; syncs are shared
-  kRecord,  ///< each record on disk before the next one
-};
-
-/// A stored record, for the report.
-struct StoredRecord {
-  std::string_view topic;
-  PartitionId partition;
-  const RecordView* record = nullptr;  ///< set only when contents were asked for
-  Offset offset;
-  std::int16_t attributes = 0;  ///< of its batch, as stored
-  Epoch leader_epoch{-1};
-};
 
 /// Of any number of topics. All calls are for one thread, that of the input. What was added in
 /// order to one partition is stored in that order; reports come in the order of all adds.
@@ -229,19 +214,14 @@ class Batcher {
 };
 
 /// Not thread-safe. `topic` is one of the batcher's.
-class Batcher::Hand {
+class Batcher::Hand final : public BulkWriter {
  public:
   Hand(Batcher& batcher, Topic& topic);
-  /// How much text makes a batch, about.
-  [[nodiscard]] std::size_t piece_bytes() const;
-  /// Builds batches of the delimited pieces at the front of `text`, instead of those built before;
-  /// gives the bytes that are in them. What it leaves is for the careful way.
-  [[nodiscard]] std::size_t build(PartitionId partition, TimestampMs timestamp,
-                                  std::string_view text, char delimiter, std::size_t piece_max);
-  /// Of what was built.
-  [[nodiscard]] std::int64_t records() const;
-  /// Stores what was built. False when the pipeline has failed.
-  [[nodiscard]] bool store();
+  std::size_t piece_bytes() const override;
+  std::size_t build(PartitionId partition, TimestampMs timestamp, std::string_view text,
+                    char delimiter, std::size_t piece_max) override;
+  std::int64_t records() const override;
+  bool store() override;
 
  private:
   Batcher& batcher_;

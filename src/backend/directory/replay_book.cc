@@ -1,8 +1,8 @@
-#include "replay/replay_book.h"
+#include "backend/replay_book.h"
 
-#include "consume/offsets_file.h"
+#include "backend/directory/replay_writer.h"
+#include "backend/user_file.h"
 #include "io/posix_fs.h"
-#include "replay/replay_writer.h"
 
 namespace spool {
 

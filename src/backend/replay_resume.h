@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "replay/resume_file.h"
+#include "backend/resume_file.h"
 #include "store/store.h"
 
 namespace spool {

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "backend/replay_book.h"
 #include "io/fs.h"
-#include "replay/replay_book.h"
 
 namespace spool {
 

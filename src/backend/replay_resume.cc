@@ -1,4 +1,4 @@
-#include "replay/replay_resume.h"
+#include "backend/replay_resume.h"
 
 #include <algorithm>
 #include <random>

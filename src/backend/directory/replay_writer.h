@@ -14,10 +14,10 @@
 #include <string_view>
 #include <vector>
 
+#include "backend/directory/appender_cache.h"
+#include "backend/replay_target.h"
 #include "backend/worker.h"
-#include "produce/appender_cache.h"
 #include "record/builder.h"
-#include "replay/replay_target.h"
 
 namespace spool {
 
@@ -28,6 +28,8 @@ class ReplayWriter final : public ReplayTarget {
   ~ReplayWriter() override;
   ReplayWriter(const ReplayWriter&) = delete;
   ReplayWriter& operator=(const ReplayWriter&) = delete;
+
+  ReplayWriter* directory() override { return this; }
 
   [[nodiscard]] Result<TopicInfo> find_topic(const std::string& name) override;
   [[nodiscard]] Result<TopicInfo> create_topic(const std::string& name, std::int32_t partitions,

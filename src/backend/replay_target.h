@@ -9,9 +9,10 @@
 #include <string>
 #include <string_view>
 
+#include "backend/producer.h"
+#include "backend/replay_book.h"
 #include "record/compress.h"
 #include "record/record.h"
-#include "replay/replay_book.h"
 #include "store/store.h"
 
 namespace spool {
@@ -27,15 +28,19 @@ struct OutgoingRecord {
   /// offset there. Such a batch has records of one source only. -1: nothing is said.
   std::int64_t producer_id = -1;
   Offset source_offset;
+
+  [[nodiscard]] ProducerRecord contents() const { return {timestamp, key, value, headers}; }
 };
 
-/// What it takes in a batch of its own, at most.
-[[nodiscard]] std::size_t size_of(const OutgoingRecord& record);
+[[nodiscard]] Error record_too_large(const OutgoingRecord& record, std::string_view topic);
 
 /// For one thread.
 class ReplayTarget {
  public:
   virtual ~ReplayTarget() = default;
+
+  /// For copying stored batches; null for a cluster.
+  [[nodiscard]] virtual ReplayWriter* directory() { return nullptr; }
 
   /// Errc::kNotFound.
   [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
@@ -73,5 +78,7 @@ class ReplayTarget {
   [[nodiscard]] virtual std::int64_t unsynced_bytes() const = 0;
   [[nodiscard]] virtual std::int64_t bytes() const = 0;
 };
+
+[[nodiscard]] Result<std::unique_ptr<ReplayTarget>> open_replay_target(Backend& backend);
 
 }  // namespace spool

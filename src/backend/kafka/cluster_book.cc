@@ -1,4 +1,4 @@
-#include "replay/cluster_book.h"
+#include "backend/kafka/cluster_book.h"
 
 #include <algorithm>
 

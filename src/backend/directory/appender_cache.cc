@@ -1,4 +1,4 @@
-#include "produce/appender_cache.h"
+#include "backend/directory/appender_cache.h"
 
 #include <algorithm>
 #include <sys/resource.h>

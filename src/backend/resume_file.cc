@@ -1,4 +1,4 @@
-#include "replay/resume_file.h"
+#include "backend/resume_file.h"
 
 #include <algorithm>
 #include <charconv>
@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "consume/offsets_file.h"
+#include "backend/user_file.h"
 #include "io/atomic_file.h"
 
 namespace spool {

@@ -1,13 +1,12 @@
-#include "replay/replay_writer.h"
+#include "backend/directory/replay_writer.h"
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
+#include "backend/directory/batcher.h"
+#include "backend/directory/directory_backend.h"
 #include "backend/directory/server_options.h"
 #include "base/check.h"
 #include "client/topic_changes.h"
-#include "produce/batcher.h"
 #include "record/builder.h"
 
 namespace spool {
@@ -24,12 +23,8 @@ constexpr std::int64_t kReplayUnsyncedMax = std::int64_t{64} << 20;
 
 }  // namespace
 
-std::size_t size_of(const OutgoingRecord& record) {
-  std::size_t bytes =
-      (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
-  for (const HeaderView& h : record.headers)
-    bytes += h.name.size() + (h.value ? h.value->size() : 0) + kHeaderOverheadMax;
-  return bytes + kRecordOverhead;
+std::unique_ptr<ReplayTarget> DirectoryBackend::replay_target() {
+  return std::make_unique<ReplayWriter>(*store_);
 }
 
 ReplayWriter::ReplayWriter(Store& store) : store_(store), appenders_(store, true) {}
@@ -66,12 +61,8 @@ std::unique_ptr<BatchBuilder> ReplayWriter::spare_builder() {
 Result<void> ReplayWriter::add(std::size_t number, PartitionId partition,
                                const OutgoingRecord& record) {
   Topic& topic = topics_[number];
-  const std::size_t bytes = size_of(record);
-  if (bytes > topic.batch_bytes_max)
-    return fail(
-        Errc::kTooLarge,
-        fmt::format("a record of {} bytes does not fit into max.message.bytes of topic '{}'",
-                    bytes - kRecordOverhead, topic.info.name));
+  const std::size_t bytes = record.contents().bytes() + kRecordOverhead;
+  if (bytes > topic.batch_bytes_max) return fail(record_too_large(record, topic.info.name));
   Slot& slot = topic.slots[partition];
   const std::size_t most = std::min(topic.batch_bytes_max, 2 * topic.batch_bytes);
   const Codec codec = topic.codec.value_or(record.codec);

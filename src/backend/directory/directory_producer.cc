@@ -1,0 +1,159 @@
+/// The Producer of a directory: a Batcher that appends, or that hands its batches to a transaction.
+
+#include <deque>
+
+#include "backend/directory/batcher.h"
+#include "backend/directory/directory_backend.h"
+#include "backend/directory/server_options.h"
+#include "base/clock.h"
+#include "client/topic_changes.h"
+#include "client/transaction.h"
+
+namespace spool {
+namespace {
+
+class DirectoryTopicProducer final : public TopicProducer {
+ public:
+  DirectoryTopicProducer(const TopicInfo& info, const ProducerOptions& options, Batcher& batcher,
+                         Batcher::Topic& batches)
+      : TopicProducer(info, options), batcher_(batcher), batches_(batches) {}
+
+  bool send(PartitionId partition, const ProducerRecord& r) override {
+    const bool added = batcher_.add(batches_, partition, r.timestamp, r.key, r.value, r.headers);
+    if (batcher_.take_batch_done()) rotate();
+    return added;
+  }
+  std::optional<BatchBuilder::Taken> send_delimited(std::optional<TimestampMs> timestamp,
+                                                    std::string_view text, char delimiter,
+                                                    std::size_t value_max) override {
+    const auto taken =
+        batcher_.add_delimited(batches_, partition_for(std::nullopt),
+                               timestamp.value_or(SystemClock().now()), text, delimiter, value_max);
+    if (batcher_.take_batch_done()) rotate();
+    return taken;
+  }
+  void write_bulk(const BulkRun& run) override {
+    if (options_.on_stored || options_.transactional || options_.fsync == Fsync::kRecord) return;
+    if (!batcher_.begin_alone()) return;
+    Batcher::Hand first(batcher_, batches_);
+    Batcher::Hand second(batcher_, batches_);
+    run(first, second);
+    batcher_.end_alone();
+  }
+  std::int64_t sent() override { return Batcher::added(batches_); }
+  std::int64_t acknowledged() override { return batcher_.acknowledged(batches_); }
+
+ private:
+  Batcher& batcher_;
+  Batcher::Topic& batches_;
+};
+
+class DirectoryProducer final : public Producer {
+ public:
+  DirectoryProducer(Store& store, const ProducerOptions& options)
+      : Producer(options), store_(store), appenders_(store), batcher_(appenders_, batching()) {
+    if (options.transactional)
+      transaction_.emplace(store, server_options(), options.fsync != Fsync::kNever);
+  }
+
+  int wake_fd() const override { return batcher_.wake_fd(); }
+  void poll() override { batcher_.clear_wake(); }
+  bool flush() override { return batcher_.flush_if_idle(); }
+  bool failed() override { return batcher_.failed(); }
+  Result<void> finish() override {
+    if (!finished_) finished_ = batcher_.finish();
+    return *finished_;
+  }
+  std::string_view doubt() const override {
+    if (!transaction_ || !transaction_->in_doubt()) return {};
+    return "the server has not said whether it committed: all is stored, or nothing";
+  }
+
+  Result<void> commit_transaction(const TransactionOffsets* offsets) override {
+    TRY(drain());
+    return offsets != nullptr ? offsets->commit_local(*transaction_) : transaction_->commit();
+  }
+  void discard() override {
+    if (drain()) transaction_->drop();  // otherwise every later commit fails
+  }
+  Result<bool> settle() override { return transaction_->settle(); }
+  Result<void> abort_transaction() override {
+    TRY(drain());
+    return transaction_->abort();
+  }
+  Result<void> close() override {
+    const auto closed = appenders_.close_all();
+    return transaction_ ? transaction_->close() : closed;
+  }
+
+ private:
+  Batcher::Options batching() {
+    Batcher::Options o;
+    o.batch_bytes = options_.batch_bytes.value_or(o.batch_bytes);
+    o.fsync = options_.fsync.value_or(o.fsync);
+    if (options_.transactional) {
+      o.fsync = Fsync::kNever;  // the commit syncs
+      o.hold = [this](const TopicInfo& topic, PartitionId partition, Bytes batch) {
+        return transaction_->hold(topic, partition, batch);
+      };
+    }
+    o.report = options_.on_stored != nullptr;
+    o.report_contents = options_.report_contents;
+    o.on_stored = [this](const StoredRecord* stored) {
+      if (!options_.on_stored(stored)) batcher_.wake();
+    };
+    return o;
+  }
+
+  /// Waits until the transaction holds every record and the append thread is idle.
+  Result<void> drain() {
+    if (finished_) return *finished_;
+    if (!batcher_.begin_alone()) {
+      // A batch may have been dropped, so no commit may follow.
+      if (finish()) finished_ = fail(Errc::kCancelled, "cancelled");
+      return *finished_;
+    }
+    batcher_.end_alone();
+    (void)batcher_.take_batch_done();  // these batches were not full
+    return {};
+  }
+
+  Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }
+
+  /// A topic created this way keeps its records unless its config says otherwise.
+  Result<TopicInfo> create_topic(const std::string& name) override {
+    TopicConfig config = options_.new_config;
+    if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
+    return client::TopicChanges(store_, server_options())
+        .create(name, options_.new_partitions, config);
+  }
+
+  Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
+    Batcher::TopicOptions o;
+    o.codec = options_.codec.value_or(topic.config.compression_type().value_or(Codec::kNone));
+    o.level = options_.level;
+    if (!o.level && o.codec != Codec::kNone) o.level = topic.config.compression_level(o.codec);
+    if (const auto limit = topic.config.max_message_bytes())
+      o.batch_bytes_max = static_cast<std::size_t>(*limit);
+    Batcher::Topic& batches = batcher_.add_topic(topic, o);
+    // Report an unwritable partition now rather than after a minute of typing.
+    if (!options_.commits_offsets && (options_.partition || topic.partitions.size() == 1))
+      batcher_.open(batches, options_.partition.value_or(topic.partitions.front()));
+    return &open_.emplace_back(topic, options_, batcher_, batches);
+  }
+
+  Store& store_;
+  AppenderCache appenders_;
+  std::optional<client::Transaction> transaction_;
+  Batcher batcher_;  ///< its threads use the members above
+  std::deque<DirectoryTopicProducer> open_;
+  std::optional<Result<void>> finished_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Producer>> DirectoryBackend::producer(const ProducerOptions& options) {
+  return std::make_unique<DirectoryProducer>(*store_, options);
+}
+
+}  // namespace spool

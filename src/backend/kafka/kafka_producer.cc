@@ -1,0 +1,367 @@
+#include "backend/kafka/kafka_producer.h"
+
+#include <algorithm>
+#include <sys/eventfd.h>
+
+#include <fmt/format.h>
+
+#include "backend/signals.h"
+#include "base/clock.h"
+#include "record/batch.h"
+#include "remote/admin.h"
+#include "remote/retry.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kAckGraceMs = 5000;
+/// How long a new topic may take to reach every broker and to get leaders.
+constexpr std::int64_t kTopicPropagationMs = 10'000;
+constexpr int kTopicPropagationPollMs = 20;
+/// So much input at once suggests that more follows.
+constexpr std::size_t kBulkInputBytes = std::size_t{32} << 10;
+/// Each has a thread and its own connections.
+constexpr std::size_t kNativeProducersMax = 8;
+constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
+/// A group waits this long for the offsets of a member that died in a transaction.
+constexpr std::string_view kOffsetsTransactionMs = "15000";
+
+std::size_t message_limit(const TopicInfo& topic) {
+  return static_cast<std::size_t>(
+      topic.config.max_message_bytes().value_or(remote::Producer::kMessageBytesMax));
+}
+
+}  // namespace
+
+class KafkaProducer::Topic final : public TopicProducer {
+ public:
+  Topic(KafkaProducer& owner, const TopicInfo& info)
+      : TopicProducer(info, owner.options_), owner_(owner) {}
+
+  /// Registers the topic with the current librdkafka instance.
+  Result<void> attach() {
+    TRY_ASSIGN(handle_, owner_.rdkafka_->add_topic(
+                            info_.name, static_cast<std::int32_t>(info_.partitions.size())));
+    return {};
+  }
+  /// Every record must have been acknowledged.
+  void detach() {
+    if (handle_ != nullptr) sent_earlier_ += std::exchange(handle_, nullptr)->added;
+  }
+
+  bool send(PartitionId partition, const ProducerRecord& record) override {
+    owner_.sending_.store(true, std::memory_order_relaxed);
+    return options_.transactional ? hold(partition, record) : produce(partition, record);
+  }
+
+  bool produce(PartitionId partition, const ProducerRecord& r) {
+    if (r.timestamp == TimestampMs(0) && !switch_to_native() && !std::exchange(warned_, true) &&
+        owner_.config_.client.tell)
+      owner_.config_.client.tell(
+          fmt::format("topic '{}': records with timestamp 0 get the current time, because "
+                      "librdkafka cannot send that timestamp; use 1 instead",
+                      info_.name));
+    const bool added =
+        native_ != nullptr
+            ? native_->add(partition, r.timestamp, r.key, r.value, r.headers)
+            : owner_.rdkafka_->add(*handle_, partition, r.timestamp, r.key, r.value, r.headers);
+    rotate_if_full();
+    return added;
+  }
+
+  std::optional<BatchBuilder::Taken> send_delimited(std::optional<TimestampMs> timestamp,
+                                                    std::string_view text, char delimiter,
+                                                    std::size_t value_max) override {
+    owner_.sending_.store(true, std::memory_order_relaxed);
+    // librdkafka's batch call takes no timestamps.
+    if (timestamp || options_.transactional) return BatchBuilder::Taken{};
+    if (text.size() >= kBulkInputBytes) (void)switch_to_native();
+    const PartitionId partition = partition_for(std::nullopt);
+    const auto taken =
+        native_ != nullptr
+            ? native_->add_delimited(partition, text, delimiter, value_max)
+            : owner_.rdkafka_->add_delimited(*handle_, partition, text, delimiter, value_max);
+    rotate_if_full();
+    return taken;
+  }
+
+  std::int64_t sent() override {
+    return sent_earlier_ + (handle_ != nullptr ? handle_->added : 0) +
+           (native_ != nullptr ? native_->added() : 0);
+  }
+  std::int64_t acknowledged() override {
+    return sent() - (handle_ != nullptr ? handle_->refused : 0) -
+           (native_ != nullptr ? native_->under_way() : 0);
+  }
+
+ private:
+  void rotate_if_full() {
+    if (native_ != nullptr ? native_->take_batch_done() : owner_.rdkafka_->take_batch_done())
+      rotate();
+  }
+
+  bool hold(PartitionId partition, const ProducerRecord& r) {
+    const auto [at, is_new] = held_index_.try_emplace(partition, owner_.held_partitions_.size());
+    HeldPartition& held =
+        is_new ? owner_.held_partitions_.emplace_back() : owner_.held_partitions_[at->second];
+    held.topic = this;
+    held.partition = partition;
+    held.builder.add(r.timestamp, r.key, r.value, r.headers);
+    if (held.builder.size() < kHeldBatchBytes) return true;
+    rotate();
+    if (owner_.status_) owner_.status_ = owner_.seal(at->second);
+    return owner_.status_.has_value();
+  }
+
+  /// If this fails, librdkafka continues and reports whatever is wrong with the cluster.
+  bool switch_to_native() {
+    if (std::exchange(tried_native_, true)) return native_ != nullptr;
+    const remote::Producer::Options& config = owner_.config_;
+    if (!owner_.backend_.capabilities().fast_paths || config.report || config.linger_ms ||
+        config.batch_bytes || config.acks.value_or("all") != "all" ||
+        !config.transactional_id.empty() || owner_.native_.size() >= kNativeProducersMax)
+      return false;
+    // Later records must not overtake those that librdkafka still has.
+    if (!owner_.rdkafka_->drain()) return false;
+    remote::LineProducer::Options o;
+    o.client = config.client;
+    if (config.codec) {
+      o.codec = *config.codec;
+      o.level = config.level;
+    }
+    o.message_bytes_max = message_limit(info_);
+    if (auto opened = remote::LineProducer::open(std::move(o), info_.name))
+      native_ = owner_.native_.emplace_back(std::move(*opened)).get();
+    return native_ != nullptr;
+  }
+
+  KafkaProducer& owner_;
+  remote::Producer::Topic* handle_ = nullptr;
+  remote::LineProducer* native_ = nullptr;
+  std::map<PartitionId, std::size_t> held_index_;  ///< into held_partitions_
+  std::int64_t sent_earlier_ = 0;
+  bool tried_native_ = false;
+  bool warned_ = false;
+};
+
+KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& options)
+    : Producer(options), backend_(backend), held_(backend.scratch_dir()) {
+  config_.client = backend.options();
+  config_.client.give_up = [this] {
+    return sending_ ? ms_since_signal() >= kAckGraceMs : pending_signal() != 0;
+  };
+  config_.acks = options.acks;
+  config_.codec = options.codec;
+  config_.level = options.level;
+  config_.linger_ms = options.linger_ms;
+  config_.batch_bytes = options.batch_bytes;
+  if (options.transactional) config_.transactional_id = "spool-" + Uuid::random().text();
+  if (options.commits_offsets)
+    config_.client.presets.emplace_back("transaction.timeout.ms", kOffsetsTransactionMs);
+  config_.report = options.on_stored != nullptr;
+  config_.report_contents = options.report_contents;
+  config_.on_delivered = [this](const remote::Delivered* d) {
+    StoredRecord stored;
+    if (d != nullptr) stored = {d->topic, d->partition, d->record, d->offset};
+    if (!options_.on_stored(d != nullptr ? &stored : nullptr)) (void)::eventfd_write(wake_fd(), 1);
+  };
+}
+
+KafkaProducer::~KafkaProducer() = default;
+
+Result<void> KafkaProducer::connect() {
+  if (rdkafka_) TRY(finish());
+  remote::Producer::Options o = config_;
+  o.client.presets.emplace_back("batch.size", std::to_string(batch_bytes_max_));
+  if (o.batch_bytes) o.batch_bytes = std::min(*o.batch_bytes, batch_bytes_max_);
+  TRY_ASSIGN(auto opened, remote::Producer::open(std::move(o)));
+  for (const auto& topic : open_)
+    topic->detach();
+  rdkafka_ = std::move(opened);
+  for (const auto& topic : open_)
+    TRY(topic->attach());
+  return {};
+}
+
+/// Waits for the leaders of a topic that was just created.
+Result<TopicInfo> KafkaProducer::metadata(remote::Client& client, const std::string& name) const {
+  const std::int64_t deadline = created_.contains(name) ? steady_ms() + kTopicPropagationMs : 0;
+  for (;;) {
+    const auto found = client.metadata(name);
+    const bool last = steady_ms() >= deadline;
+    if (!found && (last || found.error().code != Errc::kNotFound)) return fail(found.error());
+    if (found && !found->topics.front().partitions.empty()) {
+      const remote::TopicMeta& topic = found->topics.front();
+      if (last ||
+          std::ranges::all_of(topic.partitions, [](const auto& p) { return p.leader >= 0; }))
+        return topic_info(topic);
+    }
+    if (last)
+      return fail(Errc::kUnreachable,
+                  fmt::format("topic '{}' has no partitions yet: try again", name));
+    TRY(remote::back_off(kTopicPropagationPollMs, client.options().give_up));
+  }
+}
+
+Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
+  // Not the producer's client, whose metadata requests create topics.
+  TRY_ASSIGN(remote::Client* const client, backend_.client());
+  TRY_ASSIGN(TopicInfo topic, metadata(*client, name));
+  topic.config.keep("max.message.bytes", std::to_string(remote::Producer::kMessageBytesMax));
+  const auto configs = remote::Admin(*client).topic_configs(name);
+  topic.config_known = configs.has_value();
+  if (configs) {
+    for (const auto& [key, entry] : *configs)
+      topic.config.keep(key, entry.value);
+  } else if (configs.error().code != Errc::kDenied &&
+             !(configs.error().code == Errc::kNotFound && created_.contains(name))) {
+    return fail(configs.error());
+  }
+  return topic;
+}
+
+Result<TopicInfo> KafkaProducer::create(const std::string& name, std::int32_t partitions,
+                                        const TopicConfig& config) {
+  TRY_ASSIGN(remote::Client* const client, backend_.client());
+  created_.insert(name);  // even if another client creates it first
+  TRY(remote::Admin(*client).create_topic({name, partitions, -1, config.values()}, false));
+  TRY_ASSIGN(TopicInfo topic, find_topic(name));
+  for (const auto& [key, value] : config.values())
+    topic.config.keep(key, value);
+  topic.config_known = true;
+  return topic;
+}
+
+Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
+  // librdkafka's size limits apply to all topics and are fixed when it is opened.
+  const std::size_t limit = std::max<std::size_t>(message_limit(topic), 1);
+  if (!rdkafka_ || limit > config_.message_bytes_max || limit < batch_bytes_max_) {
+    config_.message_bytes_max = std::max(config_.message_bytes_max, limit);
+    batch_bytes_max_ = std::min(batch_bytes_max_, limit);
+    TRY(connect());
+  }
+  TRY(metadata(rdkafka_->client(), topic.name));  // so that librdkafka knows the leaders
+  TRY(open_.emplace_back(std::make_unique<Topic>(*this, topic))->attach());
+  return open_.back().get();
+}
+
+bool KafkaProducer::flush_native() {
+  bool done = true;
+  for (const auto& native : native_)
+    done = native->push() && done;
+  return done;
+}
+
+bool KafkaProducer::flush() {
+  const bool native_done = flush_native();
+  if ((rdkafka_->under_way() == 0 || rdkafka_->push()) && native_done) return true;
+  // No event follows by itself. Each push() waits a moment, so the caller does not spin.
+  (void)::eventfd_write(wake_fd(), 1);
+  return false;
+}
+
+bool KafkaProducer::failed() {
+  return !status_ || rdkafka_->failed() ||
+         std::ranges::any_of(native_, [](const auto& native) { return native->failed(); });
+}
+
+Result<void> KafkaProducer::finish() {
+  if (!status_ || options_.transactional) return status_;
+  const auto timeout_ms = backend_.idle_timeout_ms();
+  std::int64_t in_flight = -1;
+  std::int64_t progress_ms = 0;
+  const auto give_up = [&] {
+    std::int64_t left = rdkafka_->under_way();
+    for (const auto& native : native_)
+      left += native->under_way();
+    if (std::exchange(in_flight, left) != left) progress_ms = steady_ms();
+    return (timeout_ms && steady_ms() - progress_ms >= *timeout_ms) || config_.client.give_up();
+  };
+  for (const auto& native : native_)
+    if (auto done = native->finish(give_up); status_) status_ = done;
+  if (auto done = rdkafka_->finish(give_up); status_) status_ = done;
+  if (status_) return {};
+  doubt_ = "the others may be stored, or not";
+  if (status_.error().code == Errc::kCancelled && timeout_ms && pending_signal() == 0)
+    status_ = fail(Errc::kTimeout,
+                   fmt::format("the cluster acknowledged nothing for {} ms", *timeout_ms));
+  return status_;
+}
+
+Result<void> KafkaProducer::seal(std::size_t index) {
+  BatchBuilder& builder = held_partitions_[index].builder;
+  if (builder.empty()) return {};
+  TRY_ASSIGN(const MutableBytes batch, builder.seal(Codec::kNone, nullptr));
+  TRY(held_.add(index, batch));
+  builder.reset();
+  builder.shrink(4 * kHeldBatchBytes);
+  return {};
+}
+
+Result<void> KafkaProducer::send_held() {
+  Decompressor decompressor;
+  Buffer scratch;
+  const auto send_batch = [&](std::size_t index, MutableBytes raw) -> Result<void> {
+    const HeldPartition& to = held_partitions_[index];
+    const BatchView batch{BatchHeader::decode(raw.data()), raw};
+    TRY_ASSIGN(RecordIterator records, open_records(batch, decompressor, raw.size(), scratch));
+    while (const RecordView* r = records.next())
+      if (!to.topic->produce(to.partition, {r->timestamp, r->key, r->value, *r->headers}))
+        return fail(Errc::kCancelled, "cancelled");
+    return {};
+  };
+  auto sent = held_.each(client::HeldBatches::Order::kAsAdded, send_batch);
+  TRY(rdkafka_->finish(config_.client.give_up));  // has the cause of a failed send
+  return sent;
+}
+
+Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets) {
+  if (!status_) return status_;
+  sending_ = true;
+  for (std::size_t i = 0; i < held_partitions_.size(); ++i)
+    TRY(seal(i));
+  if (held_.empty() && offsets == nullptr) return {};
+  remote::Transactions transaction = transactions();
+  if (!initialized_) TRY(transaction.init());
+  initialized_ = true;
+  TRY(transaction.begin());
+  auto done = send_held();
+  if (done && offsets != nullptr) done = offsets->add_remote(transaction);
+  const bool prepared = done.has_value();
+  if (prepared) done = transaction.commit();
+  if (done) {
+    committed_ = true;
+    discard();
+  } else if (prepared && done.error().code == Errc::kCancelled) {
+    status_ = done;
+    doubt_ = status_.error().context;
+  } else {
+    (void)transaction.abort();  // failing that, the transaction times out
+  }
+  return done;
+}
+
+void KafkaProducer::discard() {
+  held_.clear();
+  for (HeldPartition& held : held_partitions_)
+    held.builder.reset();
+}
+
+Result<void> KafkaProducer::close() {
+  if (committed_ && backend_.native_or_warn(
+                        "the transaction is committed, but may take a moment to become visible"))
+    remote::wait_until_shown(backend_.options(), config_.transactional_id);
+  return {};
+}
+
+Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& options) {
+  if (options.fsync)
+    return fail(Errc::kUsage,
+                "--fsync is for directories, not for a cluster: the brokers decide when to sync; "
+                "use --acks");
+  auto out = std::make_unique<KafkaProducer>(*this, options);
+  TRY(out->connect());  // proceeds in the background while topics are looked up
+  return out;
+}
+
+}  // namespace spool

@@ -1,0 +1,215 @@
+#pragma once
+/// Writes records to the topics of a Backend. Records sent to one partition are stored in order.
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "backend/backend.h"
+#include "record/builder.h"
+#include "store/partitioner.h"
+#include "store/store.h"
+
+namespace spool {
+
+namespace client {
+class Transaction;
+}
+namespace remote {
+class Transactions;
+}
+
+enum class Fsync : std::uint8_t {
+  kNever,   ///< acknowledged when written
+  kBatch,   ///< acknowledged when on disk; syncs are shared
+  kRecord,  ///< each record on disk before the next one
+};
+
+/// Borrowed for the call that takes it.
+struct ProducerRecord {
+  TimestampMs timestamp;
+  std::optional<std::string_view> key;
+  std::optional<std::string_view> value;
+  std::span<const HeaderView> headers;
+
+  /// Of the key, the value and the headers. A batch needs up to kRecordOverhead more.
+  [[nodiscard]] std::size_t bytes() const {
+    std::size_t sum = (key ? key->size() : 0) + (value ? value->size() : 0);
+    for (const HeaderView& h : headers)
+      sum += h.name.size() + (h.value ? h.value->size() : 0) + kHeaderOverheadMax;
+    return sum;
+  }
+};
+
+/// A delivery report.
+struct StoredRecord {
+  std::string_view topic;
+  PartitionId partition;
+  const RecordView* record = nullptr;  ///< set only with ProducerOptions::report_contents
+  Offset offset;
+  std::int16_t attributes = 0;  ///< of its batch, as stored
+  Epoch leader_epoch{-1};
+};
+
+/// An unset option means the backend's default.
+struct ProducerOptions {
+  std::optional<PartitionId> partition;        ///< of every record
+  std::optional<PartitionerKind> partitioner;  ///< overrides the partition that a record names
+
+  bool create = true;  ///< missing topics, with the next two
+  std::int32_t new_partitions = 1;
+  TopicConfig new_config;
+
+  std::optional<Codec> codec;
+  std::optional<int> level;
+  std::optional<std::size_t> batch_bytes;
+  std::optional<std::int64_t> linger_ms;  ///< the caller delays flush() by this much
+  std::optional<Fsync> fsync;
+  std::optional<std::string> acks;
+
+  /// Records are held back until commit_transaction(), so that a slow input neither blocks
+  /// consumers nor runs into the transaction timeout.
+  bool transactional = false;
+  bool commits_offsets = false;  ///< the transactions have TransactionOffsets
+
+  /// Called for each acknowledged record in the order of sending, and with null when there are no
+  /// more for now; possibly on another thread. Returning false makes wake_fd() readable.
+  std::function<bool(const StoredRecord*)> on_stored;
+  bool report_contents = false;
+};
+
+/// How a Consumer of the same backend adds its offsets to a transaction.
+struct TransactionOffsets {
+  /// Called instead of Transaction::commit().
+  std::function<Result<void>(client::Transaction&)> commit_local;
+  /// Called before the commit. Its error aborts the transaction and is returned unchanged.
+  std::function<Result<void>(remote::Transactions&)> add_remote;
+};
+
+/// Builds and appends batches on the calling thread. Two writers may build() concurrently, but
+/// must store() one at a time and in input order.
+class BulkWriter {
+ public:
+  virtual ~BulkWriter() = default;
+  /// Roughly how much text fills a batch.
+  [[nodiscard]] virtual std::size_t piece_bytes() const = 0;
+  /// Builds batches as TopicProducer::send_delimited() does. Returns the bytes of `text` used.
+  [[nodiscard]] virtual std::size_t build(PartitionId partition, TimestampMs timestamp,
+                                          std::string_view text, char delimiter,
+                                          std::size_t piece_max) = 0;
+  /// Of the last build().
+  [[nodiscard]] virtual std::int64_t records() const = 0;
+  /// False if the producer has failed.
+  [[nodiscard]] virtual bool store() = 0;
+};
+
+/// One topic of a Producer, which owns it.
+class TopicProducer {
+ public:
+  TopicProducer(TopicInfo info, const ProducerOptions& options);
+  virtual ~TopicProducer() = default;
+
+  [[nodiscard]] bool needs_key() const { return needs_key_; }
+  /// The limit on ProducerRecord::bytes() that follows from max.message.bytes, or SIZE_MAX.
+  [[nodiscard]] std::size_t record_bytes_max() const { return record_bytes_max_; }
+
+  /// What a command adds to the errors of assign(), to name its own options.
+  struct Hints {
+    std::string_view key;
+    std::string_view partition;
+  };
+  /// Validates a record and chooses its partition; `named` is the one that the input asks for.
+  /// Errc::kInvalid or Errc::kTooLarge.
+  [[nodiscard]] Result<PartitionId> assign(const ProducerRecord& record,
+                                           std::optional<PartitionId> named, const Hints& hints);
+  [[nodiscard]] PartitionId partition_for(const std::optional<std::string_view>& key) {
+    if (options_.partition) return *options_.partition;
+    return info_.partitions[static_cast<std::size_t>(partitioner_.choose(key).value())];
+  }
+  /// Moves records without a key to another partition. Sending does so after each full batch.
+  void rotate() { partitioner_.batch_done(); }
+
+  /// Blocks while too much is in flight. False on failure: Producer::finish() has the error.
+  [[nodiscard]] virtual bool send(PartitionId partition, const ProducerRecord& record) = 0;
+  /// Sends up to a batch of the delimited values at the front of `text`, without keys, stopping at
+  /// one longer than `value_max`. It may take none: use send() then. No timestamp means now.
+  /// nullopt on failure.
+  [[nodiscard]] virtual std::optional<BatchBuilder::Taken> send_delimited(
+      std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
+      std::size_t value_max) = 0;
+  /// Calls `run` with a writer for each of two threads, if the backend and the options allow it.
+  using BulkRun = std::function<void(BulkWriter&, BulkWriter&)>;
+  virtual void write_bulk(const BulkRun& /*run*/) {}
+
+  [[nodiscard]] virtual std::int64_t sent() = 0;
+  /// Valid after Producer::finish().
+  [[nodiscard]] virtual std::int64_t acknowledged() = 0;
+
+ protected:
+  const TopicInfo info_;
+  const ProducerOptions& options_;
+
+ private:
+  const bool needs_key_;
+  std::size_t record_bytes_max_ = SIZE_MAX;
+  Partitioner partitioner_;
+};
+
+/// For one thread.
+class Producer {
+ public:
+  explicit Producer(ProducerOptions options) : options_(std::move(options)) {}
+  virtual ~Producer() = default;
+
+  /// Finds the topic, or creates it if the options allow. Cheap for one that is open already.
+  [[nodiscard]] Result<TopicProducer*> open_topic(std::string_view name);
+  [[nodiscard]] const auto& topics() const { return topics_; }
+
+  /// Readable when poll() and flush() should be called again.
+  [[nodiscard]] virtual int wake_fd() const = 0;
+  /// Handles delivery reports and resets wake_fd(). Does not block.
+  virtual void poll() = 0;
+  /// Starts sending partially filled batches. False if it must be called again after a wake-up.
+  virtual bool flush() = 0;
+  [[nodiscard]] virtual bool failed() = 0;
+  /// After the last record: waits until all are acknowledged, or held for the transaction. Returns
+  /// the first error. Errc::kTimeout after a signal means that a thread is stuck in a system call,
+  /// and the process must exit without running destructors.
+  [[nodiscard]] virtual Result<void> finish() = 0;
+  /// If the outcome of a failed finish() or commit is unknown, a message that says so; else empty.
+  [[nodiscard]] virtual std::string_view doubt() const = 0;
+
+  /// Commits the held records and the offsets atomically. The records stay held after an error.
+  [[nodiscard]] virtual Result<void> commit_transaction(
+      const TransactionOffsets* offsets = nullptr) = 0;
+  /// Drops the held records.
+  virtual void discard() = 0;
+  /// After a failed commit: whether it took effect nevertheless.
+  [[nodiscard]] virtual Result<bool> settle() = 0;
+  /// Drops the held records and ends whatever a failed commit left open.
+  [[nodiscard]] virtual Result<void> abort_transaction() = 0;
+  /// Closes files, and waits until consumers can see the last commit. An error loses no records.
+  [[nodiscard]] virtual Result<void> close() = 0;
+
+ protected:
+  const ProducerOptions options_;
+
+ private:
+  /// Errc::kNotFound.
+  [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
+  /// Errc::kExists.
+  [[nodiscard]] virtual Result<TopicInfo> create_topic(const std::string& name) = 0;
+  [[nodiscard]] virtual Result<TopicProducer*> add_topic(const TopicInfo& topic) = 0;
+  [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name);
+
+  std::map<std::string, TopicProducer*, std::less<>> topics_;
+};
+
+/// The error for a record without a key on a compacted topic.
+[[nodiscard]] Error missing_key(std::string_view topic, std::string_view hint = {});
+
+}  // namespace spool

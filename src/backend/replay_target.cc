@@ -1,0 +1,17 @@
+#include "backend/replay_target.h"
+
+#include <fmt/format.h>
+
+namespace spool {
+
+Error record_too_large(const OutgoingRecord& record, std::string_view topic) {
+  return {Errc::kTooLarge, 0,
+          fmt::format("a record of {} bytes does not fit into max.message.bytes of topic '{}'",
+                      record.contents().bytes(), topic)};
+}
+
+Result<std::unique_ptr<ReplayTarget>> open_replay_target(Backend& backend) {
+  return backend.replay_target();
+}
+
+}  // namespace spool
