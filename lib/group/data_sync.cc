@@ -40,7 +40,7 @@ void distrust(const LogEnv& env, const PartitionPlace& place, Offset base) {
   const auto marked = mark();
   if (marked || marked.error().code == Errc::kDeleted) return;
   env.notice(
-      fmt::format("{}: after a failed sync what the disk may have lost could not be marked: {}",
+      fmt::format("{}: a sync failed, and the unsynced data could not be marked for recovery: {}",
                   place.name(), marked.error().message()));
 }
 

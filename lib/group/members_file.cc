@@ -111,8 +111,8 @@ Result<void> MembersFile::open_for_writing(DirLocks& locks, std::uint32_t mode) 
   const std::string_view line = as_text(Bytes(first).first(got));
   if (line != kMembersHead)
     return fail(line.starts_with(kName) ? Errc::kUnsupported : Errc::kCorrupt,
-                fmt::format("'{}' is of another version of spool; if nobody uses the directory it "
-                            "may be removed",
+                fmt::format("'{}' was written by another version of spool; remove it once no "
+                            "process is using the directory",
                             path_));
   file_ = std::move(file);
   return {};

@@ -89,8 +89,11 @@ Result<std::int32_t> Membership::take_slot(std::int64_t base) {
     TRY_ASSIGN(const bool got, locks_.try_lock(base + slot));
     if (got) return slot;
   }
-  return fail(Errc::kConflict, fmt::format("group '{}' has all the {} members that it can have",
-                                           options_.group, end - first));
+  return fail(
+      Errc::kConflict,
+      fmt::format(
+          "group '{}' already has the maximum of {} members; stop one before starting another",
+          options_.group, end - first));
 }
 
 /// Whether a record's member is gone, so that another one may have its place.
@@ -105,9 +108,10 @@ Result<bool> Membership::is_free(const MembersFile::Place& place) {
 
 Result<void> Membership::join(const std::string& name, const std::vector<PartitionId>& partitions) {
   if (!partitions.empty() && partitions.back().value() >= 1 << kClaimBits)
-    return fail(Errc::kUnsupported, fmt::format("a group reads partitions below {}; topic '{}' has "
-                                                "more",
-                                                1 << kClaimBits, name));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format("a group can consume at most {} partitions of a topic, and topic '{}' has more",
+                    1 << kClaimBits, name));
   const LogEnv& env = store_.env();
   TRY_ASSIGN(const auto byte, env.locks.lock_byte(group_byte(options_.group)));
   // Where a server has the directory there is no operation to begin, and the generation is its own.
@@ -131,9 +135,9 @@ Result<void> Membership::join(const std::string& name, const std::vector<Partiti
     const auto generation = offsets_.generation(options_.group);
     if (!generation) return undo(generation.error());
     if (joined_ && *generation != generation_)
-      return undo(
-          Error{Errc::kConflict, 0,
-                fmt::format("group '{}' was reset by somebody else; start again", options_.group)});
+      return undo(Error{Errc::kConflict, 0,
+                        fmt::format("group '{}' was reset by another process; restart the consumer",
+                                    options_.group)});
     generation_ = *generation;
   }
   // Before the record is written, which wakes the others.
@@ -320,7 +324,7 @@ Result<void> Membership::check() {
   TRY_ASSIGN(const bool named, locks_.named());
   if (named) return {};
   return fail(Errc::kConflict, fmt::format("'{}/spool.locks' was removed while members of group "
-                                           "'{}' were using it; start again",
+                                           "'{}' were using it; restart the consumer",
                                            store_.root(), options_.group));
 }
 

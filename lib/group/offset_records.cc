@@ -156,7 +156,7 @@ class FieldWriter {
 
 tl::unexpected<Error> malformed(std::string_view what) {
   return fail(Errc::kCorrupt,
-              fmt::format("a record of {} holds {} that does not parse", kOffsetsTopic, what));
+              fmt::format("a record in {} contains {} that cannot be parsed", kOffsetsTopic, what));
 }
 
 Result<std::int16_t> known_version(FieldReader& in, std::string_view what,
@@ -164,9 +164,9 @@ Result<std::int16_t> known_version(FieldReader& in, std::string_view what,
   const auto version = in.integer<std::int16_t>();
   if (!in.ok()) return malformed(what);
   if (version < 0 || version > version_max)
-    return fail(Errc::kUnsupported,
-                fmt::format("a record of {} holds {} of version {}; this spool knows up to {}",
-                            kOffsetsTopic, what, version, version_max));
+    return fail(Errc::kUnsupported, fmt::format("a record in {} contains {} of version {}, but the "
+                                                "newest supported version is {}; upgrade spool",
+                                                kOffsetsTopic, what, version, version_max));
   if (version >= kFlexibleFrom) in.flexible();
   return version;
 }

@@ -59,7 +59,7 @@ Result<GroupEntries> GroupEntries::parse(std::string packed) {
     Packed p;
     if (!get_text(in, at, p.name, p.name_size) || !get_text(in, at, p.entries, p.entries_size) ||
         (!out.index_.empty() && out.name_of(p) <= out.name_of(out.index_.back())))
-      return fail(Errc::kCorrupt, "the snapshot of committed offsets does not parse");
+      return fail(Errc::kCorrupt, "the snapshot of committed offsets is malformed");
     out.index_.push_back(p);
   }
   return out;

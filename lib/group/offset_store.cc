@@ -21,7 +21,7 @@ constexpr int kRaceAttempts = 100;
 
 Result<void> check_group_name(const std::string& name) {
   if (!name.empty() && name.size() <= kClassicStringMax) return {};
-  return fail(Errc::kUsage, fmt::format("a group's name has 1 to {} bytes, not {}",
+  return fail(Errc::kUsage, fmt::format("a group id must be 1 to {} bytes long, not {}",
                                         kClassicStringMax, name.size()));
 }
 
@@ -181,7 +181,7 @@ Result<void> OffsetStore::catch_up(Part& part) {
     }
     if (step.error().code != Errc::kCorrupt) return fail(step.error());
     store_.env().notice(
-        fmt::format("{}; what was committed there is lost", step.error().message()));
+        fmt::format("{}; the offsets committed there are lost", step.error().message()));
     part.stream->skip_damage();
     part.due = Offset(-1);
   }
@@ -405,10 +405,11 @@ Result<void> OffsetStore::commit(const std::string& name, std::int32_t generatio
                [&](Part& part) -> Result<void> {
                  const std::int32_t now = generation_of(part.entries, name);
                  if (now == generation) return still ? still() : Result<void>();
-                 return fail(Errc::kConflict,
-                             fmt::format("group '{}' was reset by somebody else (generation {}, "
-                                         "not {} any more): nothing more is committed; start again",
-                                         name, now, generation));
+                 return fail(
+                     Errc::kConflict,
+                     fmt::format("cannot commit offsets: group '{}' was reset by another process "
+                                 "(generation {}, expected {}); restart the consumer",
+                                 name, now, generation));
                });
 }
 
@@ -438,7 +439,11 @@ Result<std::int32_t> OffsetStore::change(const std::string& name,
     bool raced = false;
     auto done = write(name, records, [&](Part& part) -> Result<void> {
       raced = generation_of(part.entries, name) != generation;
-      if (raced) return fail(Errc::kConflict, fmt::format("group '{}' keeps being reset", name));
+      if (raced)
+        return fail(
+            Errc::kConflict,
+            fmt::format("group '{}' is being reset repeatedly by another process; try again",
+                        name));
       return still ? still() : Result<void>();
     });
     if (done) return raise ? std::max(generation, 0) + 1 : generation;
@@ -481,9 +486,9 @@ Result<void> OffsetStore::commit_in_transaction(const std::string& name, std::in
       [&](Part& part) -> Result<void> {
         const std::lock_guard one(admit_mutex_);
         if (admitted_[part.place.partition].has(producer_id, epoch)) return {};
-        return fail(
-            Errc::kConflict,
-            fmt::format("producer {} has no transaction that group '{}' is in", producer_id, name));
+        return fail(Errc::kConflict,
+                    fmt::format("producer {} has no open transaction that includes group '{}'",
+                                producer_id, name));
       });
   producer_.reset();
   return done;
@@ -537,7 +542,11 @@ Result<void> OffsetStore::remove(const std::string& name) {
     auto done = write(name, records, [&](Part& part) -> Result<void> {
       const GroupEntries::Group* now = part.entries.find(name);
       raced = now == nullptr || now->last != last;
-      if (raced) return fail(Errc::kConflict, fmt::format("group '{}' keeps changing", name));
+      if (raced)
+        return fail(
+            Errc::kConflict,
+            fmt::format("group '{}' is being changed repeatedly by another process; try again",
+                        name));
       return {};
     });
     if (done || !raced || attempt >= kRaceAttempts) return done;

@@ -43,7 +43,8 @@ Result<OffsetsBefore> read_undo(const LogEnv& env, const std::string& group) {
   TRY_ASSIGN(std::string_view body, without_checksum(*text, path));
   const std::string head = head_of(group);
   if (!body.starts_with(head))
-    return fail(Errc::kCorrupt, fmt::format("'{}' is not what a reset of this spool left", path));
+    return fail(Errc::kCorrupt,
+                fmt::format("'{}' is not an undo file that this version of spool can read", path));
   body.remove_prefix(head.size());
   OffsetsBefore out;
   while (!body.empty()) {
@@ -52,7 +53,7 @@ Result<OffsetsBefore> read_undo(const LogEnv& env, const std::string& group) {
     std::int32_t partition = 0;
     std::int64_t offset = 0;
     if (!number(take_word(line), partition) || line.empty())
-      return fail(Errc::kCorrupt, fmt::format("'{}' does not parse", path));
+      return fail(Errc::kCorrupt, fmt::format("the undo file '{}' is malformed", path));
     OffsetBefore& entry = out[{topic, PartitionId(partition)}];
     if (number(take_word(line), offset)) entry.offset = Offset(offset);
     entry.topic_id = Uuid::parse(take_word(line));

@@ -60,7 +60,8 @@ Result<void> DirLocks::wait_for_server() {
     if (std::chrono::steady_clock::now() > give_up)
       return fail(Errc::kConflict, "a server is taking over '" + dir_ + "'");
     if (gives_up())
-      return fail(Errc::kCancelled, "a server that is taking over '" + dir_ + "' does not go on");
+      return fail(Errc::kCancelled, "a server that is taking over '" + dir_ +
+                                        "' is not making progress; check whether it is suspended");
     std::this_thread::sleep_for(kServerPoll);
   }
 }
@@ -116,7 +117,9 @@ Result<void> DirLocks::take_directory() {
     directory_lock_.reset();
     if (holder) return owned_by(*holder);  // else let go between the two calls
   }
-  return fail(Errc::kConflict, "'" + join_path(dir_, ".lock") + "' keeps being replaced");
+  return fail(Errc::kConflict,
+              "'" + join_path(dir_, ".lock") +
+                  "' keeps being replaced by another process and cannot be locked");
 }
 
 Result<void> DirLocks::take_over(std::chrono::milliseconds wait) {
@@ -146,8 +149,9 @@ Result<void> DirLocks::take_alone(std::chrono::milliseconds wait) {
     TRY_ASSIGN(const auto owner, directory_lock_->lock_holder(LockKind::kShared, 0, 0));
     if (owner) return owned_by(*owner);
     if (std::chrono::steady_clock::now() > give_up)
-      return fail(Errc::kConflict,
-                  "'" + dir_ + "' is being written to by a process that does not go on");
+      return fail(Errc::kConflict, "'" + dir_ +
+                                       "' is being written to by a process that is not making "
+                                       "progress; resume or stop that process");
     std::this_thread::sleep_for(kServerPoll);
   }
 }
@@ -163,8 +167,8 @@ namespace {
 /// be another log under the same offsets.
 Result<void> check_no_node(Fs& fs, const std::string& dir) {
   if (!fs.stat(join_path(dir, "spool.quorum"))) return {};
-  return fail(Errc::kConflict, fmt::format("'{}' is a cluster's, and its node does not run: start "
-                                           "the node, or ask another one with -b",
+  return fail(Errc::kConflict, fmt::format("'{}' belongs to a cluster node that is not running: "
+                                           "start the node, or connect to another one with -b",
                                            dir));
 }
 
@@ -258,9 +262,9 @@ Result<std::shared_ptr<File>> DirLocks::lock_named(std::string_view name, std::i
     while (!got && got.error().code == Errc::kCancelled && !gives_up())
       got = file->lock(LockKind::kExclusive, at, 1);
     if (!got && got.error().code == Errc::kCancelled)
-      return fail(
-          Errc::kCancelled,
-          fmt::format("'{}': another process holds the lock '{}' and does not go on", dir_, name));
+      return fail(Errc::kCancelled, fmt::format("'{}': another process holds the lock '{}' and is "
+                                                "not making progress; resume or stop that process",
+                                                dir_, name));
     if (!got) return fail(got.error());
     const std::lock_guard guard(mutex_);
     const auto named = bytes_named();
@@ -268,7 +272,9 @@ Result<std::shared_ptr<File>> DirLocks::lock_named(std::string_view name, std::i
     (void)file->unlock(at, 1);
     if (!named) return fail(named.error());
   }
-  return fail(Errc::kConflict, "'" + join_path(dir_, kLocksFile) + "' keeps being replaced");
+  return fail(Errc::kConflict,
+              "'" + join_path(dir_, kLocksFile) +
+                  "' keeps being replaced by another process and cannot be locked");
 }
 
 void DirLocks::release(File* file, std::int64_t at) {

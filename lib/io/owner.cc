@@ -34,7 +34,7 @@ std::string owner_note(const std::string& path) {
   }
   if (st.st_uid == ::geteuid()) return {};
   const std::string where = at == path ? std::string() : "in '" + at + "' ";
-  return " (" + where + "of user '" + user_name(st.st_uid) + "')";
+  return " (" + where + "owned by user '" + user_name(st.st_uid) + "')";
 }
 
 }  // namespace spool

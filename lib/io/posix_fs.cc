@@ -281,7 +281,8 @@ class PosixFs final : public Fs {
   }
 
   [[nodiscard]] Result<void> make_dir(const std::string& path, std::uint32_t mode) override {
-    if (::mkdir(path.c_str(), mode == 0 ? 0777 : mode) != 0) return sys_fail("make folder", path);
+    if (::mkdir(path.c_str(), mode == 0 ? 0777 : mode) != 0)
+      return sys_fail("create directory", path);
     if (!is_root()) {
       if (mode != 0 && ::chmod(path.c_str(), mode) != 0) return sys_fail("set the mode of", path);
       return {};
@@ -305,7 +306,7 @@ class PosixFs final : public Fs {
   }
 
   [[nodiscard]] Result<void> remove_dir(const std::string& path) override {
-    if (::rmdir(path.c_str()) != 0) return sys_fail("remove folder", path);
+    if (::rmdir(path.c_str()) != 0) return sys_fail("remove directory", path);
     return {};
   }
 

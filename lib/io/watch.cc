@@ -19,7 +19,7 @@ constexpr std::uint32_t kEvents =
 
 Watcher::Watcher(bool enabled) {
   if (!enabled) {
-    problem_ = "the file system does not tell of changes by other hosts";
+    problem_ = "the file system does not report changes made by other hosts";
     return;
   }
   fd_ = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);

@@ -37,12 +37,11 @@ Result<std::optional<Uuid>> read_topic_id(Fs& fs, const std::string& dir) {
 
 Error other_topic_id(const PartitionPlace& place, const Uuid& found) {
   if (!place.confirm || !place.confirm())
-    return {Errc::kDeleted, 0, fmt::format("topic '{}' was deleted and made again", place.topic)};
-  return {
-      Errc::kConflict, 0,
-      fmt::format("'{}' is the folder of a topic with another id, {}, as after a restore from a "
-                  "backup: 'spool topics repair {} --yes' makes it this topic's",
-                  place.dir, found.text(), place.topic)};
+    return {Errc::kDeleted, 0, fmt::format("topic '{}' was deleted and recreated", place.topic)};
+  return {Errc::kConflict, 0,
+          fmt::format("'{}' has a different topic id, {}, perhaps because it was restored from a "
+                      "backup; run 'spool topics repair {} --yes' to adopt it into this topic",
+                      place.dir, found.text(), place.topic)};
 }
 
 Result<void> Appender::open() {
@@ -123,9 +122,10 @@ Result<Appender::Appended> Appender::append_as_it_stands_now(Bytes batch, Offset
   TRY(refresh(byte));
   const BatchHeader header = BatchHeader::decode(batch.data());
   if (tail_.next_offset != end)
-    return fail(Errc::kConflict,
-                fmt::format("{} ends at offset {} and not at {}: somebody else writes to it",
-                            place_.name(), tail_.next_offset.value(), end.value()));
+    return fail(
+        Errc::kConflict,
+        fmt::format("{} has log end offset {}, expected {}: another producer is writing to it",
+                    place_.name(), tail_.next_offset.value(), end.value()));
   CHECK(header.base_offset >= end);
   if (header.base_offset > end) TRY(begin_behind(header.base_offset));
   TRY(roll_for(header, header.base_offset));
@@ -253,7 +253,7 @@ Result<void> Appender::open_folder() {
   const auto folder = env_.fs.stat(place_.dir);
   if (!folder && folder.error().code != Errc::kNotFound) return fail(folder.error());
   if (!folder) {
-    if (!place_.ours) return fail(Errc::kDeleted, "'" + place_.dir + "' is gone");
+    if (!place_.ours) return fail(Errc::kDeleted, "'" + place_.dir + "' no longer exists");
     TRY(create_folder(false));
   }
   TRY(check_id());

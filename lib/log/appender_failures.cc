@@ -29,8 +29,8 @@ void Appender::on_sync_failure(const Error& error, const FailedSync& what) {
   if (!failed_) failed_ = error;
   if (auto handled = cut_or_rewrite(what); !handled)
     env_.notice(
-        fmt::format("{}: after a failed sync what the disk may have lost could be neither "
-                    "cut nor marked: {}",
+        fmt::format("{}: a sync failed, and the unsynced data could not be truncated or marked for "
+                    "recovery: {}",
                     place_.name(), handled.error().message()));
 }
 
@@ -120,7 +120,7 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
   const Offset end = tail_.next_offset;
   const std::string path = segment_path(place_.dir, tail_.base, kLogSuffix);
   if (place_.replicated) {
-    env_.notice(fmt::format("'{}' lost offsets {} to {}: they come again from another replica",
+    env_.notice(fmt::format("'{}' lost offsets {} to {}: they will be fetched from another replica",
                             path, end.value(), point.value() - 1));
     return lower_recovery_point(end);
   }
@@ -130,8 +130,8 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
   }
   if (copied && point - end <= std::numeric_limits<std::int32_t>::max()) {
     env_.notice(
-        fmt::format("'{}' is a copy without offsets {} to {}: appending goes on behind them", path,
-                    end.value(), point.value() - 1));
+        fmt::format("'{}' is a copy without offsets {} to {}: new records are appended after them",
+                    path, end.value(), point.value() - 1));
     TRY(raise_epoch());  // here, for the batch has it already
     auto filler = empty_batch(end, point, epoch_);
     const std::int64_t before = tail_.size;
@@ -140,10 +140,10 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
     if (!synced) (void)tail_.file->truncate(before);  // nobody may find it and call it synced
     return synced;
   }
-  env_.notice(fmt::format(
-      "'{}' is damaged at byte {}: offsets {} to {} were on disk and are gone; appending "
-      "goes on behind them",
-      path, tail_.size, end.value(), point.value() - 1));
+  env_.notice(
+      fmt::format("'{}' is damaged at byte {}: offsets {} to {} were synced but are now lost; new "
+                  "records are appended after them",
+                  path, tail_.size, end.value(), point.value() - 1));
   TRY(begin_segment(point));
   return raise_epoch();
 }

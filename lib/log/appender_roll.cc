@@ -38,7 +38,8 @@ Result<void> Appender::begin_behind(Offset base) {
   if (tail_.size > 0 || files.segments.size() != 1) {
     if (!place_.dense) return {};
     return fail(Errc::kConflict,
-                fmt::format("{} ends at offset {}, and a gap up to {} would be damage in it",
+                fmt::format("{} has log end offset {} and cannot skip to offset {}: this log does "
+                            "not allow offset gaps",
                             place_.name(), tail_.next_offset.value(), base.value()));
   }
   return replace_empty(tail_.base, base);
@@ -183,8 +184,8 @@ void Appender::keep_up() {
   const Errc code = expired.error().code;
   if (code == Errc::kCancelled || code == Errc::kDeleted || code == Errc::kServed) return;
   told_expire_failed_ = true;
-  env_.notice(fmt::format("{}: what is beyond its retention could not be removed: {}",
-                          place_.name(), expired.error().message()));
+  env_.notice(fmt::format("{}: retention could not delete old segments: {}", place_.name(),
+                          expired.error().message()));
 }
 
 }  // namespace spool

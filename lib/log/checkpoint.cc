@@ -38,8 +38,7 @@ Result<bool> parse(std::string_view text, const std::string& path, const Visit& 
   std::int32_t version = 0;
   bool whole = number(next_field(line), version) && ended(line);
   if (whole && version != 0)
-    return fail(Errc::kUnsupported,
-                fmt::format("'{}' has version {}, which is not known here", path, version));
+    return fail(Errc::kUnsupported, fmt::format("'{}' has unsupported version {}", path, version));
   line = next_line(text);
   std::size_t count = 0;
   whole = number(next_field(line), count) && ended(line) && whole;

@@ -192,9 +192,9 @@ Result<Compacted> Compaction::run() {
                                        passed.error().code == Errc::kOutOfRange);
       if (changed && attempt++ < kAttempts) continue;
       if (changed)
-        return fail(Errc::kConflict, fmt::format("{}: its segments keep changing while they are "
-                                                 "compacted; try again",
-                                                 place_.name()));
+        return fail(Errc::kConflict,
+                    fmt::format("{}: the segments keep changing during compaction; try again",
+                                place_.name()));
       if (!passed) return fail(passed.error());
       if (!*passed) break;
       reached = **passed;
@@ -234,7 +234,7 @@ Result<Offset> Compaction::map_keys(const CompactPlan& plan, KeyMap& keys) {
       if (!keys.put(*r->key, r->offset)) return r->offset;
     }
     if (!records->ok() && records->left() > 0)
-      return content_error(cursor, Error{Errc::kCorrupt, 0, "its records do not parse"});
+      return content_error(cursor, Error{Errc::kCorrupt, 0, "its records are malformed"});
     scratch.shrink(std::size_t{2} << 20);
   }
   return plan.upto;
@@ -320,7 +320,7 @@ Result<void> Compaction::replace(const std::vector<CompactSource>& sources,
   for (const CompactSource& s : sources) {
     TRY_ASSIGN(const FileStat log, env_.fs.stat(segment_path(place_.dir, s.base, kLogSuffix)));
     if (!log.same_file(s.log) || log.size != s.log.size)
-      return fail(Errc::kOutOfRange, "a segment changed while it was compacted");
+      return fail(Errc::kOutOfRange, "a segment changed during compaction; try again");
     bases.push_back(s.base);
   }
   made.hand_over();

@@ -91,7 +91,7 @@ Result<CompactFilter::Verdict> CompactFilter::judge_records(const BatchView& bat
     ++left;
     tombstones = tombstones || !r->value;
   }
-  if (!records.ok()) return fail(Errc::kCorrupt, "its records do not parse");
+  if (!records.ok()) return fail(Errc::kCorrupt, "its records are malformed");
   records_out_ += left;
   if (left == 0) return may_stay_empty ? empty(h) : Verdict::kDrop;
   const bool set_horizon = (tombstones || marker_without_data) && !has_horizon(h);

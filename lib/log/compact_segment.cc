@@ -15,10 +15,10 @@ constexpr std::size_t kCompactChunk = std::size_t{1} << 18;
 
 tl::unexpected<Error> SegmentCompaction::damaged(Offset base, std::int64_t at,
                                                  const std::string& what) const {
-  return fail(Errc::kCorrupt,
-              fmt::format("'{}' is damaged at byte {}: {}; it cannot be compacted before 'spool "
-                          "topics repair' has mended it",
-                          segment_path(place_.dir, base, kLogSuffix), at, what));
+  return fail(
+      Errc::kCorrupt,
+      fmt::format("cannot compact '{}' at byte {}: {}; check the topic with 'spool topics repair'",
+                  segment_path(place_.dir, base, kLogSuffix), at, what));
 }
 
 Result<bool> SegmentCompaction::run(std::span<const CompactSource> sources) {
@@ -59,7 +59,7 @@ Result<void> SegmentCompaction::take(const CompactSource& source) {
     TRY_ASSIGN(const BatchReader::Item item, reader.next());
     if (item == BatchReader::Item::kEnd) return {};
     if (item != BatchReader::Item::kBatch)
-      return damaged(source.base, reader.position(), "no whole batch is there");
+      return damaged(source.base, reader.position(), "the batch is damaged or incomplete");
     const std::int64_t at = reader.batch_position();
     const auto verdict = filter_.judge(reader.view());
     if (!verdict && verdict.error().code == Errc::kCorrupt)
@@ -84,7 +84,8 @@ Result<void> SegmentCompaction::copy_front(const std::shared_ptr<File>& source, 
     TRY(env_.go_on());
     TRY_ASSIGN(const BatchReader::Item item, reader.next());
     if (item != BatchReader::Item::kBatch)
-      return damaged(base_, reader.position(), "no whole batch is there any more");
+      return damaged(base_, reader.position(),
+                     "the batch was damaged or truncated during compaction");
     TRY(write(reader.view().bytes));
   }
   return {};

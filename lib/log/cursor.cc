@@ -331,18 +331,17 @@ Result<std::optional<Cursor::Step>> Cursor::damaged(std::int64_t position, Damag
   const std::string path = segment_path(place_.dir, base_, kLogSuffix);
   if (resume.resume_offset == next_)
     return fail(Errc::kCorrupt,
-                fmt::format("'{}' is damaged at byte {}: bytes before offset {} do not read", path,
-                            position, next_.value()));
+                fmt::format("'{}' is damaged at byte {}: bytes before offset {} are unreadable",
+                            path, position, next_.value()));
   if (resume.resume_offset < next_)
-    return fail(
-        Errc::kCorrupt,
-        fmt::format("'{}' is damaged: it begins at offset {}, and the segment before it ends "
-                    "at byte {} with offset {}: offsets {} to {} are there twice",
-                    segment_path(place_.dir, resume.resume_base, kLogSuffix),
-                    resume.resume_offset.value(), position, next_.value() - 1,
-                    resume.resume_offset.value(), next_.value() - 1));
+    return fail(Errc::kCorrupt,
+                fmt::format("'{}' is damaged: it begins at offset {}, but the previous segment "
+                            "ends at byte {} with offset {}: offsets {} to {} are duplicated",
+                            segment_path(place_.dir, resume.resume_base, kLogSuffix),
+                            resume.resume_offset.value(), position, next_.value() - 1,
+                            resume.resume_offset.value(), next_.value() - 1));
   return fail(Errc::kCorrupt,
-              fmt::format("'{}' is damaged at byte {}: offsets {} to {} do not read", path,
+              fmt::format("'{}' is damaged at byte {}: offsets {} to {} are unreadable", path,
                           position, next_.value(), resume.resume_offset.value() - 1));
 }
 
@@ -362,19 +361,17 @@ std::string Cursor::batch_path() const {
 
 std::string unrecovered_end(const PartitionPlace& place, Offset end) {
   return fmt::format(
-      "{}: the log does not read from offset {} on, and is a copy or from before a power cut: the "
-      "next append ends it there; 'spool topics repair {}' keeps what is whole behind",
+      "{}: the log is unreadable from offset {} after a copy or a power failure, and the next "
+      "append will truncate it there; run 'spool topics repair {}' to keep later intact batches",
       place.name(), end.value(), place.topic);
 }
 
 tl::unexpected<Error> content_error(const Cursor& cursor, const Error& why) {
   const BatchHeader& h = cursor.batch().header;
-  return fail(
-      Errc::kCorrupt,
-      fmt::format("'{}' is damaged at byte {}: the batch of offsets {} to {} cannot be taken "
-                  "apart: {}",
-                  cursor.batch_path(), cursor.batch_position(), h.base_offset.value(),
-                  h.last_offset().value(), why.message()));
+  return fail(Errc::kCorrupt,
+              fmt::format("cannot decode '{}' at byte {}, the batch of offsets {} to {}: {}",
+                          cursor.batch_path(), cursor.batch_position(), h.base_offset.value(),
+                          h.last_offset().value(), why.message()));
 }
 
 Result<Cursor::Step> next_whole(Cursor& cursor) {

@@ -169,7 +169,7 @@ Result<std::optional<Offset>> first_in_batch(const BatchView& batch, Offset from
              open_records(batch, decompressor, kDecompressedBytesMax, scratch));
   while (const RecordView* r = records.next())
     if (r->offset >= from && r->timestamp >= time) return std::optional(r->offset);
-  if (!records.ok()) return fail(Errc::kCorrupt, "its records do not parse");
+  if (!records.ok()) return fail(Errc::kCorrupt, "its records are malformed");
   return std::optional<Offset>();
 }
 

@@ -184,8 +184,9 @@ Result<std::optional<RecordTime>> nth_newest(const RecordScan& scan, std::int64_
     TRY_ASSIGN(const auto found, search(scan, extent.range, count));
     if (found) return found;
   }
-  return fail(Errc::kConflict,
-              fmt::format("records go away faster than the newest {} can be found", count));
+  return fail(Errc::kConflict, fmt::format("cannot find the newest {} records: records keep being "
+                                           "deleted during the search; try again",
+                                           count));
 }
 
 }  // namespace spool

@@ -48,8 +48,8 @@ Result<void> refuse_old_format(File& log, std::int64_t position) {
                          load_be<std::uint32_t>(head.data() + kCrc)));
   if (!whole) return {};
   return fail(Errc::kUnsupported,
-              fmt::format("'{}' has messages of format {} at byte {}, from a broker before Kafka "
-                          "0.11: only Kafka reads them",
+              fmt::format("'{}' uses message format {} at byte {}, from before Kafka 0.11, which "
+                          "is not supported; read it through a Kafka broker",
                           log.path(), magic, position));
 }
 

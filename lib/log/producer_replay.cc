@@ -146,7 +146,7 @@ std::string encode_aborted(const std::vector<AbortedEntry>& entries) {
 
 Result<std::vector<AbortedEntry>> decode_aborted(std::string_view text, const std::string& path) {
   if (text.size() % kAbortedBytes != 0)
-    return fail(Errc::kCorrupt, "'" + path + "' is no list of aborted transactions");
+    return fail(Errc::kCorrupt, "'" + path + "' is not a valid transaction index");
   std::vector<AbortedEntry> out;
   for (std::size_t i = 0; i < text.size(); i += kAbortedBytes) {
     const std::byte* at = as_bytes(text).data() + i;

@@ -32,7 +32,7 @@ Result<RecordStream::Step> RecordStream::next() {
       const bool good = records_->ok();
       records_.reset();
       scratch_.shrink(kScratchKeep);
-      if (!good) return bad_content(Error{Errc::kCorrupt, 0, "its records do not parse"});
+      if (!good) return bad_content(Error{Errc::kCorrupt, 0, "its records are malformed"});
       position_ = std::max(position_, batch().next_offset());
     }
     if (!held_) {

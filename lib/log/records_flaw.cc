@@ -165,7 +165,7 @@ Result<std::string> records_flaw(const BatchView& batch, Decompressor& decompres
   const BatchHeader& h = batch.header;
   if (h.count == 0) {
     const bool odd = h.codec() == Codec::kNone && !batch.block().empty();
-    return std::string(odd ? "a batch without records has bytes behind its header" : "");
+    return std::string(odd ? "an empty batch has extra bytes after its header" : "");
   }
   if (h.codec() == Codec::kNone && !h.control() && all_sound(batch.block(), h))
     return std::string();
@@ -184,13 +184,14 @@ Result<std::string> records_flaw(const BatchView& batch, Decompressor& decompres
     if (r->offset < offset_min || r->offset > h.last_offset())
       return fmt::format("record {} of the batch has offset {}", n, r->offset.value());
     if (r->timestamp > h.max_timestamp)
-      return fmt::format("the record at offset {} is newer than the batch says", r->offset.value());
+      return fmt::format("the timestamp at offset {} is later than the batch's max timestamp",
+                         r->offset.value());
     offset_min = r->offset + 1;
     ++n;
   }
   if (!records.ok())
     return n < h.count ? fmt::format("record {} of the batch is malformed", n)
-                       : std::string("bytes are left behind the last record of the batch");
+                       : std::string("extra bytes follow the last record of the batch");
   return std::string(h.control() && !control_type(batch) ? "a control batch without a key" : "");
 }
 

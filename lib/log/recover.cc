@@ -65,10 +65,11 @@ Result<bool> walk(const LogEnv& env, const PartitionPlace& place, const WalkRule
   };
   const auto on_rot = [&](const Rot& rot) {
     tail.rot = true;
-    env.notice(fmt::format(
-        "'{}' is damaged at byte {}: offsets {} to {} do not read; appending goes on behind them",
-        segment_path(place.dir, tail.base, kLogSuffix), rot.position, rot.first.value(),
-        rot.behind.header.base_offset.value() - 1));
+    env.notice(
+        fmt::format("'{}' is damaged at byte {}: offsets {} to {} are unreadable; new records are "
+                    "appended after them",
+                    segment_path(place.dir, tail.base, kLogSuffix), rot.position, rot.first.value(),
+                    rot.behind.header.base_offset.value() - 1));
   };
   TRY_ASSIGN(const WalkEnd end,
              walk_segment(reader, expected, tail.next_offset, rules, on_batch, on_rot));
@@ -109,8 +110,8 @@ Result<void> cut(const LogEnv& env, const PartitionPlace& place, const std::vect
   TRY(env.fs.sync_dir(place.dir));
   tail.cut = true;
   env.notice(fmt::format(
-      "{}: the last {} bytes, from offset {} on, do not read as a whole: cut, and saved "
-      "in '{}'{}",
+      "{}: truncated the last {} bytes, from offset {} on, at an incomplete or damaged batch; they "
+      "are saved in '{}'{}",
       place.name(), saved_size, tail.next_offset.value(), saved,
       place.replicated ? "" : "; 'spool topics repair' salvages any intact batches in it"));
   return {};

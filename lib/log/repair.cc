@@ -13,7 +13,7 @@ namespace spool {
 
 namespace {
 
-constexpr const char* kRebuilt = "built anew from the log";
+constexpr const char* kRebuilt = "rebuilt from the log";
 
 }  // namespace
 
@@ -99,15 +99,16 @@ Result<void> PartitionRepair::repair_log(const PartitionCheck& found, std::size_
     if (p.kind == RepairPiece::Kind::kKeep) continue;
     std::string what = p.what;
     if (p.kind == RepairPiece::Kind::kCut)
-      what = fmt::format("bytes {} to {} are taken out and kept ({})", p.from, p.to - 1, p.what);
-    if (p.kind == RepairPiece::Kind::kMissing) what += "; an empty batch stands for them";
+      what = fmt::format("bytes {} to {} are removed and saved ({})", p.from, p.to - 1, p.what);
+    if (p.kind == RepairPiece::Kind::kMissing) what += "; an empty batch replaces them";
     const bool offsets = p.behind > p.first;
     step(file, p.from, offsets ? p.first : Offset(-1), offsets ? p.behind - 1 : Offset(-1),
          std::move(what));
   }
   if (plan.end < plan.size)
     step(file, plan.end, plan.next_offset, Offset(-1),
-         fmt::format("the last {} bytes are no whole batch: cut and kept", plan.size - plan.end));
+         fmt::format("the last {} bytes are not a valid batch: truncated and saved",
+                     plan.size - plan.end));
   if (!apply_) return {};
   // A new log has new indexes; without -y they are told with those of the other segments.
   if (!plan.changes())
@@ -176,7 +177,8 @@ Result<void> PartitionRepair::repair_small_files() {
 Result<void> PartitionRepair::begin_anew(const PartitionCheck& found) {
   if (!found.damaged(place_.dir)) return {};
   const Offset end = found.known_end();
-  step(place_.dir, 0, Offset(0), end - 1, "they are lost; an empty segment begins behind them");
+  step(place_.dir, 0, Offset(0), end - 1,
+       "the records are lost; an empty segment starts after them");
   if (!apply_) return {};
   const std::string file = segment_path(place_.dir, end, kLogSuffix);
   TRY_ASSIGN(const auto made, env_.fs.open(file, OpenMode::kCreate, env_.file_mode));
@@ -197,11 +199,11 @@ Result<void> PartitionRepair::repair_metadata(const PartitionCheck& found) {
   if (!found.damaged(path(kMetadataFile))) return {};
   if (!facts_.topic_id || *facts_.topic_id == Uuid()) {
     steps_.push_back({path(kMetadataFile), 0, Offset(-1), Offset(-1),
-                      "stays: nothing else says the topic's id", false});
+                      "stays: no other file records the topic id", false});
     return {};
   }
   step(path(kMetadataFile), 0, Offset(-1), Offset(-1),
-       fmt::format("written anew with the topic's id {}", facts_.topic_id->text()));
+       fmt::format("rewritten with topic id {}", facts_.topic_id->text()));
   if (!apply_) return {};
   TRY(put_aside(kMetadataFile));
   return replace_file(env_.fs, path(kMetadataFile),
@@ -212,7 +214,7 @@ Result<void> PartitionRepair::repair_metadata(const PartitionCheck& found) {
 Result<void> PartitionRepair::repair_state(const PartitionCheck& found) {
   if (!found.damaged(path(kStateFile))) return {};
   step(path(kStateFile), 0, Offset(-1), Offset(-1),
-       "put aside: the next append checks the whole partition");
+       "moved aside: the next append checks the whole partition");
   if (!apply_) return {};
   TRY(put_aside(kStateFile));
   // Nothing is claimed: the recovery point is where the log begins.
@@ -244,7 +246,7 @@ Result<void> PartitionRepair::repair_epochs(const PartitionCheck& found) {
       (epochs.empty() || old->back().epoch > epochs.back().epoch))
     epochs.push_back({old->back().epoch, std::max(old->back().start, end)});
   if (epochs.empty()) epochs.push_back({Epoch(0), Offset(0)});
-  step(file, 0, Offset(-1), Offset(-1), "built anew from the batches");
+  step(file, 0, Offset(-1), Offset(-1), "rebuilt from the batches");
   if (!apply_) return {};
   TRY(put_aside(kEpochFile));
   return write_epochs(env_.fs, place_.dir, epochs, env_.file_mode);

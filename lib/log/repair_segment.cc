@@ -76,14 +76,14 @@ Result<RepairPlan> Planner::run() {
   while (reader_->position() < plan_.size) {
     const std::int64_t at = reader_->position();
     TRY_ASSIGN(const BatchReader::Item item, reader_->next());
-    std::string what = "it does not read";
+    std::string what = "unreadable data";
     if (item == BatchReader::Item::kBatch) {
       TRY_ASSIGN(const bool belongs, on_batch(at, reader_->view()));
       if (belongs) continue;
       const BatchHeader& h = reader_->view().header;
-      what = h.base_offset == due_ ? "the next segment has its offsets"
-                                   : fmt::format("base offset {} where {} is due",
-                                                 h.base_offset.value(), due_.value());
+      what = h.base_offset == due_
+                 ? "the offsets overlap the next segment"
+                 : fmt::format("base offset {}, expected {}", h.base_offset.value(), due_.value());
       reader_->seek(at);
     }
     const bool whole = item == BatchReader::Item::kBatch;
@@ -97,7 +97,7 @@ Result<RepairPlan> Planner::run() {
   const Offset end = rules_.last ? rules_.known_end : rules_.next_base.value_or(due_);
   if (end > due_ && (rules_.last || rules_.dense)) {
     lose(torn ? Kind::kCut : Kind::kMissing, plan_.end, plan_.size, end,
-         torn ? "the end does not read" : "the end is missing");
+         torn ? "the end of the segment is unreadable" : "the end is missing");
     plan_.end = plan_.size;
   }
   plan_.next_offset = due_;
@@ -255,7 +255,7 @@ Result<std::optional<RepairPiece>> Planner::mend_header(std::int64_t from,
       header.next_offset() != found.header.base_offset)
     return std::optional<RepairPiece>();
   return std::optional(RepairPiece{Kind::kMend, from, found.position, due_, header.next_offset(),
-                                   header, "length or version put right"});
+                                   header, "batch length or format version corrected"});
 }
 
 /// What is at `at`, a `whole` batch or none, does not belong there. False at the end of what does.

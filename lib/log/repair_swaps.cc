@@ -78,7 +78,10 @@ Result<void> copy_front(const LogEnv& env, File& from, std::int64_t bytes, const
     piece.resize(static_cast<std::size_t>(
         std::min<std::int64_t>(bytes - at, static_cast<std::int64_t>(kRepairChunk))));
     TRY_ASSIGN(const std::size_t got, from.read_at(piece.mutable_bytes(), at));
-    if (got == 0) return fail(Errc::kIo, fmt::format("'{}' was cut while it was copied", to));
+    if (got == 0)
+      return fail(
+          Errc::kIo,
+          fmt::format("'{}' was truncated while it was being copied; run repair again", to));
     TRY(out->write_at(piece.bytes().first(got), at));
     at += static_cast<std::int64_t>(got);
   }
@@ -118,8 +121,7 @@ Result<void> PartitionRepair::finish_swaps() {
     for (const std::string& name : names) {
       const bool named = bad != swaps.end() && segment_base(name, kLogSwapSuffix) == bad->base;
       step(path(name), named ? bad->reads : 0, Offset(-1), Offset(-1),
-           "the result of a compaction that came to nothing: put aside, what it was made from is "
-           "there");
+           "output of a failed compaction: moved aside, since the original segments still exist");
       if (apply_) TRY(rename_aside(name));
     }
   } else {
@@ -147,7 +149,8 @@ Result<void> PartitionRepair::replace_by_swaps(const std::vector<std::string>& n
     }
   }
   for (const std::string& name : names) {
-    step(path(name), 0, Offset(-1), Offset(-1), "finished compaction: takes its place");
+    step(path(name), 0, Offset(-1), Offset(-1),
+         "output of a finished compaction: replaces the original segments");
     if (apply_) TRY(env_.fs.rename(path(name), path(name.substr(0, name.size() - kSwap.size()))));
   }
   return {};
@@ -162,13 +165,13 @@ Result<void> PartitionRepair::take_place(Offset base, Offset limit) {
   const std::string target = segment_path(place_.dir, base, kLogSuffix);
   if (end == st.size) {
     step(file, 0, Offset(-1), Offset(-1),
-         "the segments that it was made from are gone: takes their place");
+         "compaction output: replaces the original segments, which are missing");
     if (!apply_) return {};
     TRY(env_.fs.rename(file, target));
   } else {
     step(file, end, Offset(-1), Offset(-1),
-         fmt::format("the segments that it was made from are gone below offset {}: what it has of "
-                     "these takes their place, and the file is put aside",
+         fmt::format("compaction output: restores the original segments missing below offset {}, "
+                     "and is then moved aside",
                      limit.value()));
     if (!apply_) return {};
     TRY(copy_front(env_, *log, end, path(kNewLog)));

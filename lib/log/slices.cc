@@ -200,8 +200,9 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
                               expected.value(), place_.topic));
     if (position < limit) {
       TRY(refuse_old_format(*open->file, position));
-      return fail(Errc::kCorrupt, fmt::format("'{}': no whole batch begins at byte {}",
-                                              segment_path(place_.dir, *at, kLogSuffix), position));
+      return fail(Errc::kCorrupt,
+                  fmt::format("'{}': no valid batch starts at byte {}; run 'spool topics verify'",
+                              segment_path(place_.dir, *at, kLogSuffix), position));
     }
   }
   return Slice{};

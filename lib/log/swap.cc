@@ -32,8 +32,8 @@ Result<Offset> end_of_swap(const LogEnv& env, const std::string& path, Offset ba
   TRY_ASSIGN(const WalkEnd end, walk_segment(reader, base, base, {}, {}, {}));
   if (end.bytes_left)
     return fail(Errc::kCorrupt,
-                fmt::format("'{}' is damaged at byte {}: it cannot take the place of the segments "
-                            "that it was made from; 'spool topics repair' mends it",
+                fmt::format("'{}' is damaged at byte {}: this compaction output cannot replace the "
+                            "original segments; run 'spool topics repair'",
                             path, end.size));
   return end.next_offset;
 }

@@ -21,9 +21,10 @@ Result<TrimResult> plan_in(const LogEnv& env, const PartitionPlace& place,
                            const PartitionView& view, Offset target, TrimBelowStart below) {
   TrimResult plan{view.log_start, view.log_start, view.log_end, 0, 0};
   if (target > view.log_end || (target < view.log_start && below == TrimBelowStart::kFails))
-    return fail(Errc::kOutOfRange,
-                fmt::format("{}: offset {} is outside of the log, which is {} to {}", place.name(),
-                            target.value(), view.log_start.value(), view.log_end.value()));
+    return fail(
+        Errc::kOutOfRange,
+        fmt::format("{}: offset {} is out of range: the log spans offsets {} to {}", place.name(),
+                    target.value(), view.log_start.value(), view.log_end.value()));
   plan.new_start = std::max(target, view.log_start);
   const auto& bases = view.files.segments;
   for (std::size_t i = 0; i < bases.size(); ++i) {
@@ -124,8 +125,10 @@ Result<TrimResult> trim_partition(const LogEnv& env, const PartitionPlace& place
     Appender appender(env, place);
     TRY(appender.open());
   }
-  return fail(Errc::kConflict,
-              fmt::format("{}: writers keep leaving a torn end; try again", place.name()));
+  return fail(
+      Errc::kConflict,
+      fmt::format("{}: other producers keep leaving an incomplete batch at the log end; try again",
+                  place.name()));
 }
 
 }  // namespace spool

@@ -33,16 +33,17 @@ bool is_segment_file(std::string_view name) {
 
 /// What a file of this name is, when it is not one that is checked by itself; empty otherwise.
 std::string leftover(std::string_view name) {
-  if (name.starts_with("spool.cut-")) return "bytes that recovery or repair took out and kept";
+  if (name.starts_with("spool.cut-"))
+    return "bytes that recovery or repair removed from the log and saved";
   if (name.starts_with("spool.salvaged-")) return "truncated bytes that repair has salvaged";
   if (name.starts_with("spool.bad-")) return "a damaged file that repair replaced and kept";
-  if (name == "spool.upkeep") return "why the last compaction came to nothing";
-  if (name.ends_with(".tmp")) return "left by a process that died while it wrote a file";
+  if (name == "spool.upkeep") return "the reason why the last compaction failed";
+  if (name.ends_with(".tmp")) return "a temporary file left by an interrupted write";
   if (name.ends_with(".swap")) return "an unfinished compaction; 'spool topics repair' finishes it";
-  if (name.ends_with(".cleaned")) return "a compaction that came to nothing";
+  if (name.ends_with(".cleaned")) return "the output of a failed compaction";
   if (name.ends_with(".deleted")) return "deleted; a broker removes it when it starts";
-  if (name.ends_with(".checkpoint.part")) return "an unfinished snapshot of metadata";
-  if (name == "quorum-state") return "a broker's vote; not checked";
+  if (name.ends_with(".checkpoint.part")) return "an unfinished metadata snapshot";
+  if (name == "quorum-state") return "KRaft quorum state; not checked";
   return {};
 }
 
@@ -68,7 +69,7 @@ Result<void> PartitionCheck::begin() {
     if (swap && env_.fs.stat(segment_path(place_.dir, *swap, kLogSuffix)))
       TRY(check_batches(path(e.name), "the result of an unfinished compaction", false));
     if (!e.is_dir && e.name.ends_with(kCheckpointSuffix))
-      TRY(check_batches(path(e.name), "a snapshot of metadata", true));
+      TRY(check_batches(path(e.name), "a metadata snapshot", true));
   }
   TRY(check_metadata());
   TRY(check_snapshots());
@@ -85,7 +86,7 @@ Result<void> PartitionCheck::begin() {
 void PartitionCheck::check_names(const std::vector<DirEntry>& entries) {
   for (const DirEntry& e : entries) {
     if (e.is_dir) {
-      findings_.push_back(note_on(path(e.name), "an unknown folder; not checked"));
+      findings_.push_back(note_on(path(e.name), "an unknown directory; not checked"));
       continue;
     }
     if (e.name == kEpochFile || e.name == kMetadataFile || e.name == kStateFile) continue;
@@ -121,12 +122,11 @@ Result<void> PartitionCheck::check_batches(const std::string& file, const char* 
     const std::int64_t at = reader.position();
     TRY_ASSIGN(const BatchReader::Item item, reader.next());
     const BatchHeader& h = reader.view().header;
-    std::string flaw = "no whole batch begins here";
+    std::string flaw = "no valid batch starts here";
     if (item == BatchReader::Item::kBatch)
       flaw = records_flaw(reader.view(), decompressor, scratch);
     if (flaw.empty() && (dense ? h.base_offset != due : h.base_offset < due))
-      flaw =
-          fmt::format("the base offset is {}, and {} was due", h.base_offset.value(), due.value());
+      flaw = fmt::format("the base offset is {}, expected {}", h.base_offset.value(), due.value());
     if (flaw.empty() && dense && epoch.value_or(h.leader_epoch) != h.leader_epoch)
       flaw = fmt::format("the leader epoch is {} instead of {}", h.leader_epoch.value(),
                          epoch->value());
@@ -190,7 +190,8 @@ Result<void> PartitionCheck::check_state() {
     known_by_ = kStateFile;
   }
   if ((*state)->suspect)
-    findings_.push_back(note_on(file, "a sync failed here; the next append writes the end anew"));
+    findings_.push_back(
+        note_on(file, "a sync failed here; the next append rewrites the affected segments"));
   return {};
 }
 
@@ -211,7 +212,7 @@ Result<void> PartitionCheck::check_snapshots() {
     for (const SnapshotEntry& e : *entries)
       if (e.first_offset >= at)
         findings_.push_back(damage_at(file, 0, e.first_offset, e.first_offset,
-                                      "a transaction in it begins behind the snapshot"));
+                                      "a transaction in it starts after the snapshot's offset"));
     if (at > known_end_ && (same_life_ || facts_.clean_stop)) {
       known_end_ = at;
       known_by_ = fmt::format("{:020}{}", at.value(), kSnapshotSuffix);
@@ -254,15 +255,16 @@ Result<void> PartitionCheck::finish() {
     check_end();
     TRY(check_epochs());
   } else if (const Offset end = known_end(); end > Offset(0)) {
-    findings_.push_back(damage_at(place_.dir, 0, Offset(0), end - 1,
-                                  fmt::format("it holds no segment, and '{}' says that everything "
-                                              "below offset {} was on disk",
-                                              known_by_, end.value())));
+    findings_.push_back(damage_at(
+        place_.dir, 0, Offset(0), end - 1,
+        fmt::format("it holds no segment, but '{}' shows that the log was synced up to offset {}",
+                    known_by_, end.value())));
   }
   for (SegmentReport& r : reports_) {
     if (plain_ && r.transactional && !r.gone) {
       findings_.push_back(
-          damage_in(path(kStateFile), "it says that there never was a transaction, and there was"));
+          damage_in(path(kStateFile),
+                    "it marks the log as non-transactional, but the log contains a transaction"));
       plain_ = false;
     }
     for (Finding& f : r.findings)
@@ -315,7 +317,7 @@ void PartitionCheck::join_segments() {
                                 one.next_offset.value(), next.base.value())));
     } else if (place_.dense && one.next_offset < next.base) {
       findings_.push_back(damage_at(one.log_path, one.bytes, one.next_offset, next.base - 1,
-                                    fmt::format("offsets {} to {} are missing behind its end",
+                                    fmt::format("offsets {} to {} are missing after this segment",
                                                 one.next_offset.value(), next.base.value() - 1)));
     }
   }
@@ -332,7 +334,7 @@ void PartitionCheck::check_last_batch() {
   if (!place_.dense && gaps_elsewhere) return;
   r.findings.push_back(damage_at(
       r.log_path, late.position, late.due, late.base - 1,
-      fmt::format("the base offset is {}, and {} was due: it was changed, or offsets are missing",
+      fmt::format("the base offset is {}, expected {}: it is corrupt, or offsets are missing",
                   late.base.value(), late.due.value())));
 }
 
@@ -347,7 +349,7 @@ void PartitionCheck::check_end() {
     }
   }
   if (r.gone || r.next_offset >= known_end_) return;
-  const std::string why = fmt::format("'{}' says that everything below offset {} was on disk",
+  const std::string why = fmt::format("'{}' shows that the log was synced up to offset {}",
                                       known_by_, known_end_.value());
   if (r.tail) {
     r.tail->kind = Finding::Kind::kDamage;
@@ -357,7 +359,7 @@ void PartitionCheck::check_end() {
   }
   Finding f =
       damage_at(r.log_path, r.bytes, r.next_offset, known_end_ - 1,
-                fmt::format("the log ends at offset {}, and {}", r.next_offset.value(), why));
+                fmt::format("the log ends at offset {}, but {}", r.next_offset.value(), why));
   // A copy made under writers looks like this; and a broker's checkpoint has no checksum.
   if (known_by_ == kRecoveryPoints) f.kind = Finding::Kind::kNote;
   r.findings.push_back(std::move(f));
@@ -427,9 +429,10 @@ void PartitionCheck::check_epoch_runs(const std::vector<EpochStart>& starts,
     if (at == starts.begin()) continue;
     const EpochStart& due = *(at - 1);
     if (due.epoch == run.epoch) continue;
-    findings_.push_back(damage_at(reports_[segments[i]].log_path, run.position, run.first, run.last,
-                                  fmt::format("the leader epoch is {}, and {} by '{}'",
-                                              run.epoch.value(), due.epoch.value(), kEpochFile)));
+    findings_.push_back(
+        damage_at(reports_[segments[i]].log_path, run.position, run.first, run.last,
+                  fmt::format("the leader epoch is {}, but should be {} according to '{}'",
+                              run.epoch.value(), due.epoch.value(), kEpochFile)));
     // One batch among others of the due epoch; many are an epoch file that is wrong.
     const bool among = (i > 0 && runs[i - 1].epoch == due.epoch) ||
                        (i + 1 < runs.size() && runs[i + 1].epoch == due.epoch);
@@ -472,16 +475,16 @@ void PartitionCheck::check_epoch_starts(const std::vector<EpochStart>& starts,
                                     [&](const Offset start) { return start > s.start; });
     if (i == 0 && within && behind) continue;
     if (i == 0 && within && !(place_.ours && same_life_) && !facts_.clean_stop) {
-      findings_.push_back(
-          note_on(path(kEpochFile),
-                  fmt::format("it begins at offset {}, as after a trim that nothing else tells of",
-                              s.start.value())));
+      findings_.push_back(note_on(
+          path(kEpochFile),
+          fmt::format("it begins at offset {}, which suggests a trim that no other file records",
+                      s.start.value())));
       continue;
     }
-    findings_.push_back(
-        damage_at(path(kEpochFile), 0, s.start, s.start,
-                  fmt::format("it says that epoch {} began at offset {}, and no batch does",
-                              s.epoch.value(), s.start.value())));
+    findings_.push_back(damage_at(
+        path(kEpochFile), 0, s.start, s.start,
+        fmt::format("it says that leader epoch {} began at offset {}, but no batch matches",
+                    s.epoch.value(), s.start.value())));
   }
 }
 

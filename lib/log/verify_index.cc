@@ -36,9 +36,10 @@ Result<EntryStream> EntryStream::open(Fs& fs, const std::string& path, std::int6
   TRY_ASSIGN(const FileStat st, s.file_->stat());
   s.size_ = st.size / entry_bytes * entry_bytes;
   if (s.size_ != st.size)
-    findings.push_back(damage_at(path, s.size_, Offset(-1), Offset(-1),
-                                 fmt::format("{} bytes behind the last entry, and an entry has {}",
-                                             st.size - s.size_, entry_bytes)));
+    findings.push_back(
+        damage_at(path, s.size_, Offset(-1), Offset(-1),
+                  fmt::format("{} extra bytes follow the last entry; an entry has {} bytes",
+                              st.size - s.size_, entry_bytes)));
   return s;
 }
 
@@ -74,7 +75,7 @@ Result<void> EntryStream::check_zeros(std::vector<Finding>& findings) {
     if (all_zero(buffer_.bytes().first(
             std::min(buffer_.size(), static_cast<std::size_t>(entry_bytes_)))))
       findings.push_back(damage_at(path_, odd_at, Offset(-1), Offset(-1),
-                                   "a byte that is not zero behind the entries"));
+                                   "a nonzero byte follows the last entry"));
     break;
   }
   at_ = size_ = zeros_from;
@@ -169,15 +170,14 @@ Result<void> IndexChecks::note_offset(const IndexedBatch& batch) {
       // Positions ascend: it is this one that points too far when the next one's batch is here.
       if (!behind || behind->position < 0 || behind->position > batch.position) return {};
       bad(offsets_, entry.offset,
-          fmt::format("the entry points to byte {}, behind the entry that follows it",
-                      entry.position));
+          fmt::format("the entry points to byte {}, beyond the next entry", entry.position));
     } else if (entry.position == batch.position) {
       const Offset last = batch.header.last_offset();
       if (entry.offset != last) {
         const bool set =
             !ours_ && entry.offset > last && (!behind || entry.offset < behind->offset);
         bad(offsets_, entry.offset,
-            fmt::format("the entry says offset {}, and the batch at byte {} ends at {}",
+            fmt::format("the entry has offset {}, but the batch at byte {} ends at {}",
                         entry.offset.value(), entry.position, last.value()));
         if (set) {
           sets_.push_back(std::move(findings_.back()));
@@ -206,16 +206,15 @@ Result<void> IndexChecks::note_time(const IndexedBatch& batch) {
       const Offset next = TimeEntry::decode(behind, base_).offset;
       if (next < base_ || next > last) return {};
       bad(times_, entry.offset,
-          fmt::format("the entry says offset {}, behind the entry that follows it",
-                      entry.offset.value()));
+          fmt::format("the entry has offset {}, beyond the next entry", entry.offset.value()));
     } else if (entry.offset == last) {
       if (entry.timestamp != batch.header.max_timestamp || entry.timestamp <= before)
         bad(times_, entry.offset,
-            fmt::format("the entry says time {}, and the greatest up to offset {} is {}",
+            fmt::format("the entry has timestamp {}, but the max timestamp up to offset {} is {}",
                         entry.timestamp.value(), last.value(), max_timestamp_.value()));
     } else if (entry.offset < damage_first_ || entry.offset >= damage_behind_) {
       bad(times_, entry.offset,
-          fmt::format("the entry says offset {}, at which no batch ends", entry.offset.value()));
+          fmt::format("the entry has offset {}, at which no batch ends", entry.offset.value()));
       if (!ours_ && entry.offset >= batch.header.base_offset && entry.timestamp == max_timestamp_) {
         sets_.push_back(std::move(findings_.back()));
         findings_.pop_back();
@@ -253,13 +252,13 @@ Result<void> IndexChecks::note_abort(const BatchHeader& marker, std::optional<Of
       const Offset next(load_be<std::int64_t>(behind + kAbortedLast));
       if (next < base_ || next > marker.base_offset) return {};
       bad(aborted_, last,
-          fmt::format("the entry says offset {}, behind the entry that follows it", last.value()));
+          fmt::format("the entry has offset {}, beyond the next entry", last.value()));
     } else if (last == marker.base_offset) {
       const std::string flaw = aborted_flaw(raw, marker, first);
       if (!flaw.empty()) bad(aborted_, last, flaw);
     } else if (!compacted_ && (last < damage_first_ || last >= damage_behind_)) {
       bad(aborted_, last,
-          fmt::format("the entry says offset {}, where no transaction was aborted", last.value()));
+          fmt::format("the entry has offset {}, where no transaction was aborted", last.value()));
     }
     aborted_.pop();
   }
@@ -273,19 +272,19 @@ std::string IndexChecks::aborted_flaw(const std::byte* entry, const BatchHeader&
   const Offset says_stable(load_be<std::int64_t>(entry + kAbortedStable));
   if (version != 0) return fmt::format("the entry has version {} instead of 0", version);
   if (producer != marker.producer_id)
-    return fmt::format("the entry says producer {}, and the marker at offset {} is of {}", producer,
+    return fmt::format("the entry has producer id {}, but the marker at offset {} has {}", producer,
                        marker.base_offset.value(), marker.producer_id);
   if (compacted_) return {};
   if (earlier_compacted_ && (!first || says_first <= *first)) return {};
   if (first ? says_first != *first : open_known_ || says_first >= base_)
-    return fmt::format("the entry says that the transaction began at offset {}, and it began {}",
+    return fmt::format("the entry says that the transaction began at offset {}, but it began {}",
                        says_first.value(),
                        first ? fmt::format("at {}", first->value()) : "in an earlier segment");
   Offset stable = marker.next_offset();
   for (const auto& [id, other] : open_)
     stable = std::min(stable, other);
   if (open_known_ ? says_stable != stable : says_stable > stable || says_stable < Offset(0))
-    return fmt::format("the entry says last stable offset {}, and it was {}", says_stable.value(),
+    return fmt::format("the entry has last stable offset {}, expected {}", says_stable.value(),
                        stable.value());
   return {};
 }
@@ -293,7 +292,7 @@ std::string IndexChecks::aborted_flaw(const std::byte* entry, const BatchHeader&
 /// An entry that points behind the end of the log.
 void IndexChecks::leads(const EntryStream& in, Offset offset, bool may_lead) {
   bad(in, offset,
-      fmt::format("{} {} behind the end of the log", in.entries_left(),
+      fmt::format("{} {} beyond the end of the log", in.entries_left(),
                   in.entries_left() == 1 ? "entry points" : "entries point"));
   if (may_lead) findings_.back().kind = Finding::Kind::kNote;
 }
@@ -318,7 +317,7 @@ Result<std::vector<Finding>> IndexChecks::finish(std::int64_t log_size, Offset l
     const TimeEntry entry = TimeEntry::decode(raw, base_);
     if (entry.offset < log_end) {
       bad(times_, entry.offset,
-          fmt::format("the entry says offset {}, at which no batch ends", entry.offset.value()));
+          fmt::format("the entry has offset {}, at which no batch ends", entry.offset.value()));
     } else if (!grown) {
       leads(times_, entry.offset, may_lead);
       break;
@@ -331,8 +330,7 @@ Result<std::vector<Finding>> IndexChecks::finish(std::int64_t log_size, Offset l
     if (last < log_end) {
       if (!compacted_)
         bad(aborted_, last,
-            fmt::format("the entry says offset {}, where no transaction was aborted",
-                        last.value()));
+            fmt::format("the entry has offset {}, where no transaction was aborted", last.value()));
     } else if (!grown) {
       leads(aborted_, last, may_lead);
       break;

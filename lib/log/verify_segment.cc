@@ -34,15 +34,15 @@ std::string why_bad(Bytes raw, std::int64_t bytes_left) {
   const bool zeros =
       std::all_of(raw.begin(), raw.end(), [](std::byte b) { return b == std::byte{0}; });
   if (zeros) return "zeros";
-  if (raw.size() < kBatchHeaderBytes) return "less than the header of a batch";
+  if (raw.size() < kBatchHeaderBytes) return "the batch header is incomplete";
   const BatchHeader h = BatchHeader::decode(raw.data());
   if (h.magic != 2) return fmt::format("the batch has format version {} instead of 2", h.magic);
   if (h.length < kBatchLengthMin)
-    return fmt::format("the batch says a length of {}, and {} is the least", h.length,
+    return fmt::format("the batch length is {}, below the minimum of {}", h.length,
                        kBatchLengthMin);
-  if (!h.plausible()) return "the header of the batch makes no sense";
+  if (!h.plausible()) return "the batch header is invalid";
   if (h.size() > bytes_left)
-    return fmt::format("the batch says {} bytes, and {} are left", h.size(), bytes_left);
+    return fmt::format("the batch needs {} bytes, but only {} remain", h.size(), bytes_left);
   return "the CRC of the batch is wrong";
 }
 
@@ -224,7 +224,7 @@ Result<bool> SegmentWalk::on_bad() {
                       at,
                       due_,
                       Offset(-1),
-                      fmt::format("the last {} bytes hold no whole batch: {}", limit_ - at, what)};
+                      fmt::format("the last {} bytes hold no valid batch: {}", limit_ - at, what)};
   return false;
 }
 
@@ -287,7 +287,7 @@ Result<bool> SegmentWalk::in_place(std::int64_t position, const BatchHeader& h) 
   TRY_ASSIGN(const auto found, find_behind(*file_, position, sought(), true));
   if (found && found->position == position) {
     bad(position, due_, h.base_offset - 1,
-        fmt::format("offsets {} to {} are missing in front of the batch", due_.value(),
+        fmt::format("offsets {} to {} are missing before the batch", due_.value(),
                     h.base_offset.value() - 1));
     due_ = h.base_offset;
     return true;
@@ -331,7 +331,7 @@ void SegmentWalk::resolve_late(Offset behind) {
       return;
     }
     bad(late.position, late.due, late.base - 1,
-        fmt::format("offsets {} to {} are missing in front of the batch", late.due.value(),
+        fmt::format("offsets {} to {} are missing before the batch", late.due.value(),
                     late.base.value() - 1));
     return;
   }

@@ -91,8 +91,8 @@ tl::unexpected<Error> corrupt(Codec codec, std::string_view what) {
   return fail(Errc::kCorrupt, std::string(codec_name(codec)).append(" block: ").append(what));
 }
 tl::unexpected<Error> too_large(std::size_t bytes_max) {
-  return fail(Errc::kTooLarge,
-              "block gives more than " + std::to_string(bytes_max) + " bytes when decompressed");
+  return fail(Errc::kTooLarge, "the records take more than " + std::to_string(bytes_max) +
+                                   " bytes when decompressed");
 }
 
 /// Hands out room in a buffer that grows by doubling and never beyond `bytes_max`. At the limit the
@@ -398,7 +398,8 @@ Compressor::~Compressor() = default;
 
 Result<void> Compressor::compress(Bytes in, Buffer& out) {
   if (in.size() > kBlockBytesMax)
-    return fail(Errc::kTooLarge, "block of " + std::to_string(in.size()) + " bytes");
+    return fail(Errc::kTooLarge, "the compression codec cannot handle a block of " +
+                                     std::to_string(in.size()) + " bytes");
   switch (state_->codec) {
     case Codec::kNone:
       out.append(in);
@@ -469,7 +470,8 @@ Decompressor::~Decompressor() = default;
 
 Result<void> Decompressor::decompress(Codec codec, Bytes in, std::size_t bytes_max, Buffer& out) {
   if (in.size() > kBlockBytesMax)
-    return fail(Errc::kTooLarge, "block of " + std::to_string(in.size()) + " bytes");
+    return fail(Errc::kTooLarge, "the compression codec cannot handle a block of " +
+                                     std::to_string(in.size()) + " bytes");
   switch (codec) {
     case Codec::kNone:
       if (in.size() > bytes_max) return too_large(bytes_max);

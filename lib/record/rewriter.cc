@@ -43,7 +43,8 @@ Result<void> repack(const BatchView& batch, Codec codec, int level, std::size_t 
   } else {
     TRY(Compressor(codec, level).compress(records, out));
   }
-  if (out.size() > kBlockBytesMax) return fail(Errc::kTooLarge, "a batch over 2 GiB");
+  if (out.size() > kBlockBytesMax)
+    return fail(Errc::kTooLarge, "the rewritten batch exceeds 2 GiB");
   BatchHeader header = batch.header;
   header.length = static_cast<std::int32_t>(out.size() - kBatchLengthOverhead);
   header.attributes = static_cast<std::uint16_t>(

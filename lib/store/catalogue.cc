@@ -101,12 +101,13 @@ Result<Catalogue> parse_catalogue(std::string_view text, const std::string& path
   const std::size_t first_end = text.find('\n');
   if (!text.starts_with(kCatalogueHead) || first_end == std::string_view::npos ||
       !number(text.substr(kCatalogueHead.size(), first_end - kCatalogueHead.size()), version))
-    return fail(Errc::kCorrupt, "'" + path + "' is not a catalogue of topics");
+    return fail(Errc::kCorrupt, "'" + path + "' is not a topic catalogue");
   // Before the checksum: a newer version may have another one.
   if (version > kCatalogueVersion)
-    return fail(Errc::kUnsupported,
-                fmt::format("'{}' has version {}, and this spool knows up to {}: use a newer spool",
-                            path, version, kCatalogueVersion));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format("'{}' has version {}, but the newest supported version is {}; upgrade spool",
+                    path, version, kCatalogueVersion));
   TRY_ASSIGN(std::string_view body, without_checksum(text, path));
   body = body.substr(first_end + 1);
   Catalogue out;
@@ -160,7 +161,7 @@ Result<Catalogue> read_catalogue(Fs& fs, const std::string& root) {
   if (!text) return fail(text.error());
   auto read = parse_catalogue(*text, path);
   if (!read && read.error().code == Errc::kCorrupt)
-    read.error().context += "; 'spool topics repair' says what can be made of it";
+    read.error().context += "; run 'spool topics repair' to see what can be recovered";
   return read;
 }
 

@@ -12,11 +12,12 @@ struct StateTopic {
 };
 
 constexpr StateTopic kStateTopics[] = {
-    {kMetadataTopic, "the broker's record of its topics, which only it may change"},
+    {kMetadataTopic, "the internal metadata log, which only the broker may change"},
     {"__consumer_offsets",
-     "where groups keep their offsets: change those with 'spool reset-offsets' or 'spool groups'"},
-    {"__transaction_state", "the broker's record of transactions, which only it may change"},
-    {"__share_group_state", "the broker's record of share groups, which only it may change"},
+     "internal and stores committed offsets: change those with 'spool reset-offsets' or 'spool "
+     "groups'"},
+    {"__transaction_state", "the internal transaction log, which only the broker may change"},
+    {"__share_group_state", "the internal share group log, which only the broker may change"},
 };
 
 }  // namespace
@@ -30,9 +31,10 @@ Result<void> check_not_state(std::string_view topic) {
 
 Result<void> check_creatable(std::string_view topic) {
   if (topic != kMetadataTopic) return {};
-  return fail(Errc::kConflict,
-              fmt::format("'{}' is the name of a broker's record of its topics, and no topic's",
-                          kMetadataTopic));
+  return fail(
+      Errc::kConflict,
+      fmt::format("'{}' is reserved for the cluster metadata log; choose another topic name",
+                  kMetadataTopic));
 }
 
 }  // namespace spool

@@ -78,9 +78,10 @@ Result<void> check_log_dir(Fs& fs, const std::string& root) {
   if (std::all_of(entries.begin(), entries.end(), is_furniture) || is_log_dir(fs, root, entries))
     return {};
   const std::string dir = trimmed(root);
-  const std::string what = "'" + dir + "' is no log directory";
+  const std::string what = "'" + dir + "' is not a log directory";
   if (holds_partition(entries))
-    return fail(Errc::kNotFound, what + " but a partition's folder in '" + parent_path(dir) + "'");
+    return fail(Errc::kNotFound,
+                what + " but a partition directory; use '" + parent_path(dir) + "'");
   std::sort(entries.begin(), entries.end(),
             [](const DirEntry& a, const DirEntry& b) { return a.name < b.name; });
   if (entries.size() > kFoldersMax) entries.resize(kFoldersMax);
@@ -92,7 +93,7 @@ Result<void> check_log_dir(Fs& fs, const std::string& root) {
     if (inside && is_log_dir(fs, below, *inside))
       return fail(Errc::kNotFound, what + "; '" + below + "' is one");
   }
-  return fail(Errc::kNotFound, what + ": neither spool nor Kafka wrote what is in it");
+  return fail(Errc::kNotFound, what + ": it contains files that neither spool nor Kafka wrote");
 }
 
 }  // namespace spool

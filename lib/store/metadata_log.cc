@@ -296,10 +296,10 @@ Result<void> apply_batch(const BatchView& batch, Offset from, MetadataImage& ima
              open_records(batch, decompressor, kDecompressedBytesMax, scratch));
   while (const RecordView* r = records.next())
     if (r->offset >= from && r->value && !image.apply(*r->value))
-      return fail(Errc::kCorrupt, fmt::format("{}: the record at offset {} does not read", what,
+      return fail(Errc::kCorrupt, fmt::format("{}: the record at offset {} is unreadable", what,
                                               r->offset.value()));
   if (!records.ok())
-    return fail(Errc::kCorrupt, fmt::format("{}: the batch of offset {} does not read", what,
+    return fail(Errc::kCorrupt, fmt::format("{}: the batch at offset {} is unreadable", what,
                                             batch.header.base_offset.value()));
   return {};
 }
@@ -348,10 +348,11 @@ Result<std::optional<MetadataImage>> read_metadata_log(const LogEnv& env) {
   for (;;) {
     TRY_ASSIGN(const Cursor::Step step, cursor.next());
     if (cursor.take_gone() > 0)
-      return fail(Errc::kCorrupt,
-                  fmt::format("'{}' begins behind offset {}, and no whole snapshot tells what was "
-                              "before",
-                              dir, from.value()));
+      return fail(
+          Errc::kCorrupt,
+          fmt::format(
+              "'{}' starts after offset {}, and no complete snapshot covers the earlier metadata",
+              dir, from.value()));
     if (step == Cursor::Step::kEnd) break;
     if (!cursor.batch().header.control())
       TRY(apply_batch(cursor.batch(), from, image, "'" + dir + "'"));

@@ -103,10 +103,9 @@ Result<void> check_topic_name(std::string_view name) {
   if (!name.empty() && name.size() <= kTopicNameMax && name != "." && name != ".." &&
       std::all_of(name.begin(), name.end(), legal))
     return {};
-  return fail(Errc::kUsage,
-              fmt::format("'{}' is no topic name: 1 to {} of letters, digits, '.', '_' and "
-                          "'-', and not '.' or '..'",
-                          name, kTopicNameMax));
+  return fail(Errc::kUsage, fmt::format("'{}' is not a valid topic name: use 1 to {} letters, "
+                                        "digits, '.', '_' and '-' ('.' and '..' are not allowed)",
+                                        name, kTopicNameMax));
 }
 
 bool is_partition_folder(std::string_view name) {
@@ -143,10 +142,8 @@ Result<std::unique_ptr<Store>> Store::open(const Options& options, const std::st
   const std::string starts = join_path(root, kLogStartCheckpoint);
   if (const auto read = read_checkpoint(options.fs, starts);
       read && read->damaged && store->env_.notice)
-    store->env_.notice(
-        fmt::format("'{}' is damaged: records that were trimmed may be read again; 'spool topics "
-                    "repair' mends it",
-                    starts));
+    store->env_.notice(fmt::format(
+        "'{}' is damaged: trimmed records may reappear; run 'spool topics repair'", starts));
   return store;
 }
 
@@ -160,17 +157,15 @@ Result<std::unique_ptr<Store>> Store::open_for_writing(const Options& options,
   // Of a server's directory only the server writes the files; else an append would fail late.
   const auto st = options.fs.stat(root);
   if (st && st->sticky && !options.fs.stat(join_path(root, "spool.sock")))
-    return fail(Errc::kDenied,
-                fmt::format("'{}' has the sticky bit, so that only its owner can write: 'chmod -t' "
-                            "takes the bit away",
-                            root));
+    return fail(Errc::kDenied, fmt::format("'{}' has the sticky bit set, so only its owner can "
+                                           "write; remove the bit with 'chmod -t'",
+                                           root));
   if (store->shared_host_fs_ && !options.any_fs) {
     TRY_ASSIGN(const FsKind kind, options.fs.kind(root));
-    return fail(
-        Errc::kConflict,
-        fmt::format("'{}' is on {}, where other hosts can write at the same time: only reading is "
-                    "safe (SPOOL_ANY_FS=1 if this host alone writes)",
-                    root, kind.name));
+    return fail(Errc::kConflict,
+                fmt::format("'{}' is on {}, where other hosts can write at the same time, so only "
+                            "reading is safe; set SPOOL_ANY_FS=1 if no other host writes to it",
+                            root, kind.name));
   }
   TRY(keep_name(options.fs, root));
   TRY_ASSIGN(store->env_.boot_id, options.fs.boot_id());
@@ -185,7 +180,8 @@ const MetadataImage* Store::metadata() {
     if (read) {
       metadata_ = std::move(*read);
     } else if (env_.notice) {
-      env_.notice("the configs of the broker's topics are not known: " + read.error().message());
+      env_.notice("cannot read topic configs from the broker's metadata log: " +
+                  read.error().message());
     }
   }
   return metadata_ ? &*metadata_ : nullptr;

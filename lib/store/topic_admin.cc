@@ -151,17 +151,18 @@ Result<void> check_no_folder(const LogEnv& env, const std::string& topic,
     if (!env.fs.stat(dir)) continue;
     TRY_ASSIGN(const auto found, read_topic_id(env.fs, dir));
     if (!found || found != id)
-      return fail(Errc::kConflict,
-                  fmt::format("'{}' is there already, and is not of topic '{}': move it away first",
-                              dir, topic));
+      return fail(
+          Errc::kConflict,
+          fmt::format("'{}' already exists and does not belong to topic '{}': move it away first",
+                      dir, topic));
   }
   return {};
 }
 
 tl::unexpected<Error> not_ours(const std::string& name, const char* what) {
   return fail(Errc::kConflict,
-              fmt::format("topic '{}' is not in the catalogue of this directory: its folders came "
-                          "from elsewhere, and are not {}",
+              fmt::format("topic '{}' cannot be {}: its partition directories came from elsewhere "
+                          "and are not in the catalogue of this directory",
                           name, what));
 }
 
@@ -206,12 +207,11 @@ Result<void> Store::check_new_name(const std::string& name, const Catalogue& cat
     names.push_back(t.name);
   const std::string mine = blurred(name);
   for (const std::string& n : names) {
-    if (n == name) return fail(Errc::kExists, fmt::format("topic '{}' exists already", name));
+    if (n == name) return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
     if (blurred(n) == mine)
-      return fail(
-          Errc::kExists,
-          fmt::format("topic '{}' differs from '{}' only in '.' and '_', which Kafka refuses", name,
-                      n));
+      return fail(Errc::kExists, fmt::format("topic '{}' collides with '{}': Kafka does not allow "
+                                             "names that differ only in '.' and '_'",
+                                             name, n));
   }
   return {};
 }
@@ -233,8 +233,8 @@ Result<TopicInfo> Store::adopt_topic(const std::string& name, const Uuid& id,
                                      std::int32_t partitions, const TopicConfig& config) {
   TRY(check_topic_name(name));
   if (partitions < 1 || partitions > kPartitionsMax)
-    return fail(Errc::kUsage,
-                fmt::format("a topic has 1 to {} partitions, not {}", kPartitionsMax, partitions));
+    return fail(Errc::kUsage, fmt::format("a topic must have 1 to {} partitions, not {}",
+                                          kPartitionsMax, partitions));
   TRY(config.validate());
   // Before anything is locked: that alone takes a broker's mark of a clean stop away.
   TRY(refuse_brokers_topics(name, "made"));
@@ -263,8 +263,8 @@ Result<TopicInfo> Store::adopt_topic(const std::string& name, const Uuid& id,
 Result<void> Store::check_growth(const CatalogueEntry& entry, std::int32_t partitions) {
   if (partitions < entry.partitions || partitions > kPartitionsMax)
     return fail(Errc::kUsage,
-                fmt::format("topic '{}' has {} partitions, which can only grow, to {} "
-                            "at most, not to {}",
+                fmt::format("topic '{}' has {} partitions; the count can only increase, up to {}, "
+                            "so it cannot be set to {}",
                             entry.name, entry.partitions, kPartitionsMax, partitions));
   return check_no_folder(env_, entry.name, entry.id, entry.partitions, partitions);
 }
@@ -290,7 +290,7 @@ Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange&
   const CatalogueEntry before = entry;
   for (const std::string& config : change.erase)
     if (!entry.config.erase(config) && find_topic_config(config) == nullptr)
-      return fail(Errc::kUsage, fmt::format("'{}' is no topic config", config));
+      return fail(Errc::kUsage, fmt::format("'{}' is not a topic config", config));
   for (const auto& [config, value] : change.set)
     TRY(entry.config.set(config, value));
   TRY(entry.config.validate());
@@ -327,8 +327,8 @@ Result<void> Store::delete_topic(const TopicInfo& topic) {
   }
   TRY_ASSIGN(gone, try_delete(topic));
   if (gone) return {};
-  return fail(
-      system_error(ENOSPC, fmt::format("topic '{}' is still there, without records", topic.name)));
+  return fail(system_error(
+      ENOSPC, fmt::format("topic '{}' was emptied but could not be deleted", topic.name)));
 }
 
 /// False when there is no room for the catalogue without it.
@@ -339,7 +339,8 @@ Result<bool> Store::try_delete(const TopicInfo& topic) {
   TRY_ASSIGN(Catalogue catalogue, read_catalogue(env_.fs, env_.root));
   const auto place = find_entry(catalogue, topic.name);
   if (!place.found || catalogue.topics[place.at].id != topic.id)
-    return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted by somebody else", topic.name));
+    return fail(Errc::kDeleted,
+                fmt::format("topic '{}' was deleted by another process", topic.name));
   const CatalogueEntry& entry = catalogue.topics[place.at];
   const LeavingTopic leaving{entry.name, entry.id, entry.partitions};
   catalogue.leaving.push_back(leaving);
@@ -352,11 +353,10 @@ Result<bool> Store::try_delete(const TopicInfo& topic) {
   written = write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode);
   fill_reserve(env_);
   if (problem)
-    return fail(Error{
-        problem->code, problem->sys_errno,
-        fmt::format("topic '{}' is deleted, but something of it is left, which the next change "
-                    "of the topics removes: {}",
-                    topic.name, problem->context)});
+    return fail(Error{problem->code, problem->sys_errno,
+                      fmt::format("topic '{}' is deleted, but some of its files remain until a "
+                                  "topic is next created, altered or deleted: {}",
+                                  topic.name, problem->context)});
   // A line that says what is done already: the next change of the catalogue drops it.
   if (!written && written.error().code != Errc::kNoSpace) return fail(written.error());
   return true;

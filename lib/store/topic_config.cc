@@ -203,7 +203,7 @@ struct Removed {
 };
 constexpr std::array<Removed, 3> kRemoved{{
     {"message.downconversion.enable", "records are never converted to older formats"},
-    {"message.format.version", "there is one format"},
+    {"message.format.version", "only message format 2 is supported"},
     {"message.timestamp.difference.max.ms",
      "use 'message.timestamp.before.max.ms' and 'message.timestamp.after.max.ms'"},
 }};
@@ -310,17 +310,17 @@ std::string bounds_text(const TopicConfigDef& def) {
   if (def.max == std::numeric_limits<std::int64_t>::max())
     out = "is less than " + std::to_string(def.min);
   else
-    out = "is not from " + std::to_string(def.min) + " to " + std::to_string(def.max);
-  if (def.also) out += ", nor " + std::to_string(*def.also);
+    out = "is not in the range " + std::to_string(def.min) + " to " + std::to_string(def.max);
+  if (def.also) out += " and is not " + std::to_string(*def.also);
   return out;
 }
 
 Result<void> validate_integer(const TopicConfigDef& def, std::string_view value) {
   const std::optional<std::int64_t> n = parse_integer(def.type, value);
   if (!n)
-    return refuse(def, value,
-                  def.type == ConfigType::kInt ? "is not an integer of 32 bits"
-                                               : "is not an integer of 64 bits");
+    return refuse(
+        def, value,
+        def.type == ConfigType::kInt ? "is not a 32-bit integer" : "is not a 64-bit integer");
   if ((*n < def.min || *n > def.max) && n != def.also) return refuse(def, value, bounds_text(def));
   return {};
 }
@@ -341,7 +341,7 @@ Result<void> validate_value(const TopicConfigDef& def, std::string_view value) {
       const std::optional<bool> b = parse_boolean(value);
       if (!b) return refuse(def, value, "is neither true nor false");
       if (*b && def.refuses_true)
-        return refuse(def, value, "cannot be had: spool has no tiered storage");
+        return refuse(def, value, "is not supported: spool has no tiered storage");
       return {};
     }
     case ConfigType::kString:
@@ -366,16 +366,15 @@ tl::unexpected<Error> unknown_name(std::string_view name) {
   for (const Removed& removed : kRemoved)
     if (removed.name == name)
       return fail(Errc::kUsage,
-                  about + " is gone since Kafka 4.0: " + std::string(removed.instead));
+                  about + " was removed in Kafka 4.0: " + std::string(removed.instead));
   for (const TopicConfigDef& def : kDefs)
     if (!name.empty() && def.broker_name == name)
-      return fail(Errc::kUsage, about + " is a broker's; a topic's is " + shown(def.name));
+      return fail(Errc::kUsage, about + " is a broker config; for a topic, use " + shown(def.name));
   Nearest nearest(name);
   for (const TopicConfigDef& def : kDefs)
     nearest.offer(def.name);
   if (!nearest.name().empty())
-    return fail(Errc::kUsage,
-                about + " is unknown, the nearest known one is " + shown(nearest.name()));
+    return fail(Errc::kUsage, about + " is unknown; the closest match is " + shown(nearest.name()));
   return fail(Errc::kUsage, about + " is unknown");
 }
 

@@ -44,9 +44,10 @@ PartitionPlace upkeep_place(Store& store, const TopicInfo& topic, PartitionId pa
 
 Result<void> may_keep_up(const TopicInfo& topic) {
   if (topic.config_known) return {};
-  return fail(Errc::kConflict,
-              fmt::format("the configs of topic '{}' are not known: nothing of it may be removed",
-                          topic.name));
+  return fail(
+      Errc::kConflict,
+      fmt::format("cannot apply retention or compaction to topic '{}': its configs are unknown",
+                  topic.name));
 }
 
 Result<void> leave_upkeep_failure(const LogEnv& env, const PartitionPlace& place,

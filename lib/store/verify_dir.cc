@@ -62,16 +62,16 @@ Result<void> DirectoryCheck::run() {
       continue;
     }
     if (put_aside(e.name)) {
-      findings_.push_back(
-          note_on(join_path(env_.root, e.name), "a folder that a broker put aside; not checked"));
+      findings_.push_back(note_on(join_path(env_.root, e.name),
+                                  "a directory that a broker moved aside; not checked"));
     } else if (!is_partition_folder(e.name)) {
-      findings_.push_back(
-          note_on(join_path(env_.root, e.name), "an unknown folder; a broker would not start"));
+      findings_.push_back(note_on(join_path(env_.root, e.name),
+                                  "an unknown directory; a Kafka broker would not start"));
     } else if (!is_known(e.name) &&
                !is_partition_dir(env_.fs, join_path(env_.root, e.name)).value_or(true)) {
       findings_.push_back(
           note_on(join_path(env_.root, e.name),
-                  "a folder without a log; a broker would take it for a partition"));
+                  "a directory without a log; a Kafka broker would treat it as a partition"));
     }
   }
   return {};
@@ -163,7 +163,7 @@ Result<void> DirectoryCheck::check_file(const std::string& name) {
   if (std::find(kUncheckedFiles.begin(), kUncheckedFiles.end(), name) != kUncheckedFiles.end())
     return {};
   if (name.ends_with(".tmp")) {
-    findings_.push_back(note_on(path, "left by a process that died while it wrote a file"));
+    findings_.push_back(note_on(path, "a temporary file left by an interrupted write"));
     return {};
   }
   if (name.starts_with("spool.bad-")) {

@@ -28,13 +28,14 @@ void drop_frame(FrameStart start, wire::Output& out) {
 
 Result<Request> read_request(Bytes frame) {
   if (frame.size() < 4)
-    return fail(Errc::kInvalid, fmt::format("a request of {} bytes has no header", frame.size()));
+    return fail(Errc::kInvalid,
+                fmt::format("a request of {} bytes is too short for a header", frame.size()));
   const auto key = load_be<std::int16_t>(frame.data());
   const auto version = load_be<std::int16_t>(frame.data() + 2);
   Request request;
   request.api = find_api(key);
   if (request.api == nullptr)
-    return fail(Errc::kUnsupported, fmt::format("no request with key {} is known", key));
+    return fail(Errc::kUnsupported, fmt::format("unknown API key {}", key));
   const std::int16_t header_version = request_header_version(*request.api, version);
   wire::Reader reader(frame, header_version, header_version >= RequestHeader::kApi.flexible_from);
   reader.structure(request.header);
@@ -68,7 +69,8 @@ Result<> end_frame(FrameStart start, Result<> written, wire::Output& out) {
   for (std::size_t i = start.holes; i < out.holes.size(); ++i)
     size += out.holes[i].slice.bytes;
   if (written && size > std::size_t{std::numeric_limits<std::int32_t>::max()})
-    written = fail(Errc::kTooLarge, fmt::format("a message of {} bytes cannot be sent", size));
+    written =
+        fail(Errc::kTooLarge, fmt::format("a message of {} bytes is too large to send", size));
   if (!written) {
     drop_frame(start, out);
   } else {

@@ -9,8 +9,9 @@ namespace spool::wire {
 
 Result<> known_version(const Api& api, std::int16_t version) {
   if (api.versions.has(version)) return {};
-  return fail(Errc::kUnsupported, fmt::format("{} has no version {}, only {} to {}", api.name,
-                                              version, api.versions.first, api.versions.last));
+  return fail(Errc::kUnsupported,
+              fmt::format("{} version {} is not supported, only {} to {}", api.name, version,
+                          api.versions.first, api.versions.last));
 }
 
 bool Reader::done() {
@@ -48,7 +49,7 @@ std::uint32_t Reader::length32() {
   std::uint64_t value = 0;
   const std::size_t taken = get_uvarint(at_, end_, value);
   if (taken == 0 || taken > kVarintBytesMax || value > std::numeric_limits<std::uint32_t>::max()) {
-    flawed("a varint is cut off or too long");
+    flawed("a varint is truncated or too long");
     return 0;
   }
   at_ += taken;
@@ -59,7 +60,7 @@ std::int64_t Reader::string_length(bool compact) {
   const std::int64_t n = compact ? std::int64_t{length32()} - 1 : number<std::int16_t>();
   if (!ok()) return 0;
   if (n < -1 || n > static_cast<std::int64_t>(kStringBytesMax)) {
-    flawed("such a length of a string cannot be");
+    flawed("a string length is invalid");
     return 0;
   }
   return n;
@@ -99,7 +100,7 @@ Uuid Reader::uuid() {
 std::size_t Reader::room_for(std::int64_t n, std::size_t element_bytes) {
   const auto count = static_cast<std::size_t>(n);
   if (count > left()) {
-    flawed("there are more elements than bytes are left");
+    flawed("the element count exceeds the remaining bytes");
     return 0;
   }
   if (count > memory_left_ / element_bytes) {
@@ -113,7 +114,7 @@ std::size_t Reader::room_for(std::int64_t n, std::size_t element_bytes) {
 
 const std::byte* Reader::begin_tagged() {
   const std::byte* const outer_end = end_;
-  field_ = "of a tag";
+  field_ = "(tagged)";
   const std::uint32_t n = length32();
   if (n > left()) too_short();
   if (ok()) end_ = at_ + n;
@@ -121,7 +122,7 @@ const std::byte* Reader::begin_tagged() {
 }
 
 void Reader::end_tagged(const std::byte* outer_end, bool known) {
-  if (ok() && known && at_ != end_) flawed("the size of a tagged field is not what it holds");
+  if (ok() && known && at_ != end_) flawed("the size of a tagged field does not match its content");
   at_ = ok() ? end_ : outer_end;
   end_ = outer_end;
 }

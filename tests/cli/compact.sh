@@ -51,7 +51,7 @@ mkdir -p foreign
 cp -r "$SPOOL_DIR/t-0" foreign/t-0
 run spool -d foreign topics compact t
 expect_status 4
-expect_err_has "the configs of topic 't' are not known"
+expect_err_has "topic 't': its configs are unknown"
 
 # Many keys and segments; a reader beside it; killed again and again, and then left alone.
 spool topics create many -c cleanup.policy=compact -c segment.bytes=1048576

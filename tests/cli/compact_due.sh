@@ -64,7 +64,7 @@ expect_status 0
 expect_err_has 'bad-0: the last compaction came to nothing:' "$(basename "$first")"
 run spool topics verify bad
 expect_status 6
-grep -q 'spool.upkeep.*why the last compaction came to nothing' out || fail 'verify does not say it'
+grep -q 'spool.upkeep.*why the last compaction failed' out || fail 'verify does not say it'
 spool topics repair bad -y >/dev/null 2>&1
 run spool topics compact bad
 expect_status 0

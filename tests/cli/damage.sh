@@ -57,7 +57,7 @@ for n in 10 6 4; do
 	run spool consume front -n "$n"
 	expect_status 6
 	expect_out ''
-	expect_err_has 'offsets 0 to 2 do not read'
+	expect_err_has 'offsets 0 to 2 are unreadable'
 done
 run spool consume front -n 2
 expect_ok
@@ -90,7 +90,7 @@ expect_err_has "byte $((2 * batch))" 'offsets 2 to 2'
 echo k6:v6 >in
 run spool produce gaps -K: <in
 expect_status 0
-expect_err_has 'appending goes on behind'
+expect_err_has 'new records are appended after'
 run spool consume gaps --skip-damaged -F '%o %v\n'
 expect_status 6
 expect_out '0 v1\n1 v2\n3 v4\n4 v5\n5 v6\n'
@@ -113,7 +113,7 @@ for call in 'consume moved' 'consume moved --skip-damaged' 'consume moved -n 9' 
 	run spool -d copy $call
 	expect_status 0
 	expect_out '1\n2\n3\n'
-	expect_err_has 'moved-0: the log does not read from offset 3 on' 'topics repair moved'
+	expect_err_has 'moved-0: the log is unreadable from offset 3 after' 'topics repair moved'
 done
 run spool -d copy consume moved -g g
 expect_status 0
@@ -122,11 +122,11 @@ run spool -d copy consume moved -o :3
 expect_ok
 run spool -d copy consume moved -f --timeout 100ms
 expect_status 124
-expect_err_has 'from offset 3 on'
+expect_err_has 'from offset 3 after'
 for again in 1 2; do
 	run spool -d copy replay moved --verbatim --to-dir verbatim
 	expect_status 0
-	expect_err_has 'from offset 3 on'
+	expect_err_has 'from offset 3 after'
 	expect_eq 3 "$(spool -d verbatim consume moved | wc -l)" "records after copy $again"
 done
 spool -d copy topics repair moved --yes >out

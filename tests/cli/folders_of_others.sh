@@ -17,7 +17,7 @@ expect_ok
 expect_out 'logs\n'
 run spool -d w topics verify -v
 expect_status 0
-expect_eq 2 "$(grep -c 'logs-202[45].*a folder without a log' out)" 'notes on them'
+expect_eq 2 "$(grep -c 'logs-202[45].*a directory without a log' out)" 'notes on them'
 run spool -d w topics delete logs -y
 expect_status 0
 expect_eq 'logs-2024 logs-2025 ' "$(cd w && echo logs* | tr '\n' ' ')" \
@@ -28,7 +28,7 @@ mkdir w/own-1
 echo mine >w/own-1/notes
 run spool -d w produce own --partitions 2 --value x
 expect_status 4
-expect_err "spool: 'w/own-1' is there already, and is not of topic 'own': move it away first\\n"
+expect_err "spool: 'w/own-1' already exists and does not belong to topic 'own': move it away first\\n"
 run spool -d w produce own --value x
 expect_ok
 run spool -d w topics alter own -p 2

@@ -25,7 +25,7 @@ damaged() {
 	shift
 	run spool consume t -F '%o\n' "$@"
 	expect_status 6
-	expect_err_has "$D/t-0/0" "to $((behind - 1)) do not read" "offsets $gone"
+	expect_err_has "$D/t-0/0" "to $((behind - 1)) are unreadable" "offsets $gone"
 	expect_eq "$want" "$(wc -l <out)" "records with $*"
 }
 
@@ -52,7 +52,7 @@ for how in removed emptied short; do
 	run spool consume t -o "$((behind - 1))"
 	expect_status 6
 	expect_out ''
-	expect_err_has "offsets $((behind - 1)) to $((behind - 1)) do not read"
+	expect_err_has "offsets $((behind - 1)) to $((behind - 1)) are unreadable"
 	run spool consume t -o "$behind" -F '%o\n'
 	expect_ok
 	expect_eq $((total - behind)) "$(wc -l <out)" "$how: behind the gap"
@@ -62,7 +62,7 @@ for how in removed emptied short; do
 	run spool consume t --skip-damaged -n 3000 -F '%o\n'
 	expect_status 6
 	expect_eq $((total - behind + gone)) "$(sort -un out | wc -l)" "$how: -n --skip-damaged"
-	expect_eq 1 "$(grep -c 'do not read' err)" "$how: the damage is said once"
+	expect_eq 1 "$(grep -c 'are unreadable' err)" "$how: the damage is said once"
 done
 
 # The end is gone, though it was on disk.
@@ -77,12 +77,12 @@ truncate -s $((2 * size)) "$log"
 run spool consume t -F '%o\n'
 expect_status 6
 expect_out '0\n1\n'
-expect_err_has "$log" "byte $((2 * size))" 'offsets 2 to 4 do not read'
+expect_err_has "$log" "byte $((2 * size))" 'offsets 2 to 4 are unreadable'
 echo new >in
 run spool produce t --report <in
 expect_status 0
 expect_out '0 5\n'
-expect_err_has "$log" 'offsets 2 to 4' 'gone'
+expect_err_has "$log" 'offsets 2 to 4' 'now lost'
 run spool consume t --skip-damaged -F '%o %v\n'
 expect_status 6
 expect_out '0 record 0\n1 record 1\n5 new\n'

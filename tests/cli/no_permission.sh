@@ -38,11 +38,11 @@ expect_status 1
 expect_out ''
 expect_err_has 'spool: ' "$D" 'permission denied'
 if [ "$(id -u)" -eq 0 ]; then
-	expect_err "spool: cannot open '$D/spool.topics' (in '$D' of user 'root'): Permission denied\n"
+	expect_err "spool: cannot open '$D/spool.topics' (in '$D' owned by user 'root'): Permission denied\n"
 	(umask 077 && echo mine >secret)
 	mkdir -m 777 x
 	run other produce t -d "$T/x" secret
-	expect_err "spool: cannot open 'secret' (of user 'root'): Permission denied\n"
+	expect_err "spool: cannot open 'secret' (owned by user 'root'): Permission denied\n"
 fi
 chmod 755 "$D"
 

@@ -72,7 +72,7 @@ class Log:
         done = self.run(*argv, stdin=stdin)
         assert done.returncode != 0, argv
         equal(done.stdout, b"")
-        want = f"{LOG}' has messages of format {magic} at byte 0".encode()
+        want = f"{LOG}' uses message format {magic} at byte 0".encode()
         assert want in done.stderr, (argv, done.stderr)
 
 

@@ -147,6 +147,7 @@ spool -d copy topics repair large -y >out
 run spool -d copy consume large
 expect_status 6
 expect_err_has 'offsets 1 to 1' 'decompression limit'
+! grep -q 'is damaged' err || fail 'an oversized batch is called damaged'
 
 # A broker that was killed.
 kill -9 "$pid"

@@ -67,7 +67,7 @@ for action in 'consume restored' 'produce restored --value x' 'topics trim resto
 	# shellcheck disable=SC2086  # words
 	run spool $action
 	expect_status 4
-	expect_err_has "'$D/restored-0' is the folder of a topic with another id" \
+	expect_err_has "'$D/restored-0' has a different topic id" \
 		"'spool topics repair restored --yes'"
 done
 run spool topics repair restored --yes
@@ -125,7 +125,7 @@ for copy in '8 2' '3 2' '6 2' '2 6'; do
 	dd if=whole of="$log" bs=$batch skip="$from" seek="$to" count=1 conv=notrunc 2>/dev/null
 	run spool topics repair "copy$from" -y
 	expect_ok
-	expect_eq 1 "$(grep -c "base offset $from where $to is due" out)" 'steps'
+	expect_eq 1 "$(grep -c "base offset $from, expected $to)" out)" 'steps'
 	run spool consume "copy$from" -F '%o %v\n'
 	expect_ok
 	seq 0 9 | grep -v "$to" | sed 's/.*/& &/' | cmp - out || fail "batch $from in place of $to"

@@ -262,8 +262,8 @@ def test_removes_node(cluster, node):
 
 def refuses_writers(directory):
     """Records that only one node has would be lost when it comes back."""
-    for argv, said in ((("produce", "t"), "its node does not run"),
-                       (("topics", "create", "new"), "its node does not run"),
+    for argv, said in ((("produce", "t"), "node that is not running"),
+                       (("topics", "create", "new"), "node that is not running"),
                        (("serve", "--listen", "127.0.0.1:0"), "start it with --peers")):
         done = subprocess.run([serve.SPOOL, "-d", directory, *argv], input="lost\n", text=True,
                               stderr=subprocess.PIPE, timeout=60)

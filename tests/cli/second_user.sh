@@ -40,7 +40,7 @@ chmod 3770 "$D"
 chown 65531 "$D"
 run as 65532 produce t <in2
 expect_status 1
-expect_err "spool: '$D' has the sticky bit, so that only its owner can write: 'chmod -t' takes the bit away
+expect_err "spool: '$D' has the sticky bit set, so only its owner can write; remove the bit with 'chmod -t'
 "
 run as 65531 produce v <in1
 expect_ok

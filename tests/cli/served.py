@@ -412,8 +412,9 @@ def test_a_member_beside_a_node_that_restarts(root):
 
 
 # What a kill in the middle of a write leaves, and was acknowledged to nobody.
-TORN = re.compile(rb"spool: [a-z]+-[0-9]: the last [0-9]+ bytes, from offset [0-9]+ on, do not read as a "
-                  rb"whole: cut, and saved in '[^']*'\n")
+TORN = re.compile(rb"spool: [a-z]+-[0-9]: truncated the last [0-9]+ bytes, from offset [0-9]+ on, "
+                  rb"at an incomplete or damaged batch; they are saved in '[^']*'"
+                  rb"; 'spool topics repair' salvages any intact batches in it\n")
 
 
 class Writer:

@@ -26,7 +26,7 @@ expect_ok
 expect_eq 3 "$(spool topics describe t --format tsv | tail -n +2 | wc -l)" partitions
 run spool topics alter t -p 2
 expect_status 2
-expect_err_has "topic 't' has 3 partitions" 'only grow'
+expect_err_has "topic 't' has 3 partitions" 'only increase'
 for bad in '-c segment.bytes=1' '-c nonsense=1' '-c segment.bytes' '--delete-config nonsense' \
 	'-c segment.ms=1 --delete-config segment.ms' '-p x' '' '-p 4 -y'; do
 	# shellcheck disable=SC2086  # words
@@ -75,7 +75,7 @@ expect_out ''
 expect_eq 101 "$(spool consume t -p 0 -c 1)" 'the first record'
 run spool topics trim t -o 200 -y
 expect_status 1
-expect_err 'spool: t-1: offset 200 is outside of the log, which is 0 to 10\nspool: t-2: offset 200 is outside of the log, which is 0 to 0\n'
+expect_err 'spool: t-1: offset 200 is out of range: the log spans offsets 0 to 10\nspool: t-2: offset 200 is out of range: the log spans offsets 0 to 0\n'
 expect_eq 200 "$(field t 0 start_offset)" 'the others are trimmed'
 run spool topics trim t -p 0 -o 199 -y
 expect_status 1
@@ -176,7 +176,7 @@ rm "$D/stuck-0/partition.metadata"
 mkdir "$D/stuck-0/partition.metadata"
 run spool topics delete stuck -y
 expect_status 1
-expect_err_has "topic 'stuck' is deleted, but something of it is left"
+expect_err_has "topic 'stuck' is deleted, but some of its files remain"
 run spool topics delete linked -y
 expect_ok
 find elsewhere/linked-0 -mindepth 1 -printf '%f\n' | sort >stays

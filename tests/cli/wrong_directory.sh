@@ -5,7 +5,7 @@
 
 mkdir -p etc/dbus-1 etc/polkit-1
 : >etc/dbus-1/session.conf
-none="spool: 'etc' is no log directory: neither spool nor Kafka wrote what is in it\n"
+none="spool: 'etc' is not a log directory: it contains files that neither spool nor Kafka wrote\n"
 for call in 'topics list' 'topics ls' 'topics describe' 'topics verify' 'topics repair' \
 	'topics describe --cluster' 'groups list' 'groups describe'; do
 	# shellcheck disable=SC2086  # words
@@ -22,10 +22,10 @@ expect_err "spool: topic 'dbus' does not exist: '${none#*\'}"
 seq 3 | spool produce numbers -d data/log
 run spool consume numbers -d data
 expect_status 3
-expect_err "spool: topic 'numbers' does not exist: 'data' is no log directory; 'data/log' is one\n"
+expect_err "spool: topic 'numbers' does not exist: 'data' is not a log directory; 'data/log' is one\n"
 run spool topics list -d data/log/numbers-0
 expect_status 3
-expect_err_has "a partition's folder in 'data/log'"
+expect_err_has "a partition directory; use 'data/log'"
 
 # What Kafka wrote, whole or in part; and a new directory, also one on a disk of its own.
 cp -R "$SPOOL_GOLDEN_DIR/data" kafka

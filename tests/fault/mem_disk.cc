@@ -289,8 +289,8 @@ Result<std::vector<DirEntry>> MemDisk::list(const std::string& path) {
 Result<void> MemDisk::make_dir(const std::string& path, std::uint32_t mode) {
   TRY(enter(Call::kMakeDir, path));
   const auto place = find(path);
-  if (!place) return refuse(ENOENT, "make folder", path);
-  if (place->node != 0) return refuse(EEXIST, "make folder", path);
+  if (!place) return refuse(ENOENT, "create directory", path);
+  if (place->node != 0) return refuse(EEXIST, "create directory", path);
   const NodeId id = next_node_++;
   nodes_[id].is_dir = true;
   nodes_[id].mode = mode == 0 ? 0755 : mode;
@@ -322,8 +322,8 @@ Result<void> MemDisk::unlink(const std::string& path) {
 Result<void> MemDisk::remove_dir(const std::string& path) {
   TRY(enter(Call::kRemoveDir, path));
   const auto place = find(path);
-  if (!place || place->node == 0) return refuse(ENOENT, "remove folder", path);
-  if (!nodes_[place->node].names.empty()) return refuse(ENOTEMPTY, "remove folder", path);
+  if (!place || place->node == 0) return refuse(ENOENT, "remove directory", path);
+  if (!nodes_[place->node].names.empty()) return refuse(ENOTEMPTY, "remove directory", path);
   change_names(place->dir, {{place->name, 0}});
   return {};
 }

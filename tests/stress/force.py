@@ -101,7 +101,7 @@ class Force:
             m.send_signal(signal.SIGCONT)
         for m in members:
             _, said = m.communicate(timeout=PATIENCE)
-            if m.returncode != 4 or b"was reset by somebody else" not in said:
+            if m.returncode != 4 or b"was reset by another process" not in said:
                 raise RuntimeError(f"a member ended with {m.returncode}: {said.decode()}")
         got = self.run("groups", "export", "g").splitlines()
         if got != want:

@@ -37,7 +37,8 @@ WRITERS = 4
 TOPICS = {"left": 6, "right": 6}
 SLOW = 5 if os.environ.get("SPOOL_SANITIZE") else 1
 WAITED = 1.0  # seconds that a member which is to end waits for a lock
-GAVE_UP = b"another process holds the lock 'append __consumer_offsets 0' and does not go on\n"
+GAVE_UP = (b"another process holds the lock 'append __consumer_offsets 0' and is not making "
+           b"progress; resume or stop that process\n")
 
 
 class Member:

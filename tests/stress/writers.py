@@ -28,8 +28,9 @@ FOLLOWERS = 4
 ALPHABET = b"abcdefghijklmnopqrstuvwxyz0123456789-_" * 24000
 LARGE = 800_000
 LAST = 999_999_999
-ALLOWED = re.compile(rb"spool: .*t-0: the last [0-9]+ bytes, from offset [0-9]+ on, do not read as a whole: "
-                     rb"cut, and saved in '.*'")
+ALLOWED = re.compile(rb"spool: .*t-0: truncated the last [0-9]+ bytes, from offset [0-9]+ on, "
+                     rb"at an incomplete or damaged batch; they are saved in '.*'"
+                     rb"; 'spool topics repair' salvages any intact batches in it")
 
 
 def value_of(seed, writer, sequence):

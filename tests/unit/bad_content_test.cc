@@ -80,7 +80,7 @@ TEST_F(BadContent, IsSaidWithFileBytesAndOffsetsAndCanBePassed) {
     ASSERT_TRUE(strict.error);
     EXPECT_EQ(strict.error->code, Errc::kCorrupt);
     const std::string said =
-        fmt::format("'{}' is damaged at byte {}: the batch of offsets 1 to 2 ", log_file(), at);
+        fmt::format("cannot decode '{}' at byte {}, the batch of offsets 1 to 2: ", log_file(), at);
     EXPECT_TRUE(strict.error->context.starts_with(said)) << strict.error->context;
     EXPECT_EQ(p->read(place, Offset(0), false, true).values().back(), "d");
 
@@ -181,7 +181,7 @@ TEST_F(BadContent, BatchesInsideARottenRecordAreNotOfTheLog) {
   place = p->place("t");
   const ReadBack back = p->read(place, Offset(0), false, true);
   ASSERT_TRUE(back.error);
-  EXPECT_NE(back.error->message().find("offsets 1 to 1 do not read"), std::string::npos);
+  EXPECT_NE(back.error->message().find("offsets 1 to 1 are unreadable"), std::string::npos);
   EXPECT_EQ(back.values(), (std::vector<std::string>{"a", "c"}));
 }
 

@@ -71,7 +71,7 @@ TEST_F(GoldenMetadata, TopicsHaveWhatTheBrokersLogSays) {
 
 TEST_F(GoldenMetadata, GapsOfACompactedTopicAreNoFindings) {
   const std::vector<std::string> vote{
-      "note __cluster_metadata-0/quorum-state: a broker's vote; not checked"};
+      "note __cluster_metadata-0/quorum-state: KRaft quorum state; not checked"};
   EXPECT_EQ(findings(kMetadata), vote);
   copy_folder(kMetadata, root);
   std::filesystem::remove(root + "/cleaner-offset-checkpoint");

@@ -79,7 +79,7 @@ TEST_F(MissingSegments, InTheMiddleAreDamageFromEveryStart) {
       EXPECT_EQ(offsets(Offset(from), false, &said), want);
       EXPECT_EQ(said.empty(), from >= 6);
       if (from < 6) {
-        const auto gap = fmt::format("offsets {} to 5 do not read", std::max(from, c.first));
+        const auto gap = fmt::format("offsets {} to 5 are unreadable", std::max(from, c.first));
         EXPECT_NE(said.find(gap), std::string::npos) << said;
         EXPECT_NE(said.find(folder() + "/0000"), std::string::npos) << said;
         want.insert(want.end(), behind.begin(), behind.end());
@@ -107,7 +107,7 @@ TEST_F(MissingSegments, ThatOverlapGiveEachRecordOnce) {
   spew(log_file(5), all + slurp(log_file(5)));
   std::string said;
   EXPECT_EQ(offsets(Offset(0), true, &said), (Offsets{0, 1, 2, 3, 4, 5, 6, 7, 8}));
-  EXPECT_NE(said.find("offsets 5 to 5 are there twice"), std::string::npos) << said;
+  EXPECT_NE(said.find("offsets 5 to 5 are duplicated"), std::string::npos) << said;
   EXPECT_EQ(offsets(Offset(0), false).size(), 6U);
 }
 
@@ -126,21 +126,22 @@ TEST_F(LostEnd, IsDamageForReadersAndItsOffsetsAreNotGivenAgain) {
     EXPECT_EQ(view.log_end, Offset(8));
     std::string said;
     EXPECT_EQ(offsets(Offset(5), false, &said).size(), static_cast<std::size_t>(first - 5));
-    EXPECT_NE(said.find(fmt::format("offsets {} to 7 do not read", first)), std::string::npos)
+    EXPECT_NE(said.find(fmt::format("offsets {} to 7 are unreadable", first)), std::string::npos)
         << said;
     EXPECT_EQ(offsets(Offset(5), true).size(), static_cast<std::size_t>(first - 5));
 
     auto q = new_process();
     EXPECT_EQ(must(append(*q->appender("t"), {"new"})).base, Offset(8));
     ASSERT_EQ(q->notices.size(), 1U);
-    EXPECT_NE(q->notices[0].find(fmt::format("offsets {} to 7 were on disk and are gone", first)),
-              std::string::npos)
+    EXPECT_NE(
+        q->notices[0].find(fmt::format("offsets {} to 7 were synced but are now lost", first)),
+        std::string::npos)
         << q->notices[0];
     EXPECT_EQ(slurp(log_file(6)), left) << "what is below the recovery point is left as it is";
     EXPECT_TRUE(exists(log_file(8)));
     EXPECT_EQ(must(read_epochs(posix_fs(), folder())).back().start, Offset(8));
     EXPECT_EQ(offsets(Offset(5), false, &said).back(), first - 1);
-    EXPECT_NE(said.find(fmt::format("offsets {} to 7 do not read", first)), std::string::npos);
+    EXPECT_NE(said.find(fmt::format("offsets {} to 7 are unreadable", first)), std::string::npos);
     EXPECT_EQ(offsets(Offset(5), true).back(), 8);
     EXPECT_EQ(offsets(Offset(8), false, &said), (Offsets{8}));
     EXPECT_EQ(said, "");

@@ -358,8 +358,7 @@ TEST_F(RetentionTest, WhatCannotBeRemovedIsSaidOnceAndRecordsAreStored) {
   fill(*p, *appender, 100, 200);
   EXPECT_EQ(p->read("t").values(), numbered("value-that-is-longer-", 0, 200));
   ASSERT_EQ(p->notices.size(), 1U);
-  EXPECT_NE(p->notices[0].find("t-0: what is beyond its retention could not be removed"),
-            std::string::npos);
+  EXPECT_NE(p->notices[0].find("t-0: retention could not delete old segments"), std::string::npos);
   fs.heal();
   fill(*p, *appender, 200, 210);
   EXPECT_EQ(view(*p).log_start, Offset(100));

@@ -249,17 +249,19 @@ TEST_F(StoreTest, AWrongDirectoryIsNamedWithTheRightOne) {
   (void)new_process()->create("t");
   must(append(*new_process()->appender("t"), {"a"}));
   EXPECT_EQ(why(root), "");
-  EXPECT_EQ(why(dir / "data/"),
-            fmt::format("'{0}' is no log directory; '{0}/log' is one", std::string(dir / "data")));
-  EXPECT_EQ(why(folder()), fmt::format("'{}' is no log directory but a partition's folder in '{}'",
-                                       folder(), root));
+  EXPECT_EQ(why(dir / "data/"), fmt::format("'{0}' is not a log directory; '{0}/log' is one",
+                                            std::string(dir / "data")));
+  EXPECT_EQ(why(folder()),
+            fmt::format("'{}' is not a log directory but a partition directory; use '{}'", folder(),
+                        root));
   std::filesystem::create_directories(dir / "fresh/lost+found");
   spew(dir / "fresh/.hidden", "");
   EXPECT_EQ(why(dir / "fresh"), "");
   spew(dir / "fresh/notes", "");
-  EXPECT_EQ(why(dir / "fresh"), fmt::format("'{}' is no log directory: neither spool nor Kafka "
-                                            "wrote what is in it",
-                                            std::string(dir / "fresh")));
+  EXPECT_EQ(why(dir / "fresh"),
+            fmt::format(
+                "'{}' is not a log directory: it contains files that neither spool nor Kafka wrote",
+                std::string(dir / "fresh")));
 }
 
 TEST_F(StoreTest, ANameThatIsNearlyRightIsOffered) {

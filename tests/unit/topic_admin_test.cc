@@ -189,7 +189,7 @@ TEST_F(TopicAdminTest, OnAFullDiskIndexesAndRecordsMakeRoomForTheCatalogue) {
   const auto refused = q->store->delete_topic(t);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Errc::kNoSpace);
-  EXPECT_EQ(refused.error().context, "topic 't' is still there, without records");
+  EXPECT_EQ(refused.error().context, "topic 't' was emptied but could not be deleted");
   EXPECT_TRUE(p->read("t").values().empty());
   EXPECT_EQ(must(append(*p->appender("t"), {"b"})).base, Offset(1));
   full.plan(

@@ -153,7 +153,7 @@ TEST(TopicConfigDefs, TieredStorageIsRefused) {
     EXPECT_FALSE(valid(name, "True"));
   }
   EXPECT_EQ(reason("remote.storage.enable", "true"),
-            "topic config 'remote.storage.enable': 'true' cannot be had: spool has no tiered "
+            "topic config 'remote.storage.enable': 'true' is not supported: spool has no tiered "
             "storage");
   EXPECT_TRUE(valid("preallocate", "true"));
   EXPECT_TRUE(valid("unclean.leader.election.enable", "true"));
@@ -163,11 +163,11 @@ TEST(TopicConfigDefs, MessagesNameTheConfigAndTheLimit) {
   EXPECT_EQ(reason("segment.bytes", "1048575"),
             "topic config 'segment.bytes': '1048575' is less than 1048576");
   EXPECT_EQ(reason("segment.bytes", "1G"),
-            "topic config 'segment.bytes': '1G' is not an integer of 32 bits");
+            "topic config 'segment.bytes': '1G' is not a 32-bit integer");
   EXPECT_EQ(reason("retention.ms", "7d"),
-            "topic config 'retention.ms': '7d' is not an integer of 64 bits");
+            "topic config 'retention.ms': '7d' is not a 64-bit integer");
   EXPECT_EQ(reason("compression.gzip.level", "0"),
-            "topic config 'compression.gzip.level': '0' is not from 1 to 9, nor -1");
+            "topic config 'compression.gzip.level': '0' is not in the range 1 to 9 and is not -1");
   EXPECT_EQ(reason("cleanup.policy", "foo"),
             "topic config 'cleanup.policy': 'foo' is not a list of compact, delete");
   EXPECT_EQ(reason("preallocate", "yes"),
@@ -176,15 +176,18 @@ TEST(TopicConfigDefs, MessagesNameTheConfigAndTheLimit) {
 
 TEST(TopicConfigDefs, UnknownNamesGetTheNearestOne) {
   EXPECT_EQ(reason("retention.m", "1"),
-            "topic config 'retention.m' is unknown, the nearest known one is 'retention.ms'");
+            "topic config 'retention.m' is unknown; the closest match is 'retention.ms'");
   EXPECT_EQ(reason("cleanup_policy", "compact"),
-            "topic config 'cleanup_policy' is unknown, the nearest known one is 'cleanup.policy'");
-  EXPECT_EQ(reason("log.segment.bytes", "1"),
-            "topic config 'log.segment.bytes' is a broker's; a topic's is 'segment.bytes'");
-  EXPECT_EQ(reason("message.max.bytes", "1"),
-            "topic config 'message.max.bytes' is a broker's; a topic's is 'max.message.bytes'");
+            "topic config 'cleanup_policy' is unknown; the closest match is 'cleanup.policy'");
+  EXPECT_EQ(
+      reason("log.segment.bytes", "1"),
+      "topic config 'log.segment.bytes' is a broker config; for a topic, use 'segment.bytes'");
+  EXPECT_EQ(
+      reason("message.max.bytes", "1"),
+      "topic config 'message.max.bytes' is a broker config; for a topic, use 'max.message.bytes'");
   EXPECT_EQ(reason("message.format.version", "3.0"),
-            "topic config 'message.format.version' is gone since Kafka 4.0: there is one format");
+            "topic config 'message.format.version' was removed in Kafka 4.0: only message format 2 "
+            "is supported");
   EXPECT_EQ(reason("bogus", "1"), "topic config 'bogus' is unknown");
   EXPECT_EQ(reason("", "1"), "topic config '' is unknown");
   EXPECT_FALSE(valid("internal.segment.bytes", "1"));

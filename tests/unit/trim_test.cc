@@ -103,7 +103,7 @@ TEST_F(TrimTest, OutsideOfTheLogIsAnErrorThatNamesTheRange) {
     ASSERT_FALSE(got) << bad;
     EXPECT_EQ(got.error().code, Errc::kOutOfRange);
     EXPECT_EQ(got.error().context,
-              fmt::format("t-0: offset {} is outside of the log, which is 40 to 100", bad));
+              fmt::format("t-0: offset {} is out of range: the log spans offsets 40 to 100", bad));
   }
   EXPECT_EQ(must(trim(*p, 39, TrimBelowStart::kNothing)).new_start, Offset(40));
   EXPECT_FALSE(trim(*p, 101, TrimBelowStart::kNothing));

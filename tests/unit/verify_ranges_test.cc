@@ -159,7 +159,7 @@ TEST(RecordsFlaw, SaysWhichRecordIsMalformed) {
   EXPECT_EQ(set(3, 8), "record 0 of the batch is malformed");  // an offset that the batch has not
   EXPECT_EQ(set(3, 2), "record 1 of the batch is malformed");  // the same offset twice
   EXPECT_EQ(set(4, 3), "record 0 of the batch is malformed");  // a length of -2
-  EXPECT_EQ(set(2, 20), "the record at offset 0 is newer than the batch says");
+  EXPECT_EQ(set(2, 20), "the timestamp at offset 0 is later than the batch's max timestamp");
   EXPECT_EQ(set(1, 0x55), "");  // unused
 }
 

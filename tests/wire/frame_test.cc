@@ -53,9 +53,9 @@ TEST(Frame, ARequestInAVersionThatIsNotServedIsSeen) {
 
 TEST(Frame, AHeaderThatCannotBeIsRefused) {
   EXPECT_EQ(read_request(as_bytes("\0\x12\0"sv)).error().message(),
-            "a request of 3 bytes has no header");
+            "a request of 3 bytes is too short for a header");
   EXPECT_EQ(read_request(as_bytes("\x7f\xff\0\0\0\0\0\x01\xff\xff"sv)).error().message(),
-            "no request with key 32767 is known");
+            "unknown API key 32767");
   EXPECT_EQ(read_request(as_bytes("\0\x12\0\0\0\0\0\x01\0\x05"
                                   "abc"sv))
                 .error()
@@ -205,7 +205,7 @@ TEST(ErrorCodes, HaveKafkasNamesAndComeBack) {
   EXPECT_EQ(errc_of(ErrorCode::kUnknownServerError), Errc::kIo);
   EXPECT_EQ(errc_of(ErrorCode::kCoordinatorLoadInProgress), Errc::kTimeout);
   EXPECT_EQ(error_of(ErrorCode::kTopicAlreadyExists, "topic 'clicks'").message(),
-            "topic 'clicks': the topic exists already (TOPIC_ALREADY_EXISTS 36)");
+            "topic 'clicks': the topic already exists (TOPIC_ALREADY_EXISTS 36)");
   EXPECT_EQ(error_of(ErrorCode{4000}, "topic 'clicks'", "odd").message(),
             "topic 'clicks': odd (UNKNOWN 4000)");
 }

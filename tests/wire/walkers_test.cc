@@ -49,7 +49,7 @@ TEST(Reader, SaysWhereAndWhatIsWrong) {
   EXPECT_EQ(refusal<Request>("\0\0\0\1\0\0\0\0\0more"sv, 2),
             "ListOffsets version 2, byte 9: bytes are left over");
   EXPECT_EQ(refusal<Request>("", 12, Errc::kUnsupported),
-            "ListOffsets has no version 12, only 1 to 11");
+            "ListOffsets version 12 is not supported, only 1 to 11");
 }
 
 /// librdkafka asks for all topics with a length of four bytes where one would do.
@@ -80,35 +80,33 @@ TEST(Reader, RefusesNullWhereNoneIsAllowed) {
 TEST(Reader, RefusesLengthsThatCannotBe) {
   const std::string impossible = "SaslHandshake version 1, byte 2, field mechanism: ";
   EXPECT_EQ(refusal<kafka::SaslHandshakeRequest>("\xff\xfe"sv, 1),
-            impossible + "such a length of a string cannot be");
+            impossible + "a string length is invalid");
   EXPECT_EQ(refusal<kafka::SaslHandshakeRequest>("\x7f\xff"sv, 1),
             impossible + "the message ends too early");
   EXPECT_EQ(refusal<kafka::SaslAuthenticateRequest>("\x80\0\0\0"sv, 1),
             "SaslAuthenticate version 1, byte 4, field auth_bytes: a length is negative");
   EXPECT_EQ(
       refusal<kafka::SaslAuthenticateRequest>("\xff\xff\xff\xff\x1f\0\0"sv, 2),
-      "SaslAuthenticate version 2, byte 0, field auth_bytes: a varint is cut off or too long");
+      "SaslAuthenticate version 2, byte 0, field auth_bytes: a varint is truncated or too long");
   EXPECT_EQ(
       refusal<kafka::SaslAuthenticateRequest>("\x80\x80\x80\x80\x80\0\0"sv, 2),
-      "SaslAuthenticate version 2, byte 0, field auth_bytes: a varint is cut off or too long");
+      "SaslAuthenticate version 2, byte 0, field auth_bytes: a varint is truncated or too long");
   // A compact string is no longer than another.
   std::string text = "\x81\x80\x02"s + std::string(32768, 'x') + "\x02y\0"s;
-  EXPECT_EQ(refusal<kafka::ApiVersionsRequest>(text, 3),
-            "ApiVersions version 3, byte 3, field client_software_name: such a length of a string "
-            "cannot be");
+  EXPECT_EQ(
+      refusal<kafka::ApiVersionsRequest>(text, 3),
+      "ApiVersions version 3, byte 3, field client_software_name: a string length is invalid");
   text = "\x80\x80\x02"s + std::string(32767, 'x') + "\x02y\0"s;
   EXPECT_EQ(refusal<kafka::ApiVersionsRequest>(text, 3), "read");
 }
 
 TEST(Reader, RefusesMoreElementsThanBytesAreLeft) {
-  EXPECT_EQ(
-      refusal<kafka::DescribeGroupsRequest>("\0\0\0\x03\0\0"sv, 0),
-      "DescribeGroups version 0, byte 4, field groups: there are more elements than bytes are "
-      "left");
-  EXPECT_EQ(
-      refusal<kafka::DescribeGroupsRequest>("\x7f\xff\xff\xff\0\0"sv, 0),
-      "DescribeGroups version 0, byte 4, field groups: there are more elements than bytes are "
-      "left");
+  EXPECT_EQ(refusal<kafka::DescribeGroupsRequest>("\0\0\0\x03\0\0"sv, 0),
+            "DescribeGroups version 0, byte 4, field groups: the element count exceeds the "
+            "remaining bytes");
+  EXPECT_EQ(refusal<kafka::DescribeGroupsRequest>("\x7f\xff\xff\xff\0\0"sv, 0),
+            "DescribeGroups version 0, byte 4, field groups: the element count exceeds the "
+            "remaining bytes");
 }
 
 TEST(Reader, RefusesWhatWouldTakeTooMuchMemory) {
@@ -135,12 +133,12 @@ TEST(Reader, RefusesATaggedFieldOfAnotherSize) {
   EXPECT_EQ(
       refusal<kafka::ApiVersionsResponse>("\0\0\x01\0\0\0\0\x01\x01\x09\0\0\0\0\0\0\0\x07\0"sv, 3),
       "ApiVersions version 3, byte 18, field finalized_features_epoch: the size of a tagged "
-      "field is not what it holds");
+      "field does not match its content");
   EXPECT_EQ(
       refusal<kafka::ApiVersionsResponse>("\0\0\x01\0\0\0\0\x01\x01\x07\0\0\0\0\0\0\0\x07"sv, 3),
       "ApiVersions version 3, byte 10, field finalized_features_epoch: the message ends too early");
   EXPECT_EQ(refusal<kafka::ApiVersionsResponse>("\0\0\x01\0\0\0\0\xff\xff\xff\xff\x0f"sv, 3),
-            "ApiVersions version 3, byte 12, field throttle_time_ms: a varint is cut off or too "
+            "ApiVersions version 3, byte 12, field throttle_time_ms: a varint is truncated or too "
             "long");
 }
 
