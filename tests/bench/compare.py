@@ -1,0 +1,121 @@
+#!/usr/bin/env python3
+"""Runs the main workloads on two binaries alternately. Exits with status 1 if NEW is over 10% slower than OLD.
+
+Each time is the best of several rounds. With -b, each binary talks to its own broker. Use an idle machine.
+"""
+
+import argparse
+import contextlib
+import os
+import subprocess
+import sys
+import tempfile
+import time
+
+LIMIT = 1.10
+# Lines of shell. $GROUP is a new group, and the topic "out" is deleted after each run.
+WORKLOADS = {
+    "produce": "spool produce out lines",
+    "produce -K": "spool produce out fewer -K: --partitions 4",
+    "produce -J": "spool produce out json -J",
+    "consume": "spool consume large",
+    "consume -g": "spool consume large -g $GROUP",
+    "consume -J": "spool consume keyed -J",
+    "consume -n": "spool consume keyed -n 20000",
+    "replay": "spool replay keyed --speed max --to-topic out",
+    "groups describe x10": "for i in $(seq 10); do spool groups describe described; done",
+    "start-up x10": "for i in $(seq 10); do spool consume tiny; done",
+}
+
+
+class Installation:
+    """A binary with its own log directory, which serve() puts behind a broker."""
+
+    def __init__(self, binary, root):
+        self.root = root
+        home = tempfile.mkdtemp(dir=root)
+        os.symlink(os.path.abspath(binary), f"{home}/spool")
+        os.mkdir(f"{home}/log")
+        self.environment = {"PATH": f"{home}:{os.environ['PATH']}", "HOME": home, "SPOOL_DIR": f"{home}/log"}
+
+    def time(self, command):
+        started = time.perf_counter()
+        subprocess.run(["sh", "-ec", command], cwd=self.root, stdout=subprocess.DEVNULL, check=True,
+                       env=self.environment | {"GROUP": f"g{time.monotonic_ns()}"})
+        return time.perf_counter() - started
+
+    @contextlib.contextmanager
+    def start(self, command):
+        with subprocess.Popen(["sh", "-c", f"exec {command}"], cwd=self.root, env=self.environment, bufsize=0,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as child:
+            try:
+                yield child
+            finally:
+                child.terminate()
+
+    @contextlib.contextmanager
+    def serve(self):
+        local = dict(self.environment)
+        with self.start("spool serve -q --listen 127.0.0.1:0 --print-address --stdin-eof-exits") as broker:
+            del self.environment["SPOOL_DIR"]
+            self.environment["SPOOL_BOOTSTRAP_SERVER"] = broker.stdout.readline().decode().strip().split("=")[1]
+            yield broker
+        self.environment = local
+
+
+def measure(name, rounds, *runs):
+    """Times two (installation, command) pairs, prints a row, and returns the second time over the first."""
+    times = [], []
+    for turn in range(rounds):
+        for side in turn % 2, 1 - turn % 2:
+            installation, command = runs[side]
+            times[side].append(installation.time(command))
+            installation.time("spool topics delete out --if-exists -y -q")
+    first, second = map(min, times)
+    print(f"{name:26}{first * 1000:9.1f} ms{second * 1000:9.1f} ms{second / first:8.2f}", flush=True)
+    return second / first
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("old", metavar="OLD")
+    parser.add_argument("new", metavar="NEW")
+    parser.add_argument("--records", type=int, default=1_000_000, help="100-byte records (default 1000000)")
+    parser.add_argument("--rounds", type=int, default=5, help="runs per binary and workload (default 5)")
+    parser.add_argument("--only", default="", metavar="TEXT", help="only workloads whose name contains TEXT")
+    options = parser.parse_args()
+    for binary in options.old, options.new:
+        if not os.access(binary, os.X_OK):
+            parser.error(f"{binary} is not executable")
+    ratios = {}
+    with tempfile.TemporaryDirectory(prefix="spool-bench.") as root:
+        with open(f"{root}/lines", "w") as lines:
+            lines.writelines(f"{n % 9973:04}:{n * 2654435761:.<94}\n" for n in range(options.records))
+        old, new = Installation(options.old, root), Installation(options.new, root)
+        for installation in old, new:
+            installation.time(f"head -n {options.records // 5} lines >fewer; spool produce large lines; "
+                              "spool produce keyed fewer -K: --partitions 4; spool produce tiny --value x; "
+                              f"spool consume large -J -c {options.records // 5} >json; "
+                              "spool consume keyed -g described")
+
+        def run_workloads(suffix):
+            for workload, command in WORKLOADS.items():
+                if options.only in (name := workload + suffix):
+                    ratios[name] = measure(name, options.rounds, (old, command), (new, command))
+
+        print(f"{'':26}{'OLD':>12}{'NEW':>12}{'ratio':>8}")
+        run_workloads("")
+        with old.serve(), new.serve():
+            run_workloads(" -b")
+            if options.only in "produce -b":
+                print(f"\n{'NEW only, no limit':26}{'native':>12}{'librdkafka':>12}{'ratio':>8}")
+                produce = WORKLOADS["produce"]
+                measure("produce -b", options.rounds, (new, produce), (new, f"SPOOL_NATIVE_CLIENT=minimal {produce}"))
+    if not ratios:
+        parser.error(f"no workload name contains '{options.only}'")
+    if slower := [name for name, ratio in ratios.items() if ratio > LIMIT]:
+        sys.exit(f"FAIL: ratio above {LIMIT:.2f}: {', '.join(slower)}")
+
+
+if __name__ == "__main__":
+    main()
