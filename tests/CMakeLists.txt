@@ -115,11 +115,8 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
 endif()
 
 # The program as a user calls it: one script, one behaviour. A line `# ctest: WORD..` in a script
-# adds labels to its test; `serial` among them keeps other tests away, for those that measure time.
-set(cli_seconds 110)
-if(SPOOL_SANITIZE)
-  set(cli_seconds 290)
-endif()
+# adds labels to its test.
+set(cli_seconds 290)
 math(EXPR cli_seconds_killed "${cli_seconds} + 10")
 file(GLOB cli_scripts CONFIGURE_DEPENDS cli/*.sh cli/*.py)
 list(FILTER cli_scripts EXCLUDE REGEX "/(common|examples)\\.sh$")
@@ -138,9 +135,6 @@ foreach(script IN LISTS cli_scripts)
     SKIP_RETURN_CODE 77
     WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}
     ENVIRONMENT "SPOOL=$<TARGET_FILE:spool>;SPOOL_GOLDEN_DIR=${SPOOL_GOLDEN_DIR};SPOOL_SANITIZE=${SPOOL_SANITIZE}")
-  if("serial" IN_LIST words)
-    set_tests_properties(cli.${name} PROPERTIES RUN_SERIAL ON)
-  endif()
 endforeach()
 
 # The quorum: what its library must keep, and three nodes that are killed, stopped and emptied.

@@ -134,7 +134,8 @@ reader=$!
 pids="$pids $reader"
 exec 7<pipe
 head -c 100 <&7 >taken
-sleep 0.5
+eventually 30 sh -c "spool groups export -b $b stopped 2>/dev/null | grep -q ',[1-9][0-9]*\$'"
+eventually 30 idle "$reader"
 kill -STOP "$server"
 head -c 200 <&7 >taken
 sleep 0.5

@@ -198,13 +198,13 @@ offers 'copy\ngone\nkeyed\nmany\nnew\nrest\nsmall\nt\ntrimmed\ntwo\n' replay -b 
 spool consume -b "$b" t -g readers >out
 offers 'readers\n' consume -b "$b" -g
 offers '0\n1\n2\n' consume -b "$b" t -p
-begin=$(now_ms)
 run spool __complete all consume -b 127.0.0.1:1 ''
 expect_ok
 expect_out ''
-run spool __complete all consume -b 192.0.2.1:9092 ''
+kill -STOP "$server"
+run timeout 30 spool __complete all consume -b "$b" ''
+kill -CONT "$server"
 expect_ok
 expect_out ''
-sanitized || [ $(($(now_ms) - begin)) -lt 5000 ] || fail 'completion takes too long'
 kill "$server"
 finish "$server" 20

@@ -112,7 +112,7 @@ own_mounts() {
 	SPOOL_TEST_UNSHARED=1 unshare --mount --propagation private sh "$script" || status=$?
 	exit "$status"
 }
-# sanitized: true under a sanitizer, which is several times slower; no time is measured there.
+# sanitized: true under a sanitizer, which is several times slower.
 sanitized() {
 	[ -n "${SPOOL_SANITIZE-}" ]
 }
@@ -195,9 +195,18 @@ running() {
 gone() {
 	! running "$1"
 }
+# idle PID: spool has started and all its threads wait for an event, not for a CPU or the disk.
+idle() {
+	for _ in 1 2 3; do
+		[ "$(cat "/proc/$1/comm")" = spool ] || return 1
+		[ "$(sed 's/.*) //; s/ .*//' "/proc/$1"/task/*/stat | sort -u)" = S ] || return 1
+		sleep 0.02
+	done
+}
 # eventually SECONDS CMD..: until CMD succeeds.
 eventually() {
-	eventually_end=$(($(now_ms) + $1 * 1000))
+	# The limit only guards against hangs, so leave room for a loaded machine.
+	eventually_end=$(($(now_ms) + ($1 < 30 ? 30 : $1) * 1000))
 	shift
 	until "$@"; do
 		[ "$(now_ms)" -lt "$eventually_end" ] || fail "not within the time limit: $*"

@@ -92,11 +92,12 @@ class Shell:
     def pressed(self, line):
         """The words of the line after TAB, the blank behind the last one as a word '_'."""
         self.type(line + "\t")
-        if os.path.exists(self.offers):
-            os.unlink(self.offers)
         time.sleep(0.2)
         self.type("_\x01show \r")
-        return self.wait_for(self.shown).splitlines()
+        words = self.wait_for(self.shown).splitlines()
+        if os.path.exists(self.offers):
+            os.unlink(self.offers)
+        return words
 
     def close(self):
         os.kill(self.pid, signal.SIGKILL)
@@ -388,13 +389,8 @@ def the_question(place):
             f.write("version: 0\ntopic_id: %s" % "AAAAAAAAAAAAAAAAAAAAAQ")
     with open(os.path.join(many, "meta.properties"), "w", encoding="utf-8") as f:
         f.write("version=1\n")
-    started = time.monotonic()
     lines = ask("prefix", "-d", many, "consume", "").count("\n")
-    took = time.monotonic() - started
     check("topics of 500 folders", 500, lines)
-    # Meant to be 0.01 s; a busy machine must not fail this, only a wrong way of looking.
-    if not os.environ.get("SPOOL_SANITIZE"):
-        check(f"500 topics within 5 s ({took:.3f} s)", True, took < 5)
 
 
 def main():

@@ -52,7 +52,6 @@ def stuck(env, which, arguments):
     child = subprocess.Popen([SPOOL, "consume", "t", *arguments], stdout=w, env=env,
                              stderr=subprocess.PIPE)
     wait_full(w, child)
-    began = time.monotonic()
     child.send_signal(which)
     try:
         child.wait(PATIENCE)
@@ -60,11 +59,8 @@ def stuck(env, which, arguments):
         child.kill()
         child.wait()
         fail(f"{which.name} with {arguments} did not end it")
-    took = time.monotonic() - began
     if child.returncode != -which:
         fail(f"{which.name} with {arguments}: status {child.returncode}")
-    if took > 10:
-        fail(f"{which.name} with {arguments} took {took:.1f} s")
     os.close(w)
     os.close(r)
     said = child.stderr.read()

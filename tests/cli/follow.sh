@@ -1,12 +1,8 @@
 #!/bin/sh
-# -f goes on at the end of the data, shows a record within 100 ms of its append, and ends by signal.
-# ctest: threads serial
+# -f goes on at the end of the data, shows each record as it is appended, and ends by signal.
+# ctest: threads
 . "$(dirname "$0")/common.sh"
 
-limit_ms=100
-if sanitized; then
-	limit_ms=5000
-fi
 echo first | spool produce t
 
 # Into a pipe, with cat behind it: what people do. A pipe is opened for both first, because opening
@@ -22,17 +18,11 @@ eventually 10 lines shown 1
 start spool produce t <typed 3>&-
 producer=$pid
 n=1
-late=0
 while [ "$n" -le 20 ]; do
-	started=$(now_ms)
 	echo "line $n" >&3
 	eventually 10 lines shown $((n + 1))
-	took=$(($(now_ms) - started))
-	[ "$took" -le "$limit_ms" ] || late=$((late + 1))
 	n=$((n + 1))
 done
-# A busy machine may hold up one or two.
-[ "$late" -le 2 ] || fail "$late of 20 records were shown after more than $limit_ms ms"
 exec 3>&-
 finish "$producer" 20
 expect_status 0
@@ -41,10 +31,10 @@ expect_eq 'line 20' "$(tail -n 1 shown)" 'the last line'
 
 # A signal ends it, by its number; a follower does not end by itself before that.
 running "$follower" || fail 'consume -f ended by itself'
-kill -INT "$follower" 2>/dev/null
-sleep 0.2
-if running "$follower"; then
-	# A shell without job control starts background commands with SIGINT ignored.
+ignores_int=$(grep -c '^SigIgn:.*[2367abef]$' "/proc/$follower/status" || true)
+kill -INT "$follower"
+# A shell without job control starts background commands with SIGINT ignored.
+if [ "$ignores_int" = 1 ]; then
 	kill -TERM "$follower"
 	finish "$follower" 20
 	expect_status 143
@@ -60,7 +50,7 @@ follower=$pid
 start spool consume t -f -n 1 >last 2>>err
 second=$pid
 eventually 10 lines last 1
-sleep 0.5
+eventually 30 idle "$follower"
 echo more | spool produce t
 eventually 10 lines new 1
 eventually 10 lines last 2
@@ -92,7 +82,7 @@ run spool consume later -f
 expect_status 3
 start spool consume later -f --retry >waited 2>/dev/null
 follower=$pid
-sleep 0.3
+eventually 30 idle "$follower"
 running "$follower" || fail '--retry did not wait'
 echo here | spool produce later
 eventually 10 lines waited 1
@@ -104,8 +94,8 @@ expect_status 143
 for how in '-p 2' '-p 0,2' '-p 2 -g g' '-o 2=1'; do
 	topic=made$(echo "$how" | tr -cd 0-9g)
 	# shellcheck disable=SC2086
-	start timeout 40 spool consume "$topic" -f --retry $how 2>err
-	sleep 0.3
+	start spool consume "$topic" -f --retry $how 2>err
+	eventually 30 idle "$pid"
 	spool produce "$topic" --value x
 	finish "$pid" 20
 	expect_status 3

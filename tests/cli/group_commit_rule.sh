@@ -73,7 +73,7 @@ pid=$!
 pids="$pids $pid"
 exec 8<blocked
 head -c 500 <&8 >taken
-sleep 0.3
+eventually 30 idle "$pid"
 kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143
@@ -132,7 +132,7 @@ pids="$pids $pid"
 	cat
 ) <blocked >taken &
 reader=$!
-sleep 0.3
+eventually 30 idle "$pid"
 expect_eq '' "$(committed end)" 'committed while the output is blocked'
 echo >go
 finish "$pid" 20
@@ -158,7 +158,7 @@ spool consume t -f -g endterm --commit end >shown &
 pid=$!
 pids="$pids $pid"
 eventually 40 lines shown 1001
-sleep 0.3
+eventually 30 idle "$pid"
 expect_eq '' "$(committed endterm)" 'committed before the end'
 kill -TERM "$pid"
 finish "$pid" 40
@@ -169,7 +169,7 @@ pid=$!
 pids="$pids $pid"
 exec 8<blocked
 head -c 500 <&8 >taken
-sleep 0.3
+eventually 30 idle "$pid"
 kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143
@@ -230,7 +230,7 @@ reader=$!
 spool consume two -g both --commit end >blocked &
 one=$!
 pids="$pids $one"
-sleep 0.3
+eventually 30 idle "$one"
 spool consume two -g both --commit end >b &
 other=$!
 pids="$pids $other"

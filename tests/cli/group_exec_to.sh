@@ -63,7 +63,9 @@ printf 'a\nb\n' | spool produce two -p 0 --partitions 2
 printf 'c\nd\n' | spool produce two -p 1
 # shellcheck disable=SC2016  # for the command
 run timeout 60 spool consume two -f -g two --batch 10 --to beside \
-	--exec 'x=$(cat); case $x in a*) exit 1 ;; esac; sleep 0.4; echo "$x"'
+	--exec 'x=$(cat)
+	case $x in a*) until [ -e started ]; do sleep 0.02; done; touch failed; exit 1 ;; esac
+	touch started; until [ -e failed ]; do sleep 0.02; done; sleep 0.1; echo "$x"'
 expect_status 1
 expect_err 'spool: --exec: the command ended with status 1; two-0 from offset 0 on is not committed\n'
 expect_eq two,1,2 "$(spool groups export two)" committed

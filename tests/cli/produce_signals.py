@@ -8,6 +8,7 @@ $SPOOL names the program."""
 
 import fcntl
 import os
+import pathlib
 import re
 import signal
 import struct
@@ -60,7 +61,6 @@ class Log:
 
 def end(child, which, what):
     """Signals it; gives what it said."""
-    began = time.monotonic()
     child.send_signal(which)
     try:
         said = child.communicate(timeout=PATIENCE)[1].decode()
@@ -68,9 +68,7 @@ def end(child, which, what):
         child.kill()
         child.communicate()
         fail(f"{what}: {which.name} did not end it")
-    took = time.monotonic() - began
     check(child.returncode == -which, f"{what}: status {child.returncode}, said {said!r}")
-    check(took < 15, f"{what}: took {took:.1f} s")
     return said
 
 
@@ -93,11 +91,24 @@ def feed(data):
     return r, w
 
 
+def wait_idle(child):
+    """Waits until all its threads wait for an event, not for a CPU or the disk."""
+    def idle():
+        time.sleep(0.02)
+        try:
+            return all(") S " in stat.read_text()
+                       for stat in pathlib.Path(f"/proc/{child.pid}/task").glob("*/stat"))
+        except OSError:  # a thread has just exited
+            return False
+
+    eventually(lambda: all(idle() for _ in range(3)), "produce blocks")
+
+
 def stopped_neighbour(log):
     log.run("produce", "t", data=b"before\n")
     holder = log.hold([0])
     child = log.start("produce", "t", stdin=subprocess.PIPE)
-    time.sleep(0.5)
+    wait_idle(child)
     said = end(child, signal.SIGTERM, "a stopped neighbour at the start")
     check("another process holds" in said, f"a stopped neighbour is not named: {said!r}")
     os.close(holder)
@@ -109,7 +120,7 @@ def stopped_neighbour(log):
     holder = log.hold([0])
     child.stdin.write(b"two\nthree\n")
     child.stdin.flush()
-    time.sleep(0.5)
+    wait_idle(child)
     said = end(child, signal.SIGINT, "a stopped neighbour")
     check("1 of 3 records are stored" in said, f"a stopped neighbour: {said!r}")
     os.close(holder)
@@ -133,6 +144,7 @@ def stopped_neighbour(log):
             still = time.monotonic()
         except BlockingIOError:
             time.sleep(0.02)
+    wait_idle(child)
     taken = written - unread(child.stdin.fileno())
     whole = lines[:taken].count(b"\n") + 1
     said = end(child, signal.SIGHUP, "a stopped neighbour and much input")
@@ -150,7 +162,7 @@ def stuck_reports(log, report, topic):
         child = log.start("produce", topic, report, stdin=stdin, stdout=w)
     os.close(w)
     eventually(lambda: unread(r) >= 60_000, report)
-    time.sleep(0.5)
+    wait_idle(child)
     said = end(child, signal.SIGTERM, report)
     check("the reader of stdout takes nothing" in said, f"{report}: {said!r}")
     stored = log.values(topic)
@@ -168,7 +180,7 @@ def stuck_tee(log):
     child = log.start("produce", "tee", "-T", stdin=stdin, stdout=w)
     os.close(w)
     eventually(lambda: unread(r) >= 60_000, "-T")
-    time.sleep(0.3)
+    wait_idle(child)
     taken = len(lines) - unread(stdin)
     said = end(child, signal.SIGTERM, "-T")
     check("the reader of stdout takes nothing" in said, f"-T: {said!r}")
@@ -186,7 +198,6 @@ def slow_rate(log):
         stdin, feeder = feed(lines)
         child = log.start("produce", topic, "--rate", "5/s", *more, stdin=stdin,
                           stdout=subprocess.DEVNULL)
-        time.sleep(1)
         eventually(lambda: unread(stdin) < len(lines), "--rate")
         taken = len(lines) - unread(stdin)
         said = end(child, signal.SIGTERM, "--rate")

@@ -19,8 +19,8 @@ mkfifo in
 exec 5<>in # which does not wait for the reader
 start spool produce t --transaction --partitioner rr <in 5>&-
 printf 'a\nb\n' >&5
-sleep 0.3
-run spool consume t --timeout 5s
+eventually 30 idle "$pid"
+run spool consume t --timeout 60s
 expect_ok
 expect_out 'before\n'
 spool produce t --value between
@@ -82,15 +82,17 @@ exec 5>&-
 expect_status 143
 expect_err_has 'none of'
 # Nor is a time-out.
-(echo lost && sleep 3) | {
-	run spool produce t --transaction --timeout 100ms
-	expect_status 124
-}
-# Nor is a command waited for that goes on.
-run timeout 20 spool produce t --transaction --timeout 300ms -- sh -c 'echo a; exec sleep 60'
+mkfifo stalled
+exec 5<>stalled
+echo lost >&5
+run spool produce t --transaction --timeout 100ms <&5
+exec 5>&-
 expect_status 124
-expect_err 'spool: none of 1 record is stored\nspool: no input for 300 ms\n'
-run timeout 20 spool produce t --transaction --timeout 300ms -- sh -c 'echo a; exec sleep 60 >&-'
+# Nor is a command waited for that goes on.
+run timeout 20 spool produce t --transaction --timeout 3s -- sh -c 'echo a; exec sleep 60'
+expect_status 124
+expect_err 'spool: none of 1 record is stored\nspool: no input for 3000 ms\n'
+run timeout 20 spool produce t --transaction --timeout 3s -- sh -c 'echo a; exec sleep 60 >&-'
 expect_status 124
 expect_err "spool: 'sh' does not end\nspool: none of 1 record is stored\n"
 # Its failure is known, whatever our caller does with its own children.

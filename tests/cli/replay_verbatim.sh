@@ -169,7 +169,7 @@ mkfifo late
 spool produce waited <late 2>late.err &
 writer=$!
 exec 3>late
-sleep 0.5
+eventually 30 idle "$writer"
 run spool replay gaps --verbatim --to-topic waited
 expect_status 0
 echo later >&3

@@ -9,7 +9,6 @@ import os
 import re
 import shutil
 import signal
-import socket
 import struct
 import subprocess
 import sys
@@ -21,6 +20,9 @@ import urllib.request
 import serve
 from serve import SLOW, Client, Server, batch, equal, string, values
 from transactions import Producer
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from ports import free_ports  # noqa: E402
 
 PATIENCE = 60 * SLOW
 NODES = (1, 2, 3)
@@ -43,22 +45,6 @@ def clean_up(root):
             process.kill()  # also one that is stopped
             process.wait()
     shutil.rmtree(root, ignore_errors=True)
-
-
-def free_ports(count):
-    """Below those that the system gives to others."""
-    out = []
-    port = 20000 + os.getpid() * 7 % 9000
-    while len(out) < count:
-        port += 1
-        with socket.socket() as probe:
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        out.append(port)
-    return out
 
 
 def metadata(server, topic, make=False):
@@ -487,7 +473,7 @@ def test_one_process_a_node(cluster):
     second = subprocess.run(
         [serve.SPOOL, "serve", "-d", os.path.join(cluster.root, "second"), "--node-id", "3",
          "--listen", "127.0.0.1:0", "--join", f"127.0.0.1:{port}", "--peer-listen",
-         f"127.0.0.1:{free_ports(7)[6]}"], capture_output=True, text=True, timeout=60 * SLOW)
+         f"127.0.0.1:{free_ports(1)[0]}"], capture_output=True, text=True, timeout=60 * SLOW)
     equal((second.returncode, "node 3 runs already" in second.stderr or second.stderr), (4, True))
     cluster.all_in_sync()
 

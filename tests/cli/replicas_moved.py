@@ -154,7 +154,7 @@ def test_reads_without_the_other_one(cluster):
         equal(create(cluster.servers[1], topic, assignment=[2, 3]), 0)
         for number in range(5):
             equal(cluster.write(number, topic), number)
-    time.sleep(min(SLOW, 3))  # the follower hears that all have them
+    time.sleep(3)  # the follower hears that all have them
     writer = Client(cluster.servers[2])
     for number in range(300):
         for topic in topics:

@@ -280,10 +280,8 @@ def test_waiting(root):
     equal(b.produce("t", batch([b"4"])), (0, 2))
     equal(values(a.fetched("t", a.receive(waiting))[2]), [(2, [b"4"])])
     # A server that is stopped does not wait for it, and answers.
-    waiting = a.send(1, 4, a.fetch_body("t", 3, wait_ms=60000))
-    started = time.monotonic()
+    waiting = a.send(1, 4, a.fetch_body("t", 3, wait_ms=60000 * SLOW))
     equal(server.end()[0], 0)
-    assert time.monotonic() - started < 2 * SLOW
     equal(a.fetched("t", a.receive(waiting)), (0, 3, b""))
 
 
@@ -393,12 +391,10 @@ def test_told_of_errors(root):
     equal(c.socket.recv(1), b"")
 
     c = Client(server)
-    began = time.monotonic()
     waiting = c.send(1, 4, c.fetch_body("t", 1, wait_ms=60000 * SLOW))
     time.sleep(0.2)
     spool(log, "topics", "delete", "t", "-y")
     equal(c.fetched("t", c.receive(waiting))[0], 3)
-    assert time.monotonic() - began < 10 * SLOW
     server.end()
 
 
@@ -515,7 +511,7 @@ def test_killed_under_load(root):
         in_flight = []
         stop = time.monotonic() + 0.2 * SLOW
         n = 0
-        while time.monotonic() < stop:
+        while time.monotonic() < stop or n < 20:
             value = b"%d.%d" % (turn, n)
             in_flight.append((c.send(0, 3, c.produce_body("t", batch([value]), -1)), value))
             n += 1

@@ -16,6 +16,9 @@ import urllib.request
 
 from serve import Client, Server, SLOW, SPOOL, batch, equal, spool, string, main
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from ports import free_ports  # noqa: E402
+
 TOPIC, BROKER = 2, 4
 SET, DELETE, APPEND = 0, 1, 2
 FROM_TOPIC, FROM_ALL, FROM_START, FROM_DEFAULT = 1, 3, 4, 5
@@ -246,12 +249,6 @@ def test_retention_of_a_brokers_topics(root):
         time.sleep(0.05)
 
 
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
-
-
 def get(port, path):
     with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=20 * SLOW) as reply:
         return reply.read().decode()
@@ -270,7 +267,7 @@ def metrics_of_the_manual():
 
 
 def test_metrics_and_health(root):
-    metrics, health = free_port(), free_port()
+    metrics, health = free_ports(2)
     server = Server(root + "/log", "--metrics", f"127.0.0.1:{metrics}",
                     "--health", f"127.0.0.1:{health}")
     c = Admin(server)

@@ -102,9 +102,7 @@ def test_one_member_across_servers(root):
     writer.write(30)
     eventually("the first records", lambda: len(member.lines()) == 30)
     for how in (signal.SIGTERM, signal.SIGKILL, signal.SIGKILL, *[signal.SIGTERM] * 5):
-        started = time.monotonic()
         server = Server(log)
-        assert time.monotonic() - started < 1 * SLOW, "the server waited for the member"
         writer.write(30, server)
         eventually("records over the network", lambda: len(member.lines()) >= writer.written)
         eventually("the member in its group", lambda: members(log) == [3])

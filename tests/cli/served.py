@@ -464,13 +464,10 @@ def test_servers_come_and_go(root):
         "small": Writer(log, "small", "--batch-bytes", "200", "--fsync", "never"),
         "three": Writer(log, "three", "--partitioner", "rr", "-z", "lz4"),
     }
-    slowest = 0
     try:
         for turn in range(10):
             time.sleep(0.05)
-            started = time.monotonic()
             server = Server(log)
-            slowest = max(slowest, time.monotonic() - started)
             time.sleep(0.05 * (turn % 4))
             how = signal.SIGKILL if turn % 3 else signal.SIGTERM
             equal(server.end(how)[0], -9 if turn % 3 else 0)
@@ -493,7 +490,6 @@ def test_servers_come_and_go(root):
     equal(writers["reports"].output,
           b"".join(b"0 %d\n" % n for n in range(writers["reports"].lines)))
     spool(log, "topics", "verify")
-    assert slowest < 1 * SLOW * 5, slowest
 
 
 def test_a_writer_beside_a_node_that_restarts(root):

@@ -67,6 +67,7 @@ def test_start_behind(root):
     follow = ("consume", "t", "-f", "--timeout", "500ms")
     for more in (("-o", "3"), ("-o", "5"), ("-g", "g"), ("-g", "h", "-o", "3")):
         equal(spool(log, *follow, *more, status=124), b"")
+    follow = (*follow[:-1], "3s")  # long enough to join the group and print
     equal(spool(log, *follow, "-o", "3", "--isolation-level", "read_uncommitted", status=124),
           b"d\ne\nf\n")
     equal(one.end_new(True), 0)
@@ -100,7 +101,7 @@ def test_trim(root):
 def test_without(root):
     log = os.path.join(root, "log")
     server = Server(log)
-    one, two, three = begin(server, "one"), begin(server, "two"), begin(server, "three", timeout_ms=1500)
+    one, two, three = begin(server, "one"), begin(server, "two"), begin(server, "three", timeout_ms=5000)
     equal(one.write_new("t", [b"a"])[0], 0)
     equal(two.write_new("t", [b"b"])[0], 0)
     equal(three.write_new("t", [b"c"])[0], 0)
@@ -111,7 +112,7 @@ def test_without(root):
     equal([t[2] for t in open_in(log)], ["two", "three"])
     equal(read(log), [])
     spool(log, "topics", "abort", "t", "-y", "--start-offset", "1")
-    time.sleep(1.5)
+    time.sleep(5)
     equal(read(log), [])
     # The last one is the server's to end.
     server = Server(log)

@@ -15,12 +15,14 @@ import queue
 import random
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import threading
 import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from ports import free_ports  # noqa: E402
 
 PATIENCE = 60
 WINDOW = 32
@@ -33,6 +35,7 @@ class Node:
         self.command = [program, str(number), self.dir, peers]
         self.log = os.path.join(root, f"{number}.log")
         self.process = None
+        self.reader = None
         self.lines = queue.Queue()
         self.lock = threading.Lock()
 
@@ -41,7 +44,8 @@ class Node:
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(self.command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                             stderr=log, text=True, bufsize=1)
-        threading.Thread(target=self.read, args=(self.process.stdout,), daemon=True).start()
+        self.reader = threading.Thread(target=self.read, args=(self.process.stdout,), daemon=True)
+        self.reader.start()
 
     def read(self, out):
         for line in out:
@@ -61,6 +65,7 @@ class Node:
     def kill(self):
         self.process.kill()
         self.process.wait()
+        self.reader.join()  # a late state line would make a dead node look healthy
 
     def signal(self, number):
         self.process.send_signal(number)
@@ -70,10 +75,7 @@ class Soak:
     def __init__(self, program, seconds, seed, root):
         self.random = random.Random(seed)
         self.end = time.monotonic() + seconds
-        sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(3)]
-        peers = ",".join(f"{i + 1}@127.0.0.1:{s.getsockname()[1]}" for i, s in enumerate(sockets))
-        for s in sockets:
-            s.close()
+        peers = ",".join(f"{i + 1}@127.0.0.1:{port}" for i, port in enumerate(free_ports(3)))
         self.nodes = [Node(program, i + 1, root, peers) for i in range(3)]
         self.states = {}
         self.lists = {}
@@ -158,12 +160,15 @@ class Soak:
                 node.signal(signal.SIGCONT)
                 continue
             if what == "empty":  # the others must have all of it, and one more fault must not come
+                with self.changed:
+                    self.states.clear()
                 self.wait(self.healthy, "all three vote before one is emptied")
                 time.sleep(0.2)
             node.kill()
             if what == "empty":
                 shutil.rmtree(node.dir)
-                self.states.clear()
+                with self.changed:
+                    self.states.clear()
             else:
                 time.sleep(self.random.choice([0, 0, self.random.uniform(0, 1.0)]))
             node.start()

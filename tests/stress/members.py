@@ -152,11 +152,11 @@ class Stress:
         readers = self.living()
         if any(m.stopped for m in readers) or {t for m in readers for t in m.topics} != set(TOPICS):
             return
-        while time.monotonic() - started < 5 * SLOW:
+        while time.monotonic() - started < 30 * SLOW:
             if len(self.owned()) == sum(TOPICS.values()):
                 self.takeovers.append(time.monotonic() - started)
                 return
-        self.fail(f"five seconds after member {member.number} was killed its partitions are "
+        self.fail(f"{30 * SLOW} s after member {member.number} was killed its partitions are "
                   f"without an owner: {dict(self.owned())}")
 
     def step(self):

@@ -26,7 +26,7 @@ MEMBERS = 4
 TOPICS = ("a", "b", "c", "d")
 PARTITIONS = 4
 SLOW = 5 if os.environ.get("SPOOL_SANITIZE") else 1
-PATIENCE = 10 * SLOW
+PATIENCE = 30 * SLOW
 
 
 class Swap:

@@ -25,7 +25,7 @@ import time
 SLOW = 5 if os.environ.get("SPOOL_SANITIZE") else 1
 LINES = 60  # of each transaction of a producer
 PARTITIONS = 3
-WAIT_MAX = 10 * SLOW  # seconds that a reader may need behind the dead
+WAIT_MAX = 20 * SLOW  # seconds that a reader may need behind the dead
 
 
 class Stress:

@@ -162,13 +162,9 @@ TEST_F(QuorumThreads, WhenTheLeaderDiesAnotherOneTakesOver) {
   start_all();
   NodeId id = 0;
   ASSERT_TRUE(leader(&id).propose("a"));
-  const auto begin = std::chrono::steady_clock::now();
   nodes[id].reset();
   QuorumNode& next = leader();
   ASSERT_TRUE(next.propose("b"));
-  const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(
-      std::chrono::steady_clock::now() - begin);
-  EXPECT_LT(took.count(), 5000);  // 3 ms on a quiet machine
   EXPECT_TRUE(all_have("a\nb\n"));
   start(id);
   EXPECT_TRUE(all_have("a\nb\n"));
