@@ -3,6 +3,7 @@
 
 import concurrent.futures
 import pathlib
+import struct
 import subprocess
 import sys
 
@@ -87,6 +88,22 @@ def test_no_batch_overtakes_a_refused_first_batch(root):
         equal(run(proxy.address, "produce", f"t{n}", root + "/input", *how)[0], 0)
         assert proxy.fault.seen
         assert spool(root + "/log", "consume", f"t{n}") == data, how
+
+
+def test_produce_needs_no_right_to_describe_configs(root):
+    describe_configs, topic_resource, topic_authorization_failed = 32, 2, 29
+
+    def deny(request):
+        assert request.version < 4, "flexible versions have another layout"
+        return request.correlation + struct.pack(
+            ">iihhbh1si", 0, 1, topic_authorization_failed, -1, topic_resource, 1, b"t", 0)
+
+    proxy, _ = serve(root)
+    proxy.fault = faults.First(deny, {describe_configs}, times=100)
+    for data in lines(3), lines(3, 6):  # the first run creates the topic
+        equal(run(proxy.address, "produce", "t", stdin=data)[0], 0)
+    assert proxy.fault.seen
+    equal(spool(root, "consume", "t"), lines(6))
 
 
 def test_follow_prints_all_that_the_process_wrote(root):

@@ -232,6 +232,14 @@ Result<TopicInfo> KafkaProducer::create(const std::string& name, std::int32_t pa
   return topic;
 }
 
+Result<TopicInfo> KafkaProducer::create_topic(const std::string& name) {
+  auto topic = create(name, options_.new_partitions, options_.new_config);
+  // A config that the cluster rejects is a usage error, as it is for a directory.
+  if (!topic && topic.error().code == Errc::kInvalid && !options_.new_config.values().empty())
+    topic.error().code = Errc::kUsage;
+  return topic;
+}
+
 Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
   // librdkafka's size limits apply to all topics and are fixed when it is opened.
   const std::size_t limit = std::max<std::size_t>(message_limit(topic), 1);

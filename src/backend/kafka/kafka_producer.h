@@ -61,9 +61,7 @@ class KafkaProducer final : public Producer {
     BatchBuilder builder;
   };
 
-  Result<TopicInfo> create_topic(const std::string& name) override {
-    return create(name, options_.new_partitions, options_.new_config);
-  }
+  Result<TopicInfo> create_topic(const std::string& name) override;
   [[nodiscard]] Result<TopicInfo> metadata(remote::Client& client, const std::string& name) const;
   [[nodiscard]] Result<void> seal(std::size_t index);
   [[nodiscard]] Result<void> send_held();
