@@ -91,7 +91,7 @@ spool topics create -b "$b" t
 seq 5 | spool produce -b "$b" t
 begin 1 -g trimmed
 eventually 30 lines shown1 5
-kill -STOP "$pid"
+freeze "$pid"
 for n in 6 7 8 9; do echo "$n" | spool produce -b "$b" t; done
 spool topics trim -b "$b" t -o 8 -y 2>trimming
 kill -CONT "$pid"

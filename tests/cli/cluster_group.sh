@@ -136,7 +136,7 @@ exec 7<pipe
 head -c 100 <&7 >taken
 eventually 30 sh -c "spool groups export -b $b stopped 2>/dev/null | grep -q ',[1-9][0-9]*\$'"
 eventually 30 idle "$reader"
-kill -STOP "$server"
+freeze "$server"
 head -c 200 <&7 >taken
 sleep 0.5
 kill -TERM "$reader"

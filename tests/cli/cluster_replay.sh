@@ -201,7 +201,7 @@ offers '0\n1\n2\n' consume -b "$b" t -p
 run spool __complete all consume -b 127.0.0.1:1 ''
 expect_ok
 expect_out ''
-kill -STOP "$server"
+freeze "$server"
 run timeout 30 spool __complete all consume -b "$b" ''
 kill -CONT "$server"
 expect_ok

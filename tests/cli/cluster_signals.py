@@ -97,7 +97,7 @@ def test_lines_that_wait_for_each_other(root):
     equal(os.write(process.stdin.fileno(), short), len(short))
     while spool(log, "consume", "t") != short:
         time.sleep(0.02)
-    os.kill(server.process.pid, signal.SIGSTOP)
+    server.freeze()
     lines = short + b"x" * 12000 + b"\nlast\n"
     equal(os.write(process.stdin.fileno(), lines), len(lines))
     while struct.unpack("i", fcntl.ioctl(process.stdin, termios.FIONREAD, b"\0" * 4))[0]:

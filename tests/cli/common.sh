@@ -195,11 +195,19 @@ running() {
 gone() {
 	! running "$1"
 }
+# freeze PID: sends SIGSTOP and waits until every thread has stopped.
+freeze() {
+	kill -STOP "$1"
+	eventually 30 threads_in_state "$1" T
+}
+threads_in_state() {
+	[ "$(sed 's/.*) //; s/ .*//' "/proc/$1"/task/*/stat | sort -u)" = "$2" ]
+}
 # idle PID: spool has started and all its threads wait for an event, not for a CPU or the disk.
 idle() {
 	for _ in 1 2 3; do
 		[ "$(cat "/proc/$1/comm")" = spool ] || return 1
-		[ "$(sed 's/.*) //; s/ .*//' "/proc/$1"/task/*/stat | sort -u)" = S ] || return 1
+		threads_in_state "$1" S || return 1
 		sleep 0.02
 	done
 }

@@ -17,7 +17,7 @@ TOPICS = ("a", "b", "c")
 def test_frozen_follower(leader, follower):
     """All partitions share the window, which reopens when the follower leaves the ISR."""
     client = Client(leader)
-    follower.process.send_signal(signal.SIGSTOP)
+    follower.freeze()
     for offset in range(2):
         for topic in TOPICS:
             equal(client.produce(topic, RECORDS, acks=1), (0, offset))

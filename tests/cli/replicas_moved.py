@@ -178,8 +178,9 @@ def test_deletes_while_somebody_waits(cluster):
     """A record that waits for another node's disk is answered when its topic goes."""
     equal(create(cluster.servers[1], "gone", assignment=[2, 3]), 0)
     equal(cluster.write(0, "gone"), 0)
+    eventually("both in sync", lambda: isr(cluster, "gone") == [2, 3])
     leader = Client(cluster.servers[2])
-    os.kill(cluster.servers[3].process.pid, signal.SIGSTOP)
+    cluster.servers[3].freeze()
     try:
         waits = leader.send(0, 3, leader.produce_body("gone", batch([b"late"]), -1))
         reply = Client(cluster.servers[1]).ask(
@@ -349,7 +350,7 @@ def test_goes_on_while_a_producer_id_is_awaited(cluster):
     equal(some.init(), 0)
     equal(cluster.write(0, "goes-on"), 0)
     cluster.kill(3)
-    os.kill(cluster.servers[2].process.pid, signal.SIGSTOP)
+    cluster.servers[2].freeze()
     try:
         some.send(24, 0, string(some.name) + some.who() + struct.pack(">i", 1) +
                   string("goes-on") + struct.pack(">ii", 1, 0))

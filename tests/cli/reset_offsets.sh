@@ -143,7 +143,8 @@ run spool reset-offsets -g g -t t --to-earliest
 expect_status 0
 expect_err_has 'living members'
 # One that was stopped before, and goes on behind --force, commits nothing more.
-kill -STOP "$pid"
+eventually 30 idle "$pid"
+freeze "$pid"
 spool produce t --value late -p 0
 run spool reset-offsets -g g -t t --to-offset 0 -y --force
 expect_status 0

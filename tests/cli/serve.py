@@ -76,6 +76,11 @@ class Server:
         if os.environ.get("SPOOL_SANITIZE") == "thread":
             time.sleep(0.5)
 
+    def freeze(self):
+        """Sends SIGSTOP and waits for it to take effect: until then, threads still serve requests."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
     def end(self, how=signal.SIGTERM):
         self.process.send_signal(how)
         out, err = self.process.communicate(timeout=20 * SLOW)

@@ -32,7 +32,8 @@ expect_out ''
 # A member that has read the old topic commits when the new one is there.
 start spool consume t -g late -f --commit end >late.out 2>late.err
 eventually 20 lines late.out 10
-kill -STOP "$pid"
+eventually 30 idle "$pid"
+freeze "$pid"
 spool topics delete t -y
 seq 21 40 | spool produce t
 kill -TERM "$pid"
