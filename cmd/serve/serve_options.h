@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 #include "broker/broker.h"
-#include "broker/cluster_options.h"
+#include "broker/replication/cluster_options.h"
 #include "cli/options.h"
 
 namespace spool {

@@ -12,12 +12,12 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "broker/cluster_node.h"
 #include "broker/context.h"
-#include "broker/fetch_session.h"
-#include "broker/group_service.h"
-#include "broker/remote_txns.h"
-#include "broker/txn_service.h"
+#include "broker/group/group_service.h"
+#include "broker/handlers/fetch_session.h"
+#include "broker/replication/cluster_node.h"
+#include "broker/txn/remote_txns.h"
+#include "broker/txn/txn_service.h"
 #include "group/membership.h"
 #include "io/atomic_file.h"
 #include "store/internal_topics.h"

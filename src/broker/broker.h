@@ -17,10 +17,10 @@
 #include <thread>
 #include <vector>
 
+#include "broker/config/settings.h"
+#include "broker/metadata/topics.h"
 #include "broker/metrics.h"
-#include "broker/settings.h"
-#include "broker/topics.h"
-#include "broker/upkeep.h"
+#include "broker/partition/upkeep.h"
 #include "group/offset_store.h"
 #include "net/connection.h"
 #include "net/http.h"

@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "broker/context.h"
-#include "broker/elsewhere.h"
-#include "broker/handlers.h"
+#include "broker/handlers/elsewhere.h"
+#include "broker/handlers/handlers.h"
 
 namespace spool::broker {
 

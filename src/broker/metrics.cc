@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "broker/broker.h"
-#include "broker/cluster_node.h"
+#include "broker/replication/cluster_node.h"
 #include "group/offset_records.h"
 #include "log/lookup.h"
 

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "broker/settings.h"
+#include "broker/config/settings.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

@@ -1,4 +1,4 @@
-#include "broker/descriptors.h"
+#include "broker/partition/descriptors.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -10,7 +10,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/groups.h"
+#include "broker/group/groups.h"
 
 namespace spool::broker {
 namespace {

@@ -1,4 +1,4 @@
-#include "broker/groups.h"
+#include "broker/group/groups.h"
 
 #include <string>
 #include <utility>

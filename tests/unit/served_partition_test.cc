@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/partition.h"
+#include "broker/partition/partition.h"
 #include "support/fault_fs.h"
 #include "support/log_fixture.h"
 

@@ -11,7 +11,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/transactions.h"
+#include "broker/txn/transactions.h"
 
 namespace spool::broker {
 namespace {

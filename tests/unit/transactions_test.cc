@@ -1,4 +1,4 @@
-#include "broker/transactions.h"
+#include "broker/txn/transactions.h"
 
 #include <string>
 #include <utility>

@@ -1,0 +1,105 @@
+// FindCoordinator: which node knows of a group, or of a transactional id. Where there are several
+// nodes, that is the one that leads the topic in which it is kept.
+
+#include "broker/handlers/handlers.h"
+#include "broker/metadata/whereabouts.h"
+#include "broker/txn/txn_service.h"
+
+namespace spool::broker {
+
+namespace {
+
+using kafka::ErrorCode;
+
+struct Wanted {
+  std::int8_t type = kafka::kGroupKey;
+  std::vector<std::string> keys;
+};
+
+ErrorCode judge(const Wanted& wanted, std::string_view key) {
+  if (wanted.type == kafka::kGroupKey)
+    return key.empty() ? ErrorCode::kInvalidGroupId : ErrorCode::kNone;
+  return wanted.type == kafka::kTransactionKey && !key.empty() ? ErrorCode::kNone
+                                                               : ErrorCode::kInvalidRequest;
+}
+
+std::string_view topic_of(const Wanted& wanted) {
+  return wanted.type == kafka::kGroupKey ? kOffsetsTopic : kTransactionTopic;
+}
+
+void answer_now(const Context& context, const Wanted& wanted) {
+  const Whereabouts where(context);
+  const Whereabouts::Node* const node = where.coordinator(topic_of(wanted));
+  const auto code = [&](std::string_view key) {
+    const ErrorCode error = judge(wanted, key);
+    return error == ErrorCode::kNone && node == nullptr ? ErrorCode::kCoordinatorNotAvailable
+                                                        : error;
+  };
+  kafka::FindCoordinatorResponse out;
+  if (context.header.api_version < 4) {
+    out.error_code = code(wanted.keys.front());
+    out.error_message = std::nullopt;
+    const bool ok = out.error_code == ErrorCode::kNone;
+    out.node_id = ok ? node->id : -1;
+    if (ok) out.host = node->host;
+    out.port = ok ? node->port : -1;
+    return context.reply(out);
+  }
+  for (const std::string& key : wanted.keys) {
+    kafka::FindCoordinatorResponse::Coordinator c;
+    c.key = key;
+    c.error_code = code(key);
+    c.error_message = std::nullopt;
+    const bool ok = c.error_code == ErrorCode::kNone;
+    c.node_id = ok ? node->id : -1;
+    c.host = ok ? node->host : std::string_view();
+    c.port = ok ? node->port : -1;
+    out.coordinators.push_back(c);
+  }
+  context.reply(out);
+}
+
+/// Clients that are told of none, or of one that is gone, ask again after a second.
+void answer(const Context& context, const Wanted& wanted) {
+  when_agreed(context, [context, wanted] { answer_now(context, wanted); });
+}
+
+/// One partition: its leader coordinates all. Compacted, so that a start reads little.
+Result<void> make_topic(Broker& broker, std::string_view name) {
+  if (broker.topics().find(name)) return {};
+  TopicConfig config;
+  TRY(config.set("cleanup.policy", "compact"));
+  TRY(config.set("segment.bytes", kCoordinatorSegmentBytes));
+  const auto made = broker.create_topic(std::string(name), 1, config);
+  if (!made && made.error().code != Errc::kExists) return fail(made.error());
+  return {};
+}
+
+}  // namespace
+
+void when_made(const Context& context, std::string_view coordinator_topic,
+               std::function<void()> then) {
+  // A server that is alone makes it with the first record.
+  if (context.broker.cluster() == nullptr || context.broker.topics().find(coordinator_topic))
+    return then();
+  context.broker.run_patiently([context, coordinator_topic, then = std::move(then)] {
+    if (const auto made = make_topic(context.broker, coordinator_topic); !made)
+      context.broker.log(made.error().message());
+    then();
+  });
+}
+
+void handle(const Context& context, const kafka::FindCoordinatorRequest& request) {
+  Wanted wanted;
+  wanted.type = request.key_type;
+  if (context.header.api_version < 4) {
+    wanted.keys.emplace_back(request.key);
+  } else {
+    wanted.keys.assign(request.coordinator_keys.begin(), request.coordinator_keys.end());
+  }
+  const bool known = wanted.type == kafka::kGroupKey || wanted.type == kafka::kTransactionKey;
+  if (!known) return answer(context, wanted);
+  when_made(context, topic_of(wanted), [context, wanted] { answer(context, wanted); });
+}
+
+}  // namespace spool::broker

@@ -1,0 +1,309 @@
+// Fetch: the bytes of the files as they are, when there are enough of them or the client has waited
+// long enough.
+
+#include <algorithm>
+#include <atomic>
+#include <set>
+
+#include "broker/handlers/fetch_session.h"
+#include "broker/handlers/handlers.h"
+#include "broker/metadata/whereabouts.h"
+
+namespace spool::broker {
+
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr std::int64_t kSliceMax = std::int64_t{1} << 30;
+
+/// Of a log that does not read.
+ErrorCode code_for_reader(Errc code) {
+  if (code == Errc::kOutOfRange) return ErrorCode::kOffsetOutOfRange;
+  if (code == Errc::kCorrupt) return ErrorCode::kCorruptMessage;
+  if (code == Errc::kUnsupported) return ErrorCode::kUnsupportedForMessageFormat;
+  return ErrorCode::kKafkaStorageError;
+}
+
+/// A fetch until it is answered. In its loop's thread.
+class Fetch : public std::enable_shared_from_this<Fetch> {
+ public:
+  /// `changes`: only what the client was not told yet goes into the answer.
+  Fetch(const Context& context, const kafka::FetchRequest& request,
+        std::shared_ptr<FetchSession> session, bool changes);
+  void begin();
+
+ private:
+  using Row = kafka::FetchResponse::Partition;
+  struct Found {
+    kafka::FetchResponse response;
+    std::vector<std::pair<FetchPart*, FetchPart::Told>> told;  ///< of each row
+    std::vector<FetchPart*> with_records;
+    std::vector<Slice> slices;  ///< of the rows with records, in order
+    std::int64_t bytes = 0;
+    bool failed = false;  ///< a partition has an error, which is told at once
+  };
+  [[nodiscard]] Found look();
+  [[nodiscard]] Row read(FetchPart& part, std::int64_t& budget, std::vector<Slice>& slices);
+  [[nodiscard]] bool is_news(const FetchPart& part, const Row& row) const;
+  static void add(Found& found, FetchPart& part, Row row);
+  void look_and_answer();
+  void wait();
+  static void validate(Found& found);
+  static void count(const Found& found);
+  void answer(Found found);
+  void reply(kafka::FetchResponse& response) const;
+
+  const Context context_;
+  const std::shared_ptr<FetchSession> session_;
+  const bool changes_;
+  std::int64_t min_bytes_ = 0;
+  std::int64_t max_bytes_ = 0;
+  std::int64_t until_ms_ = 0;
+  bool committed_ = false;
+  bool answered_ = false;
+  std::optional<net::Loop::TimerId> timer_;
+  /// Given to the partitions; called by whoever appends.
+  std::shared_ptr<std::function<void()>> tell_;
+  std::shared_ptr<std::atomic<bool>> told_;
+};
+
+Fetch::Fetch(const Context& context, const kafka::FetchRequest& request,
+             std::shared_ptr<FetchSession> session, bool changes)
+    : context_(context),
+      session_(std::move(session)),
+      changes_(changes),
+      min_bytes_(request.min_bytes),
+      max_bytes_(std::min<std::int64_t>(request.max_bytes, context.broker.fetch_bytes_max())),
+      until_ms_(context.connection->loop().now_ms() + std::max(request.max_wait_ms, 0)),
+      committed_(request.isolation_level == 1) {
+  session_->busy = true;
+}
+
+void Fetch::begin() {
+  std::vector<std::shared_ptr<Partition>> partitions;
+  for (const FetchPart& p : session_->parts())
+    if (p.partition && !p.partition->is_open()) partitions.push_back(p.partition);
+  when_open(context_, Use::kRead, std::move(partitions),
+            [self = shared_from_this()] { self->look_and_answer(); });
+}
+
+Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, std::vector<Slice>& slices) {
+  Row out;
+  out.partition_index = part.index;
+  out.records = Bytes{};
+  out.high_watermark = -1;
+  out.aborted_transactions.reset();
+  if (!part.partition) {
+    out.error_code = part.missing;
+    return out;
+  }
+  if (!part.partition->is_open()) {
+    const TopicPtr topic = part.topic.empty() ? context_.broker.topics().find(part.topic_id)
+                                              : context_.broker.topics().find(part.topic);
+    const bool there = topic && topic->partition(part.index) == part.partition;
+    out.error_code = there                ? ErrorCode::kKafkaStorageError
+                     : part.topic.empty() ? ErrorCode::kUnknownTopicId
+                                          : ErrorCode::kUnknownTopicOrPartition;
+    return out;
+  }
+  const Bounds bounds = part.partition->bounds();
+  part.seen = bounds.end;
+  const Partition::Standing standing = part.partition->standing();
+  if (standing == Partition::Standing::kElsewhere) {
+    const cluster::PartitionState now = part.partition->replicas();
+    out.error_code = ErrorCode::kNotLeaderOrFollower;
+    out.current_leader = {now.leader, now.leader_epoch};
+    return out;
+  }
+  if (part.leader_epoch >= 0 && part.leader_epoch != bounds.epoch.value()) {
+    out.error_code = part.leader_epoch < bounds.epoch.value() ? ErrorCode::kFencedLeaderEpoch
+                                                              : ErrorCode::kUnknownLeaderEpoch;
+    return out;
+  }
+  // The client may have read up to there, or further, from the leader before: to it this is not the
+  // end. What is below was told by that one too.
+  if (standing == Partition::Standing::kSettling && part.offset >= bounds.end) {
+    out.error_code = ErrorCode::kOffsetNotAvailable;
+    return out;
+  }
+  const std::int64_t bytes_max =
+      std::clamp<std::int64_t>(std::min(part.bytes_max, budget), 0, kSliceMax);
+  // One batch is given whatever the limits say, or a large one would never be.
+  auto slice = part.partition->read(part.offset, bytes_max, slices.empty(), committed_);
+  if (!slice) {
+    out.error_code = code_for_reader(slice.error().code);
+    if (out.error_code != ErrorCode::kOffsetOutOfRange)
+      context_.broker.log(slice.error().message());
+    return out;
+  }
+  out.high_watermark = bounds.end.value();
+  out.last_stable_offset = bounds.stable.value();
+  out.log_start_offset = bounds.start.value();
+  if (committed_) {
+    out.aborted_transactions.emplace();
+    // As of now: a transaction may have ended since `bounds`, and its records be in the slice.
+    const Offset stable = part.partition->bounds().stable;
+    for (const AbortedEntry& e : part.partition->aborted(part.offset, stable))
+      out.aborted_transactions->push_back({e.producer_id, e.first.value()});
+  }
+  if (slice->bytes == 0) return out;
+  out.records = wire::FileSlice{slice->file->descriptor(), slice->position,
+                                static_cast<std::uint32_t>(slice->bytes), slice->file};
+  budget -= slice->bytes;
+  slices.push_back(std::move(*slice));
+  return out;
+}
+
+bool Fetch::is_news(const FetchPart& part, const Row& row) const {
+  if (!changes_ || row.error_code != ErrorCode::kNone) return true;
+  return std::holds_alternative<wire::FileSlice>(row.records) ||
+         row.high_watermark != part.told.high_watermark ||
+         row.log_start_offset != part.told.log_start;
+}
+
+/// Rows of one topic that follow each other share its entry.
+void Fetch::add(Found& found, FetchPart& part, Row row) {
+  auto& topics = found.response.responses;
+  if (topics.empty() || topics.back().topic_id != part.topic_id ||
+      topics.back().topic != part.topic) {
+    topics.emplace_back();
+    topics.back().topic_id = part.topic_id;
+    topics.back().topic = part.topic;
+  }
+  // After an error all is told anew.
+  const bool good = row.error_code == ErrorCode::kNone;
+  found.told.emplace_back(
+      &part, good ? FetchPart::Told{row.high_watermark, row.log_start_offset} : FetchPart::Told{});
+  topics.back().partitions.push_back(std::move(row));
+}
+
+Fetch::Found Fetch::look() {
+  Found found;
+  found.response.session_id = session_->id();
+  std::int64_t budget = max_bytes_;
+  for (FetchPart& part : session_->parts()) {
+    Row row = read(part, budget, found.slices);
+    if (const auto* slice = std::get_if<wire::FileSlice>(&row.records)) {
+      found.bytes += slice->bytes;
+      found.with_records.push_back(&part);
+      // Each keeps a file open until it is sent; the others come first the next time.
+      if (context_.broker.topics().few_descriptors()) budget = 0;
+    }
+    // A new leader knows in a moment up to where clients have seen.
+    found.failed = found.failed || (row.error_code != ErrorCode::kNone &&
+                                    row.error_code != ErrorCode::kOffsetNotAvailable);
+    if (is_news(part, row)) add(found, part, std::move(row));
+  }
+  return found;
+}
+
+void Fetch::look_and_answer() {
+  if (answered_ || context_.connection->closed()) return;
+  Found found = look();
+  net::Loop& loop = context_.connection->loop();
+  if (found.bytes >= min_bytes_ || found.failed || session_->parts().empty() ||
+      loop.now_ms() >= until_ms_ || context_.broker.ends())
+    return answer(std::move(found));
+  if (!timer_)
+    timer_ = loop.after(until_ms_ - loop.now_ms(), [self = shared_from_this()] {
+      self->timer_.reset();
+      if (!self->answered_ && !self->context_.connection->closed()) self->answer(self->look());
+    });
+  wait();
+}
+
+/// Looks again when there is more than now in one of the partitions.
+void Fetch::wait() {
+  told_ = std::make_shared<std::atomic<bool>>(false);
+  tell_ = std::make_shared<std::function<void()>>(
+      [weak = weak_from_this(), told = told_, &loop = context_.connection->loop()] {
+        if (told->exchange(true)) return;
+        loop.post([weak] {
+          if (const auto self = weak.lock()) self->look_and_answer();
+        });
+      });
+  for (const FetchPart& p : session_->parts())
+    if (p.partition) p.partition->when_more(p.seen, tell_);
+}
+
+/// Ends each row before its first corrupt batch. Runs once per response, not on every wake-up of a
+/// fetch that waits for min_bytes.
+void Fetch::validate(Found& found) {
+  auto slice = found.slices.begin();
+  for (auto& topic : found.response.responses)
+    for (Row& row : topic.partitions)
+      if (auto* records = std::get_if<wire::FileSlice>(&row.records))
+        records->bytes = static_cast<std::uint32_t>(sendable_bytes(*slice++));
+}
+
+/// Rows of the reply are in the order in which they were noted.
+void Fetch::count(const Found& found) {
+  std::size_t at = 0;
+  for (const auto& topic : found.response.responses)
+    for (const Row& row : topic.partitions) {
+      const FetchPart* part = found.told[at++].first;
+      if (const auto* slice = std::get_if<wire::FileSlice>(&row.records); slice && part->partition)
+        part->partition->traffic().bytes_out += slice->bytes;
+    }
+}
+
+void Fetch::answer(Found found) {
+  answered_ = true;
+  if (timer_) context_.connection->loop().cancel(*timer_);
+  tell_.reset();
+  validate(found);
+  count(found);
+  for (const auto& [part, told] : found.told)
+    part->told = told;
+  reply(found.response);
+  for (FetchPart* part : found.with_records)
+    session_->move_to_end(*part);
+  session_->busy = false;
+}
+
+/// Who is sent to another leader is told where that is (KIP-951).
+void Fetch::reply(kafka::FetchResponse& response) const {
+  std::set<std::int32_t> leaders;
+  for (const auto& topic : response.responses)
+    for (const Row& row : topic.partitions)
+      if (row.current_leader) leaders.insert(row.current_leader->leader_id);
+  if (leaders.empty()) return context_.reply(response);
+  const Whereabouts where(context_);
+  for (const std::int32_t id : leaders)
+    if (const Whereabouts::Node* const n = where.node(id))
+      response.node_endpoints.push_back({n->id, n->host, n->port, n->rack});
+  context_.reply(response);
+}
+
+void refuse(const Context& context, ErrorCode code) {
+  kafka::FetchResponse out;
+  out.error_code = code;
+  context.reply(out);
+}
+
+}  // namespace
+
+void handle(const Context& context, const kafka::FetchRequest& request) {
+  constexpr std::int32_t kFirst = 0;  // -1: without a session
+  FetchSessions& sessions = context.broker.fetch_sessions();
+  const net::Connection* client = context.connection.get();
+  const bool by_id = context.header.api_version >= 13;
+  std::shared_ptr<FetchSession> session;
+  const bool goes_on = request.session_epoch > kFirst;
+  if (goes_on) {
+    session = sessions.find(client, request.session_id);
+    if (!session) return refuse(context, ErrorCode::kFetchSessionIdNotFound);
+    if (session->busy || !session->take_epoch(request.session_epoch))
+      return refuse(context, ErrorCode::kInvalidFetchSessionEpoch);
+  } else if (request.session_epoch == kFirst && !request.topics.empty()) {
+    session = sessions.begin(client);
+  } else {
+    if (request.session_id != 0) sessions.end(client);
+    session = std::make_shared<FetchSession>(0);
+  }
+  session->update(request, by_id, context.broker.topics());
+  std::make_shared<Fetch>(context, request, std::move(session), goes_on)->begin();
+}
+
+}  // namespace spool::broker

@@ -1,0 +1,392 @@
+// What groups have read: OffsetCommit, OffsetFetch, OffsetDelete.
+
+#include <algorithm>
+#include <atomic>
+#include <memory>
+#include <set>
+
+#include "broker/group/group_service.h"
+#include "broker/handlers/handlers.h"
+#include "kafka/messages/consumer_protocol.h"
+
+namespace spool::broker {
+
+namespace {
+
+using kafka::ErrorCode;
+
+struct CommitRow {
+  std::int32_t index = 0;
+  OffsetChange change;
+  std::shared_ptr<Partition> partition;
+  ErrorCode error = ErrorCode::kNone;
+};
+struct CommitTopic {
+  Uuid id;
+  std::string name;  ///< as the request has it
+  std::vector<CommitRow> rows;
+};
+struct Commit {
+  std::string group;
+  bool by_stranger = false;  ///< over the network, by no member
+  std::vector<CommitTopic> topics;
+  std::atomic<std::size_t> syncing{0};
+
+  void fail_all(ErrorCode error) {
+    for (CommitTopic& t : topics)
+      for (CommitRow& r : t.rows)
+        if (r.error == ErrorCode::kNone) r.error = error;
+  }
+};
+
+/// A commit that comes later on the connection must not be written before, and waits until the turn
+/// of this one is certain.
+void next_may_come(const Context& context) {
+  context.connection->loop().post([c = context.connection] { c->release(); });
+}
+
+void answer(const Context& context, const Commit& commit) {
+  kafka::OffsetCommitResponse out;
+  for (const CommitTopic& t : commit.topics) {
+    kafka::OffsetCommitResponse::Topic topic;
+    topic.topic_id = t.id;
+    topic.name = t.name;
+    for (const CommitRow& r : t.rows)
+      topic.partitions.push_back({r.index, r.error});
+    out.topics.push_back(std::move(topic));
+  }
+  context.reply(out);
+}
+
+void answer_at_once(const Context& context, const Commit& commit) {
+  answer(context, commit);
+  next_may_come(context);
+}
+
+void write(const Context& context, const std::shared_ptr<Commit>& commit) {
+  context.broker.groups().write([context, commit] {
+    std::vector<OffsetChange> changes;
+    for (const CommitTopic& t : commit->topics)
+      for (const CommitRow& r : t.rows)
+        if (r.error == ErrorCode::kNone) changes.push_back(r.change);
+    const bool raise = !changes.empty() && commit->by_stranger &&
+                       context.broker.groups().must_raise(commit->group);
+    if (changes.empty()) return answer(context, *commit);
+    if (const auto done = context.broker.offsets().change(commit->group, changes, raise); !done) {
+      context.broker.log(done.error().message());
+      // A client tries again then.
+      commit->fail_all(ErrorCode::kCoordinatorNotAvailable);
+      return answer(context, *commit);
+    }
+    // It may be the first of its group, or the group was removed while this waited for a disk.
+    context.broker.groups().run(
+        [context, commit](Groups& groups, GroupTime now, GroupActions& out) {
+          groups.load(commit->group, nullptr, now, out);
+          answer(context, *commit);
+        });
+  });
+  next_may_come(context);
+}
+
+/// A committed offset must not be ahead of what a power cut leaves of the records before it.
+void sync_then_write(const Context& context, const std::shared_ptr<Commit>& commit) {
+  std::vector<CommitRow*> rows;
+  for (CommitTopic& t : commit->topics)
+    for (CommitRow& r : t.rows)
+      if (r.error == ErrorCode::kNone) rows.push_back(&r);
+  if (rows.empty()) return answer_at_once(context, *commit);
+  // Where there are several nodes a reader sees only what is on the disks of all in sync.
+  if (context.broker.cluster() != nullptr) return write(context, commit);
+  commit->syncing = rows.size();
+  for (CommitRow* row : rows) {
+    const auto synced = [context, commit, row](bool ok) {
+      if (!ok) row->error = ErrorCode::kKafkaStorageError;
+      if (--commit->syncing == 0) write(context, commit);
+    };
+    if (!row->partition->is_open()) {
+      synced(false);
+      continue;
+    }
+    row->partition->when_on_disk(std::min(*row->change.offset, row->partition->bounds().end),
+                                 synced);
+  }
+}
+
+using FetchPartition = kafka::OffsetFetchResponse::Partition;
+
+FetchPartition committed(const std::optional<GroupRecord>& record, const std::string& topic,
+                         std::int32_t index) {
+  FetchPartition out;
+  out.partition_index = index;
+  out.committed_offset = -1;
+  if (!record) return out;
+  const auto at = record->offsets.find({topic, PartitionId(index)});
+  if (at == record->offsets.end()) return out;
+  out.committed_offset = at->second.offset.value();
+  out.committed_leader_epoch = at->second.leader_epoch.value();
+  out.metadata = at->second.metadata;
+  return out;
+}
+
+struct WantedTopic {
+  Uuid id;
+  std::string name;
+  std::vector<std::int32_t> partitions;
+};
+struct WantedGroup {
+  std::string name;
+  std::optional<std::vector<WantedTopic>> topics;  ///< none: all
+};
+
+/// All that a group has committed, as if it had been asked for.
+std::vector<WantedTopic> all_topics(Topics& topics, const std::optional<GroupRecord>& record) {
+  std::vector<WantedTopic> out;
+  if (!record) return out;
+  for (const auto& [at, value] : record->offsets) {
+    if (out.empty() || out.back().name != at.topic) {
+      const TopicPtr topic = topics.find(at.topic);
+      out.push_back({topic ? topic->info.id.value_or(Uuid()) : Uuid(), at.topic, {}});
+    }
+    out.back().partitions.push_back(at.partition.value());
+  }
+  return out;
+}
+
+/// With what transactions commit that have no end yet.
+Result<std::pair<std::optional<GroupRecord>, std::set<TopicPartition>>> read_group(
+    const Context& context, const std::string& name, bool stable) {
+  TRY_ASSIGN(auto record, context.broker.offsets().group(name));
+  std::set<TopicPartition> undecided;
+  if (stable) {
+    TRY_ASSIGN(undecided, context.broker.offsets().undecided(name));
+  }
+  return std::pair(std::move(record), std::move(undecided));
+}
+
+/// `stable`: what a transaction commits that has no end yet is an error, not the offset before.
+void answer(const Context& context, std::vector<WantedGroup> groups, bool stable) {
+  kafka::OffsetFetchResponse out;
+  std::vector<std::optional<GroupRecord>> keep;  // the response borrows from them
+  keep.reserve(groups.size());
+  const bool many = context.header.api_version >= 8;
+  for (WantedGroup& g : groups) {
+    const auto found = read_group(context, g.name, stable);
+    // Looked at last: what was read of a log that has another leader now may have been nothing.
+    ErrorCode error = context.broker.groups().here();
+    if (error == ErrorCode::kNone && !found) {
+      context.broker.log(found.error().message());
+      error = found.error().code == Errc::kUsage ? ErrorCode::kInvalidGroupId
+                                                 : ErrorCode::kCoordinatorNotAvailable;
+    }
+    const bool known = error == ErrorCode::kNone;
+    keep.push_back(known ? found->first : std::nullopt);
+    const std::set<TopicPartition> undecided = known ? found->second : std::set<TopicPartition>();
+    if (!g.topics) g.topics = all_topics(context.broker.topics(), keep.back());
+    kafka::OffsetFetchResponse::Group group;
+    group.group_id = g.name;
+    group.error_code = error;
+    for (const WantedTopic& t : *g.topics) {
+      std::vector<FetchPartition> rows;
+      for (const std::int32_t p : t.partitions) {
+        rows.push_back(committed(keep.back(), t.name, p));
+        if (t.name.empty()) rows.back().error_code = ErrorCode::kUnknownTopicId;
+        if (undecided.contains({t.name, PartitionId(p)})) {
+          rows.back() = committed(std::nullopt, t.name, p);
+          rows.back().error_code = ErrorCode::kUnstableOffsetCommit;
+        }
+        if (!many && error != ErrorCode::kNone) rows.back().error_code = error;
+      }
+      if (many) {
+        group.topics.push_back({t.id, t.name, std::move(rows)});
+      } else {
+        out.topics.push_back({t.name, std::move(rows)});
+      }
+    }
+    if (many) {
+      out.groups.push_back(std::move(group));
+    } else {
+      out.error_code = error;
+    }
+  }
+  context.reply(out);
+}
+
+struct DeleteTopic {
+  std::string name;
+  std::vector<std::pair<std::int32_t, ErrorCode>> partitions;
+};
+struct Deletion {
+  std::string group;
+  std::vector<DeleteTopic> topics;
+};
+
+/// Whether a group that has members reads the topic. While it is being shared out anew nobody
+/// knows, and it counts as read.
+bool reads(const GroupDescription& group, std::string_view topic) {
+  if (group.state != GroupState::kStable) return true;
+  for (const auto& m : group.members) {
+    const auto subscription = kafka::read_subscription(as_bytes(m.metadata));
+    if (!subscription ||
+        std::ranges::find(subscription->topics, topic) != subscription->topics.end())
+      return true;
+  }
+  return false;
+}
+
+void refuse_deletion(const Context& context, ErrorCode error) {
+  kafka::OffsetDeleteResponse out;
+  out.error_code = error;
+  context.reply(out);
+}
+
+/// Which offsets of the group may go. An error for all of them, or the rows say it.
+ErrorCode judge(const Context& context, const std::optional<GroupDescription>& group,
+                Deletion& deletion) {
+  if (!group) return ErrorCode::kGroupIdNotFound;
+  const bool used = group->state != GroupState::kEmpty && group->state != GroupState::kDead;
+  if (used && group->protocol_type != "consumer") return ErrorCode::kNonEmptyGroup;
+  for (DeleteTopic& t : deletion.topics) {
+    const TopicPtr topic = context.broker.topics().find(t.name);
+    const bool read = used && reads(*group, t.name);
+    for (auto& [partition, error] : t.partitions) {
+      if (!topic || !topic->partition(partition)) {
+        error = ErrorCode::kUnknownTopicOrPartition;
+      } else if (read) {
+        error = ErrorCode::kGroupSubscribedToTopic;
+      }
+    }
+  }
+  return ErrorCode::kNone;
+}
+
+void remove(const Context& context, Deletion deletion) {
+  std::vector<OffsetChange> changes;
+  for (const DeleteTopic& t : deletion.topics)
+    for (const auto& [partition, error] : t.partitions)
+      if (error == ErrorCode::kNone)
+        changes.push_back({{t.name, PartitionId(partition)}, std::nullopt, {}, Epoch(-1)});
+  const bool raise = !changes.empty() && !context.broker.is_local(*context.connection) &&
+                     context.broker.groups().must_raise(deletion.group);
+  if (!changes.empty())
+    if (const auto done = context.broker.offsets().change(deletion.group, changes, raise); !done) {
+      context.broker.log(done.error().message());
+      return refuse_deletion(context, ErrorCode::kCoordinatorNotAvailable);
+    }
+  kafka::OffsetDeleteResponse out;
+  for (const DeleteTopic& t : deletion.topics) {
+    kafka::OffsetDeleteResponse::Topic row;
+    row.name = t.name;
+    for (const auto& [partition, error] : t.partitions)
+      row.partitions.push_back({partition, error});
+    out.topics.push_back(std::move(row));
+  }
+  context.reply(out);
+}
+
+}  // namespace
+
+void handle(const Context& context, const kafka::OffsetDeleteRequest& request) {
+  Deletion deletion;
+  deletion.group = request.group_id;
+  for (const auto& t : request.topics) {
+    DeleteTopic row{std::string(t.name), {}};
+    for (const auto& p : t.partitions)
+      row.partitions.emplace_back(p.partition_index, ErrorCode::kNone);
+    deletion.topics.push_back(std::move(row));
+  }
+  context.broker.groups().run(
+      [context, deletion = std::move(deletion)](Groups& groups, GroupTime, GroupActions&) mutable {
+        if (deletion.group.empty()) return refuse_deletion(context, ErrorCode::kInvalidGroupId);
+        const ErrorCode no = judge(context, groups.describe(deletion.group), deletion);
+        if (no != ErrorCode::kNone) return refuse_deletion(context, no);
+        context.broker.groups().write(
+            [context, deletion = std::move(deletion)] { remove(context, deletion); });
+      });
+}
+
+void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
+  const auto commit = std::make_shared<Commit>();
+  context.connection->hold();
+  commit->group = request.group_id;
+  commit->by_stranger =
+      request.generation_id_or_member_epoch < 0 && !context.broker.is_local(*context.connection);
+  const bool by_id = context.header.api_version >= 10;
+  const auto metadata_max =
+      static_cast<std::size_t>(context.broker.settings().number("offset.metadata.max.bytes"));
+  std::vector<std::shared_ptr<Partition>> partitions;
+  for (const auto& t : request.topics) {
+    CommitTopic rows;
+    rows.id = t.topic_id;
+    rows.name = t.name;
+    const TopicPtr topic =
+        by_id ? context.broker.topics().find(t.topic_id) : context.broker.topics().find(t.name);
+    for (const auto& p : t.partitions) {
+      CommitRow row;
+      row.index = p.partition_index;
+      row.partition = topic ? topic->partition(p.partition_index) : nullptr;
+      row.change.at = {topic ? topic->info.name : std::string(t.name),
+                       PartitionId(p.partition_index)};
+      row.change.offset = Offset(p.committed_offset);
+      row.change.metadata = p.committed_metadata.value_or("");
+      row.change.leader_epoch = Epoch(p.committed_leader_epoch);
+      if (!row.partition) {
+        row.error =
+            by_id && !topic ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+      } else if (row.change.metadata.size() > metadata_max) {
+        row.error = ErrorCode::kOffsetMetadataTooLarge;
+      } else {
+        partitions.push_back(row.partition);
+      }
+      rows.rows.push_back(std::move(row));
+    }
+    commit->topics.push_back(std::move(rows));
+  }
+  GroupCaller caller{std::string(request.group_id), std::string(request.member_id),
+                     request.group_instance_id
+                         ? std::optional<std::string>(*request.group_instance_id)
+                         : std::nullopt,
+                     request.generation_id_or_member_epoch};
+  when_open(
+      context, Use::kRead, std::move(partitions), [context, commit, caller = std::move(caller)] {
+        context.broker.groups().run(
+            [context, commit, caller](Groups& groups, GroupTime now, GroupActions&) {
+              const ErrorCode no = groups.admit_commit(caller, context.header.api_version, now);
+              if (no == ErrorCode::kNone) return sync_then_write(context, commit);
+              commit->fail_all(no);
+              answer_at_once(context, *commit);
+            });
+      });
+}
+
+void handle(const Context& context, const kafka::OffsetFetchRequest& request) {
+  std::vector<WantedGroup> groups;
+  const auto topic_name = [&](const Uuid& id, std::string_view name) {
+    if (context.header.api_version < 10) return std::string(name);
+    const TopicPtr topic = context.broker.topics().find(id);
+    return topic ? topic->info.name : std::string();
+  };
+  if (context.header.api_version < 8) {
+    WantedGroup g{std::string(request.group_id), std::nullopt};
+    if (request.topics) {
+      g.topics.emplace();
+      for (const auto& t : *request.topics)
+        g.topics->push_back({Uuid(), std::string(t.name), t.partition_indexes});
+    }
+    groups.push_back(std::move(g));
+  }
+  for (const auto& asked : request.groups) {
+    WantedGroup g{std::string(asked.group_id), std::nullopt};
+    if (asked.topics) {
+      g.topics.emplace();
+      for (const auto& t : *asked.topics)
+        g.topics->push_back({t.topic_id, topic_name(t.topic_id, t.name), t.partition_indexes});
+    }
+    groups.push_back(std::move(g));
+  }
+  context.broker.groups().write(
+      [context, groups = std::move(groups), stable = request.require_stable]() mutable {
+        answer(context, std::move(groups), stable);
+      });
+}
+
+}  // namespace spool::broker

@@ -1,0 +1,168 @@
+// What there is, and who to ask: ApiVersions, Metadata, DescribeCluster.
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "broker/handlers/handlers.h"
+#include "broker/metadata/whereabouts.h"
+#include "store/internal_topics.h"
+
+namespace spool::broker {
+
+namespace {
+
+using kafka::ErrorCode;
+
+kafka::ApiVersionsResponse api_versions(std::int16_t version) {
+  kafka::ApiVersionsResponse out;
+  for (const Served& s : served_apis())
+    out.api_keys.push_back({static_cast<std::int16_t>(s.key), s.told.first, s.told.last});
+  // 2: the epoch of a producer rises with each transaction (KIP-890). Older clients are served too.
+  // Java's clients before 3.8 fail at one that begins with 0; they ask in version 3.
+  if (version > 3) out.supported_features.push_back({"transaction.version", 0, 2});
+  out.finalized_features.push_back({"transaction.version", 2, 2});
+  out.finalized_features_epoch = 0;
+  return out;
+}
+
+kafka::MetadataResponse::Topic describe(const Whereabouts& where, const Topic& topic) {
+  kafka::MetadataResponse::Topic out;
+  out.name = topic.info.name;
+  out.topic_id = topic.info.id.value_or(Uuid());
+  out.is_internal = is_internal_topic(topic.info.name);
+  for (const PartitionId p : topic.info.partitions) {
+    const cluster::PartitionState state = where.partition(topic, p);
+    kafka::MetadataResponse::Partition row;
+    row.partition_index = p.value();
+    row.leader_id = state.leader;
+    row.leader_epoch = state.leader_epoch;
+    row.replica_nodes = state.replicas;
+    row.isr_nodes = state.isr;
+    row.offline_replicas = where.offline(state);
+    if (state.leader == cluster::kNobody) row.error_code = ErrorCode::kLeaderNotAvailable;
+    out.partitions.push_back(std::move(row));
+  }
+  return out;
+}
+
+/// What is asked for, copied: a topic may have to be made first.
+struct MetadataTopic {
+  std::string name;
+  std::optional<Uuid> id;
+};
+
+using Problems = std::map<std::string, ErrorCode>;
+
+void answer_now(const Context& context, const std::optional<std::vector<MetadataTopic>>& wanted,
+                const Problems& problems) {
+  Broker& broker = context.broker;
+  kafka::MetadataResponse out;
+  const Whereabouts where(context);
+  for (const Whereabouts::Node& n : where.nodes())
+    out.brokers.push_back({n.id, n.host, n.port, n.rack});
+  out.cluster_id = where.cluster_id();
+  out.controller_id = where.controller();
+  // The response borrows their names.
+  std::vector<TopicPtr> topics;
+  if (!wanted) {
+    topics = broker.topics().all();
+    for (const TopicPtr& t : topics)
+      out.topics.push_back(describe(where, *t));
+    return context.reply(out);
+  }
+  for (const MetadataTopic& w : *wanted) {
+    TopicPtr topic = w.id ? broker.topics().find(*w.id) : broker.topics().find(w.name);
+    if (topic) {
+      out.topics.push_back(describe(where, *topic));
+      topics.push_back(std::move(topic));
+      continue;
+    }
+    kafka::MetadataResponse::Topic missing;
+    missing.error_code = w.id ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+    if (const auto problem = problems.find(w.name); problem != problems.end())
+      missing.error_code = problem->second;
+    missing.topic_id = w.id.value_or(Uuid());
+    if (w.id) {
+      missing.name.reset();
+    } else {
+      missing.name = w.name;
+    }
+    out.topics.push_back(std::move(missing));
+  }
+  context.reply(out);
+}
+
+void answer(const Context& context, const std::optional<std::vector<MetadataTopic>>& wanted,
+            const Problems& problems) {
+  when_agreed(context, [context, wanted, problems] { answer_now(context, wanted, problems); });
+}
+
+}  // namespace
+
+void handle(const Context& context, const kafka::ApiVersionsRequest&) {
+  context.reply(api_versions(context.header.api_version));
+}
+
+void answer_unknown_api_versions(const Context& context) {
+  Context in_version_0 = context;
+  in_version_0.header.api_version = 0;
+  kafka::ApiVersionsResponse out;
+  out.error_code = ErrorCode::kUnsupportedVersion;
+  for (const Served& s : served_apis())
+    if (s.key == kafka::ApiKey::kApiVersions)
+      out.api_keys.push_back({static_cast<std::int16_t>(s.key), s.told.first, s.told.last});
+  in_version_0.reply(out);
+}
+
+void handle(const Context& context, const kafka::MetadataRequest& request) {
+  const bool all = !request.topics || (context.header.api_version == 0 && request.topics->empty());
+  if (all) return answer(context, std::nullopt, {});
+  std::vector<MetadataTopic> wanted;
+  std::vector<std::string> missing;
+  for (const auto& t : *request.topics) {
+    MetadataTopic w;
+    w.name = t.name.value_or("");
+    if (!t.name || w.name.empty()) w.id = t.topic_id;
+    if (!w.id && !context.broker.topics().find(w.name)) missing.push_back(w.name);
+    wanted.push_back(std::move(w));
+  }
+  std::map<std::string, ErrorCode> problems;
+  for (const std::string& name : missing)
+    if (!check_topic_name(name)) problems[name] = ErrorCode::kInvalidTopic;
+  std::erase_if(missing, [&](const std::string& name) { return problems.contains(name); });
+  const bool make = request.allow_auto_topic_creation &&
+                    context.broker.settings().flag("auto.create.topics.enable");
+  if (missing.empty() || !make) return answer(context, wanted, problems);
+  context.broker.run_patiently([context, wanted = std::move(wanted), missing = std::move(missing),
+                                problems = std::move(problems)]() mutable {
+    for (const std::string& name : missing) {
+      const auto made = context.broker.create_topic(
+          name, static_cast<std::int32_t>(context.broker.settings().number("num.partitions")),
+          TopicConfig());
+      if (made || made.error().code == Errc::kExists) continue;
+      problems[name] =
+          check_creatable(name) ? kafka::error_code_of(made.error()) : ErrorCode::kInvalidTopic;
+      context.broker.log(fmt::format("topic '{}': {}", name, made.error().message()));
+    }
+    answer(context, wanted, problems);
+  });
+}
+
+void handle(const Context& context, const kafka::DescribeClusterRequest& request) {
+  const Whereabouts where(context);
+  kafka::DescribeClusterResponse out;
+  out.endpoint_type = request.endpoint_type;
+  out.cluster_id = where.cluster_id();
+  out.controller_id = where.controller();
+  if (request.endpoint_type != 1) {
+    out.error_code = ErrorCode::kMismatchedEndpointType;
+    out.error_message = "this is a broker";
+    return context.reply(out);
+  }
+  for (const Whereabouts::Node& n : where.nodes())
+    out.brokers.push_back({n.id, n.host, n.port, n.rack, false});
+  context.reply(out);
+}
+
+}  // namespace spool::broker

@@ -1,0 +1,102 @@
+// What a broker without passwords, quotas and groups of the newer protocols says to those who ask
+// for them: SaslHandshake, SaslAuthenticate, DescribeAcls, CreateAcls, DeleteAcls,
+// DescribeClientQuotas, AlterClientQuotas, DescribeUserScramCredentials, AlterUserScramCredentials,
+// ConsumerGroupHeartbeat, ShareGroupHeartbeat.
+
+#include "broker/handlers/handlers.h"
+
+namespace spool::broker {
+
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr std::string_view kNoAcls = "this broker has no authorizer";
+constexpr std::string_view kNoQuotas = "this broker has no quotas";
+constexpr std::string_view kNoUsers = "this broker keeps no users";
+constexpr std::string_view kClassicOnly =
+    "this broker has groups of the classic protocol only: set group.protocol=classic";
+constexpr std::string_view kNoShareGroups = "this broker has no share groups";
+
+}  // namespace
+
+void handle(const Context& context, const kafka::SaslHandshakeRequest&) {
+  kafka::SaslHandshakeResponse out;
+  out.error_code = ErrorCode::kIllegalSaslState;
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::SaslAuthenticateRequest&) {
+  kafka::SaslAuthenticateResponse out;
+  out.error_code = ErrorCode::kIllegalSaslState;
+  out.error_message = kNoUsers;
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::DescribeAclsRequest&) {
+  kafka::DescribeAclsResponse out;
+  out.error_code = ErrorCode::kSecurityDisabled;
+  out.error_message = kNoAcls;
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::CreateAclsRequest& request) {
+  kafka::CreateAclsResponse out;
+  out.results.assign(request.creations.size(), {ErrorCode::kSecurityDisabled, kNoAcls});
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::DeleteAclsRequest& request) {
+  kafka::DeleteAclsResponse out;
+  out.filter_results.assign(request.filters.size(), {ErrorCode::kSecurityDisabled, kNoAcls, {}});
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::DescribeClientQuotasRequest&) {
+  kafka::DescribeClientQuotasResponse out;
+  out.error_message.reset();
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::AlterClientQuotasRequest& request) {
+  kafka::AlterClientQuotasResponse out;
+  for (const auto& e : request.entries)
+    out.entries.push_back({ErrorCode::kUnsupportedVersion, kNoQuotas, e.entity});
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::DescribeUserScramCredentialsRequest& request) {
+  kafka::DescribeUserScramCredentialsResponse out;
+  out.error_message.reset();
+  if (request.users)
+    for (const auto& u : *request.users)
+      out.results.push_back({u.name, ErrorCode::kResourceNotFound, kNoUsers, {}});
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::AlterUserScramCredentialsRequest& request) {
+  kafka::AlterUserScramCredentialsResponse out;
+  for (const auto& d : request.deletions)
+    out.results.push_back({d.name, ErrorCode::kResourceNotFound, kNoUsers});
+  for (const auto& u : request.upsertions)
+    out.results.push_back({u.name, ErrorCode::kUnsupportedVersion, kNoUsers});
+  context.reply(out);
+}
+
+/// This and the next are offered although they are refused: where they are not, librdkafka looks
+/// for another coordinator for ever, without a word to its user.
+void handle(const Context& context, const kafka::ConsumerGroupHeartbeatRequest&) {
+  kafka::ConsumerGroupHeartbeatResponse out;
+  out.error_code = ErrorCode::kUnsupportedVersion;
+  out.error_message = kClassicOnly;
+  context.reply(out);
+}
+
+void handle(const Context& context, const kafka::ShareGroupHeartbeatRequest&) {
+  kafka::ShareGroupHeartbeatResponse out;
+  out.error_code = ErrorCode::kUnsupportedVersion;
+  out.error_message = kNoShareGroups;
+  context.reply(out);
+}
+
+}  // namespace spool::broker

@@ -1,0 +1,646 @@
+#include "broker/partition/partition.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "log/lookup.h"
+#include "log/records_flaw.h"
+#include "log/state_file.h"
+#include "log/trim.h"
+#include "record/builder.h"
+#include "record/rewriter.h"
+
+namespace spool::broker {
+
+namespace {
+
+using kafka::ErrorCode;
+
+/// What Kafka takes where a topic says nothing.
+constexpr std::int64_t kMessageBytesMax = 1048588;
+constexpr std::size_t kScratchKeep = std::size_t{1} << 20;
+constexpr std::int64_t kTellAgainMs = 10'000;
+
+/// Looks at what the batch holds. Says `takes_long` where that is more than `bytes_max`.
+std::optional<Appended> refuse_records(const BatchView& batch, bool keys,
+                                       Decompressor& decompressor, Buffer& scratch,
+                                       std::size_t bytes_max) {
+  const auto flaw = records_flaw(batch, decompressor, scratch, bytes_max);
+  if (!flaw) {
+    Appended out = refused(ErrorCode::kInvalidRecord, flaw.error().message());
+    out.takes_long = bytes_max < kDecompressedBytesMax;
+    return out;
+  }
+  if (!flaw->empty()) return refused(ErrorCode::kInvalidRecord, *flaw);
+  if (!keys) return std::nullopt;
+  auto records = open_records(batch, decompressor, bytes_max, scratch);
+  if (!records) return refused(ErrorCode::kCorruptMessage, records.error().message());
+  while (const RecordView* r = records->next())
+    if (!r->key)
+      return refused(ErrorCode::kInvalidRecord,
+                     "a record without a key, and the topic is compacted");
+  return std::nullopt;
+}
+
+/// Some clients leave out how new the newest record is: brokers work it out. Where the records do
+/// not read nothing is changed, and whoever looks at them says why.
+void complete_time(MutableBytes batch, BatchHeader& header, Decompressor& decompressor,
+                   Buffer& scratch, std::size_t bytes_max) {
+  if (header.max_timestamp >= header.base_timestamp) return;
+  auto records = open_records({header, batch}, decompressor, bytes_max, scratch);
+  if (!records) return;
+  TimestampMs newest = kNoTimestamp;
+  while (const RecordView* r = records->next())
+    newest = std::max(newest, r->timestamp);
+  if (!records->ok()) return;
+  set_max_timestamp(batch, newest);
+  header.max_timestamp = newest;
+}
+
+}  // namespace
+
+Appended refused(ErrorCode code, std::string message) {
+  Appended out;
+  out.error = code;
+  out.message = std::move(message);
+  return out;
+}
+
+/// A client that tries again finds it open, or another server.
+Appended refused_as_closed() {
+  return refused(ErrorCode::kNotLeaderOrFollower, "the partition was closed");
+}
+
+Partition::Partition(const LogEnv& env, PartitionPlace place, const TopicConfig& config,
+                     net::Workers& workers, Descriptors& descriptors)
+    : env_(env),
+      workers_(workers),
+      descriptors_(descriptors),
+      place_(std::move(place)),
+      config_(config) {}
+
+/// One that another node leads is not opened for clients: they are told to go there.
+bool Partition::is_open() {
+  const std::lock_guard guard(mutex_);
+  return appender_ != nullptr || parked_ || (replicas_ && !replicas_->leads);
+}
+
+bool Partition::takes_appends() {
+  const std::lock_guard guard(mutex_);
+  used_ms_ = steady_ms();
+  return appender_ != nullptr || (replicas_ && !replicas_->leads);
+}
+
+bool Partition::has_log() {
+  const std::lock_guard guard(mutex_);
+  used_ms_ = steady_ms();
+  return appender_ != nullptr;
+}
+
+std::optional<std::int64_t> Partition::files_used_ms() {
+  const std::lock_guard guard(mutex_);
+  if (appender_ || (slices_ && slices_->has_files())) return used_ms_;
+  return std::nullopt;
+}
+
+Result<void> Partition::open() {
+  return descriptors_.open([this]() -> Result<void> {
+    const std::lock_guard one(open_mutex_);
+    if (has_log()) return {};
+    return open_now();
+  });
+}
+
+/// Takes the mutex, and opens a parked log before: whoever looked may have seen it open, and others
+/// needed its descriptors since.
+std::unique_lock<std::mutex> Partition::lock_open() {
+  std::unique_lock guard(mutex_);
+  while (!appender_ && parked_) {
+    guard.unlock();
+    const auto opened = open();
+    guard.lock();
+    if (!opened) break;  // the caller finds it closed
+  }
+  return guard;
+}
+
+/// Where there is no folder there is no record: it is led and followed without files until there is
+/// one, so that a thousand new partitions cost no more than their names.
+Result<void> Partition::open_if_written() {
+  return descriptors_.open([this] { return open_now_if_written(); });
+}
+
+Result<void> Partition::open_now_if_written() {
+  const std::lock_guard one(open_mutex_);
+  PartitionPlace place;
+  {
+    const std::lock_guard guard(mutex_);
+    if (appender_ || parked_) return {};
+    place = place_;
+  }
+  const auto folder = env_.fs.stat(place.dir);
+  if (folder || folder.error().code != Errc::kNotFound || !place.ours) return open_now();
+  const std::lock_guard guard(mutex_);
+  begin_without_files();
+  return {};
+}
+
+/// Needs both mutexes.
+void Partition::begin_without_files() {
+  end_ = Appender::End();
+  on_disk_ = log_start_ = Offset(0);
+  slices_.emplace(env_, place_);
+  producers_.reset();
+  open_.clear();
+  aborted_.clear();
+  if (replicas_) know_end();
+  parked_ = true;
+}
+
+void Partition::park(std::int64_t idle_ms) {
+  const std::unique_lock one(open_mutex_, std::try_to_lock);
+  if (!one) return;
+  std::shared_ptr<Appender> appender;
+  Offset end;
+  bool synced = false;
+  {
+    const std::lock_guard guard(mutex_);
+    if (steady_ms() - used_ms_ < idle_ms) return;
+    if (slices_) slices_->forget();
+    if (!appender_) return;
+    appender = appender_;
+    end = end_.next_offset;
+    synced = end <= on_disk_;
+  }
+  // First, so that who waits for the disk, or asks later, finds all of a parked partition there.
+  if (!synced) synced = appender->sync().has_value();
+  {
+    const std::lock_guard guard(mutex_);
+    if (appender_ != appender) return;
+    if (synced && end_.next_offset != end) return;  // in use again
+    appender_.reset();
+    parked_ = synced;
+    if (synced) on_disk_ = std::max(on_disk_, end);
+  }
+  // Elsewhere: who hears of it may need this partition, or another one.
+  if (replicas_)
+    workers_.run([this, synced, keep = weak_from_this().lock()] { synced_for_followers(synced); });
+  // One that is closed for others may be opened again in a moment.
+  if (!synced || appender->close(Appender::kMuch, idle_ms < kParkMs)) return;
+  const std::lock_guard guard(mutex_);
+  parked_ = false;  // the next open() finds what the disk has
+}
+
+/// Nobody else uses the partition but those who find it closed.
+Result<void> Partition::open_now() {
+  PartitionPlace place;
+  std::optional<Epoch> leads;
+  {
+    const std::lock_guard guard(mutex_);
+    place = place_;
+    // There was no folder to write it down in, see open_if_written().
+    if (parked_ && replicas_ && replicas_->leads) leads = Epoch(replicas_->leads->leader_epoch());
+  }
+  auto appender = std::make_shared<Appender>(env_, place);
+  TRY(appender->open());
+  if (leads) TRY(appender->lead(*leads));
+  const std::lock_guard guard(mutex_);
+  used_ms_ = steady_ms();
+  if (std::exchange(parked_, false) && appender->end().next_offset == end_.next_offset) {
+    end_ = appender->end();
+    appender_ = std::move(appender);
+    if (replicas_) know_end();
+    return {};
+  }
+  // What the one before has appended meanwhile belongs to the log too.
+  if (appender_) TRY(appender->open());
+  end_ = appender->end();
+  on_disk_ = Offset(0);
+  slices_.emplace(env_, place_);
+  TRY(look_at_start());
+  if (replicas_) know_end();
+  producers_.reset();
+  open_.clear();
+  aborted_.clear();
+  TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
+  if (!state || !state->plain) TRY(load_producers());
+  appender_ = std::move(appender);
+  return {};
+}
+
+Result<void> Partition::look_at_start() {
+  TRY_ASSIGN(const PartitionView view, view_partition(env_, place_));
+  log_start_ = view.log_start;
+  std::erase_if(aborted_, [&](const AbortedEntry& e) { return e.last < log_start_; });
+  return {};
+}
+
+std::optional<Appended> Partition::refuse(const BatchView& batch, Rules rules,
+                                          std::optional<std::int64_t> look_bytes_max) {
+  const BatchHeader& h = batch.header;
+  const std::int64_t bytes_max =
+      config_.max_message_bytes().value_or(rules == Rules::kLocal ? h.size() : kMessageBytesMax);
+  if (h.size() > bytes_max)
+    return refused(
+        ErrorCode::kMessageTooLarge,
+        fmt::format("a batch of {} bytes, and max.message.bytes is {}", h.size(), bytes_max));
+  if (replicas_ && h.size() > kReplicaBatchBytesMax)
+    return refused(ErrorCode::kMessageTooLarge,
+                   fmt::format("a batch of {} bytes, and the nodes of a cluster give each other {} "
+                               "at most",
+                               h.size(), kReplicaBatchBytesMax));
+  if (h.control()) return refused(ErrorCode::kInvalidRecord, "clients write no control batches");
+  if (h.transactional() && h.producer_id < 0)
+    return refused(ErrorCode::kInvalidRecord, "a transaction without a producer id");
+  if (h.producer_id >= 0 && (h.producer_epoch < 0 || h.base_sequence < 0))
+    return refused(ErrorCode::kInvalidRecord, "a producer id without epoch and sequence");
+  if (h.count == 0 || h.count != h.last_offset_delta + 1)
+    return refused(ErrorCode::kInvalidRecord, "a batch whose offsets have gaps");
+  if (rules == Rules::kClients)
+    if (auto no = refuse_time(h)) return no;
+  if (!look_bytes_max) return std::nullopt;
+  if (rules == Rules::kClients && repacked(h)) {
+    Appended out = refused(ErrorCode::kInvalidRecord, "its records are to be packed anew");
+    out.takes_long = true;
+    return out;
+  }
+  const bool keys = rules == Rules::kClients && config_.compacts();
+  return refuse_records(batch, keys, decompressor_, scratch_,
+                        static_cast<std::size_t>(*look_bytes_max));
+}
+
+/// How the topic's records are to be packed, where these are not.
+std::optional<Codec> Partition::repacked(const BatchHeader& header) const {
+  const std::optional<Codec> codec = config_.compression_type();
+  return codec && *codec != header.codec() ? codec : std::nullopt;
+}
+
+std::optional<Appended> Partition::judge(MutableBytes records, Rules rules,
+                                         Buffer& repacked) const {
+  BatchView batch{BatchHeader::decode(records.data()), records};
+  bool keys = false;
+  std::optional<Codec> codec;
+  int level = 0;
+  if (rules == Rules::kClients) {
+    const std::lock_guard guard(mutex_);
+    keys = config_.compacts();
+    codec = this->repacked(batch.header);
+    if (codec) level = config_.compression_level(*codec);
+  }
+  {
+    Decompressor decompressor;
+    Buffer scratch;
+    if (rules == Rules::kClients)
+      complete_time(records, batch.header, decompressor, scratch, kDecompressedBytesMax);
+    auto no = refuse_records(batch, keys, decompressor, scratch, kDecompressedBytesMax);
+    if (no || !codec) return no;
+  }
+  if (const auto done = repack(batch, *codec, level, kDecompressedBytesMax, repacked); !done)
+    return refused(kafka::error_code_of(done.error()), done.error().message());
+  return std::nullopt;
+}
+
+std::optional<Appended> Partition::refuse_time(const BatchHeader& header) const {
+  if (config_.log_append_time()) return std::nullopt;
+  const std::int64_t now = env_.clock.now().value();
+  const std::int64_t before = config_.message_timestamp_before_max_ms();
+  const std::int64_t after = config_.message_timestamp_after_max_ms();
+  const std::int64_t newest = header.max_timestamp.value();
+  if (newest < 0 || (newest - now <= after && (now <= before || newest >= now - before)))
+    return std::nullopt;
+  return refused(ErrorCode::kInvalidTimestamp,
+                 fmt::format("timestamp {} is outside of what "
+                             "message.timestamp.{}.max.ms allows",
+                             newest, newest > now ? "after" : "before"));
+}
+
+/// The batch is the last one in the log, which ended at `before`.
+void Partition::note_placed(const BatchView& placed, const Appender::End& before) {
+  end_ = appender_->end();
+  if (replicas_) {
+    replicas_->ends.push_back(end_);
+    if (replicas_->leads) replicas_->leads->appended(end_.next_offset);
+  }
+  const bool rolled = end_.segment != before.segment;
+  if (rolled && producers_) save_snapshot(before.segment);
+  if (placed.header.producer_id >= 0)
+    note_producer(placed, {end_.segment, rolled ? 0 : before.position, placed.header.base_offset,
+                           end_.epoch});
+  if (!rolled) return;
+  slices_->forget();
+  (void)look_at_start();  // it stays where it was; the next segment looks again
+}
+
+/// Appends what was judged; needs the mutex.
+Appended Partition::place(MutableBytes batch) {
+  Appended out;
+  const Appender::End before = end_;
+  if (replicas_) appender_->agree(replicas_->high.next_offset);
+  const auto done = appender_->append(batch);
+  if (!done) {
+    const ErrorCode code = kafka::error_code_of(done.error());
+    // Clients try again and again, and what their users see is a timeout.
+    if (const std::int64_t now = steady_ms(); now >= tell_again_ms_) {
+      tell_again_ms_ = now + kTellAgainMs;
+      env_.notice(place_.name() + ": cannot append: " + done.error().message());
+    }
+    return refused(code == ErrorCode::kUnknownServerError ? ErrorCode::kKafkaStorageError : code,
+                   done.error().message());
+  }
+  const BatchView placed{BatchHeader::decode(batch.data()), batch};
+  note_placed(placed, before);
+  out.base = done->base;
+  out.upto = done->last + 1;
+  out.log_start = log_start_;
+  out.epoch = placed.header.leader_epoch;
+  if (placed.header.append_time()) out.append_time_ms = placed.header.max_timestamp.value();
+  return out;
+}
+
+Appended Partition::appended() {
+  const std::lock_guard guard(mutex_);
+  if (!appender_ && !parked_) return refused_as_closed();
+  Appended out;
+  out.log_start = log_start_;
+  out.upto = end_.next_offset;
+  out.epoch = end_.epoch;
+  return out;
+}
+
+Appended Partition::append(MutableBytes records, Rules rules,
+                           std::optional<std::int64_t> look_bytes_max) {
+  Appended out;
+  {
+    const std::unique_lock guard = look_bytes_max ? std::unique_lock(mutex_) : lock_open();
+    if ((!appender_ && !parked_) || (replicas_ && !replicas_->leads)) return refused_as_closed();
+    BatchView view;
+    const BatchState state = check_batch(records, view.header);
+    view.bytes = records;
+    if (state != BatchState::kWhole)
+      return refused(ErrorCode::kCorruptMessage, "the records are no whole batch of version 2");
+    if (view.header.size() != static_cast<std::int64_t>(records.size()))
+      return refused(ErrorCode::kInvalidRecord, "more than one batch for a partition");
+    scratch_.clear();
+    if (rules == Rules::kClients && look_bytes_max)
+      complete_time(records, view.header, decompressor_, scratch_,
+                    static_cast<std::size_t>(*look_bytes_max));
+    auto no = refuse(view, rules, look_bytes_max);
+    const auto unpacked = static_cast<std::int64_t>(scratch_.size());
+    scratch_.shrink(kScratchKeep);  // also of a batch that was too much
+    if (!no && !appender_) {
+      no = refused_as_closed();
+      no->takes_long = true;
+    }
+    if (!no) no = judge_producer(view.header);
+    if (!no) no = judge_transaction(view.header);
+    out = no ? std::move(*no) : place(records);
+    out.unpacked_bytes = unpacked;
+  }
+  appended_or_not(out.error);
+  return out;
+}
+
+Appended Partition::append_own(MutableBytes batch) {
+  Appended out;
+  {
+    const std::unique_lock guard = lock_open();
+    if (!appender_ || (replicas_ && !replicas_->leads)) return refused_as_closed();
+    out = place(batch);
+  }
+  appended_or_not(out.error);
+  return out;
+}
+
+/// With nothing held, as what follows.
+void Partition::appended_or_not(ErrorCode error) {
+  if (replicas_ && error == ErrorCode::kKafkaStorageError) return hand_over();
+  if (error == ErrorCode::kNone) wake();
+}
+
+/// There is more than before.
+void Partition::wake() {
+  if (replicas_) return longer();  // clients see it when all in sync have it
+  wake_clients();
+}
+
+void Partition::wake_clients() {
+  std::vector<std::weak_ptr<std::function<void()>>> waiting;
+  {
+    const std::lock_guard guard(mutex_);
+    waiting.swap(waiting_);
+  }
+  for (const auto& w : waiting)
+    if (const auto tell = w.lock()) (*tell)();
+}
+
+void Partition::when_on_disk(Offset upto, std::function<void(bool ok)> done, Epoch epoch) {
+  {
+    const std::lock_guard guard(mutex_);
+    const bool gone =
+        replicas_ && epoch >= Epoch(0) && upto > log_start_ &&
+        (upto > end_.next_offset || cluster::epoch_before(replicas_->epochs, upto) != epoch);
+    if (gone) {
+      workers_.run([done = std::move(done)] { done(false); });
+      return;
+    }
+    if (replicas_ && replicas_->leads && upto > replicas_->high.next_offset) {
+      replicas_->promises.push_back({upto, std::move(done)});
+      return;
+    }
+    if (replicas_) {
+      workers_.run([done = std::move(done), ok = replicas_->leads.has_value()] { done(ok); });
+      return;
+    }
+  }
+  wait_for_disk(upto, std::move(done));
+}
+
+void Partition::wait_for_disk(Offset upto, std::function<void(bool ok)> done) {
+  {
+    const std::lock_guard guard(mutex_);
+    if (upto <= on_disk_ && (appender_ || parked_)) {
+      workers_.run([done = std::move(done)] { done(true); });
+      return;
+    }
+    acks_.push_back({upto, std::move(done)});
+    if (std::exchange(syncing_, true)) return;
+  }
+  // Without the mutex, for which the worker would wait at once.
+  workers_.run([this, keep = weak_from_this().lock()] { sync_all(); });
+}
+
+/// Syncs as long as somebody waits for it: what comes during one sync shares the next.
+void Partition::sync_all() {
+  for (;;) {
+    std::shared_ptr<Appender> appender;
+    Offset end;
+    bool parked = false;
+    bool lost = false;
+    {
+      const std::lock_guard guard(mutex_);
+      if (acks_.empty()) {
+        syncing_ = false;
+        return;
+      }
+      appender = appender_;
+      parked = !appender && parked_;
+      end = end_.next_offset;
+      // A sync failed since it was appended, and the log that was opened then has less.
+      lost = std::ranges::any_of(acks_, [&](const Ack& a) { return a.upto > end; });
+    }
+    const bool ok = !lost && (parked || (appender && appender->sync()));
+    std::deque<Ack> acks;
+    {
+      const std::lock_guard guard(mutex_);
+      if (ok) {
+        on_disk_ = std::max(on_disk_, end);
+        const auto later = std::stable_partition(acks_.begin(), acks_.end(),
+                                                 [&](const Ack& a) { return a.upto <= end; });
+        acks.assign(std::make_move_iterator(acks_.begin()), std::make_move_iterator(later));
+        acks_.erase(acks_.begin(), later);
+      } else {
+        acks.swap(acks_);
+        if (appender_ == appender && !lost) appender_.reset();
+      }
+    }
+    for (Ack& a : acks)
+      a.done(ok);
+  }
+}
+
+Bounds Partition::bounds() {
+  const std::lock_guard guard(mutex_);
+  return {log_start_, stable().next_offset, shown().next_offset,
+          replicas_ ? Epoch(replicas_->state.leader_epoch) : end_.epoch};
+}
+
+Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_first,
+                              bool committed) {
+  const std::lock_guard guard(mutex_);
+  if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
+  if (offset < log_start_ || offset > end_.next_offset)
+    return fail(Errc::kOutOfRange, fmt::format("offset {} is outside of {} to {}", offset.value(),
+                                               log_start_.value(), end_.next_offset.value()));
+  const Appender::End& end = committed ? stable() : shown();
+  if (offset < end.next_offset) used_ms_ = steady_ms();
+  auto slice = slices_->find(offset, bytes_max, whole_first, end);
+  if (!slice && slice.error().code == Errc::kNotFound) {
+    slices_->forget();
+    TRY(look_at_start());
+    if (offset < log_start_) return fail(Errc::kOutOfRange, "the segment has expired");
+    slice = slices_->find(offset, bytes_max, whole_first, end);
+  }
+  if (slices_->has_files() && descriptors_.few()) slices_->forget();
+  return slice;
+}
+
+void Partition::when_more(Offset seen, const std::shared_ptr<std::function<void()>>& tell) {
+  {
+    const std::lock_guard guard(mutex_);
+    if (shown().next_offset <= seen) {
+      std::erase_if(waiting_, [](const auto& w) { return w.expired(); });
+      waiting_.push_back(tell);
+      return;
+    }
+  }
+  (*tell)();
+}
+
+Result<Offset> Partition::trim(std::optional<Offset> target) {
+  const std::lock_guard one(open_mutex_);
+  if (!has_log()) TRY(open_now());
+  PartitionPlace place;
+  {
+    const std::lock_guard guard(mutex_);
+    // As without a server, and at Kafka's: also what is in an open transaction can go.
+    const Offset limit = shown().next_offset;
+    if (!target) target = limit;
+    if (*target < Offset(0) || *target > limit)
+      return fail(Errc::kOutOfRange,
+                  fmt::format("offset {} is outside of {} to {}", target->value(),
+                              log_start_.value(), limit.value()));
+    place = place_;
+  }
+  TRY(trim_partition(env_, place, *target, TrimBelowStart::kNothing));
+  const Result<Offset> start = trimmed();
+  if (replicas_) longer();  // followers hear of the new start
+  return start;
+}
+
+/// The log starts elsewhere now.
+Result<Offset> Partition::trimmed() {
+  const std::lock_guard guard(mutex_);
+  if (!appender_) return fail(Errc::kIo, place_.name() + " was closed");
+  TRY(appender_->open());  // the segment that it appends to may be a new one
+  end_ = appender_->end();
+  slices_->forget();
+  TRY(look_at_start());
+  if (replicas_) know_end();
+  find_open();
+  // Nothing is left that says who wrote it.
+  if (producers_ && end_.segment == end_.next_offset) save_snapshot(end_.segment);
+  return log_start_;
+}
+
+Result<void> Partition::end_segment() {
+  const std::lock_guard one(open_mutex_);
+  if (!has_log()) TRY(open_now());
+  const std::lock_guard guard(mutex_);
+  if (!appender_) return fail(Errc::kIo, place_.name() + " was closed");
+  if (replicas_) appender_->agree(replicas_->high.next_offset);
+  TRY(appender_->end_segment());
+  const Offset ended = end_.segment;
+  end_ = appender_->end();
+  if (end_.segment != ended && producers_) save_snapshot(ended);
+  if (replicas_) know_end();
+  slices_->forget();
+  return {};
+}
+
+void Partition::follow_end() {
+  if (!is_open()) return;  // who reads it next finds the end
+  {
+    const std::lock_guard one(open_mutex_);
+    if (!open_now()) return;  // it is as it was; the next append says why
+  }
+  wake();
+}
+
+void Partition::look_again() {
+  const std::lock_guard guard(mutex_);
+  if (!slices_) return;
+  slices_->forget();
+  (void)look_at_start();
+  find_open();
+}
+
+void Partition::configure(PartitionPlace place, const TopicConfig& config) {
+  const std::lock_guard one(open_mutex_);
+  {
+    const std::lock_guard guard(mutex_);
+    place_ = std::move(place);
+    place_.replicated = replicas_ != nullptr;
+    config_ = config;
+    if (!appender_) return;
+  }
+  (void)open_now();  // else the one that was open goes on under the configs before
+}
+
+Result<void> Partition::close() {
+  const std::lock_guard one(open_mutex_);
+  std::shared_ptr<Appender> appender;
+  {
+    const std::lock_guard guard(mutex_);
+    appender = std::exchange(appender_, nullptr);
+    parked_ = false;
+  }
+  wake_clients();
+  if (!appender) return {};
+  TRY(appender->sync());
+  return appender->close();
+}
+
+}  // namespace spool::broker

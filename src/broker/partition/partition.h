@@ -1,0 +1,337 @@
+#pragma once
+/// One partition as a server has it: appends in one place, tells who waits for records or for the
+/// disk, and finds the bytes that a fetch gets. The server has the directory alone, so that nobody
+/// else appends.
+///
+/// States: closed -> open, by open(), which may take long (recovery); after a failed sync closed
+/// again: what the disk lost is gone from the log then, and the next open() finds what is left. One
+/// that nobody uses is parked, and where descriptors are few any one, at any time: it has no files
+/// open, all of it is on disk, and it is read without being opened again; who appends opens it. So
+/// is one of several replicas that was never written to: it has no folder yet.
+///
+/// Where other nodes have the partition too, one of them leads: only it takes appends, what clients
+/// see ends at the high watermark, and "on disk" means on the disks of all in sync.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/metrics.h"
+#include "broker/partition/descriptors.h"
+#include "broker/partition/replication.h"
+#include "kafka/errors.h"
+#include "log/admissions.h"
+#include "log/appender.h"
+#include "log/producer_replay.h"
+#include "log/producers.h"
+#include "log/slices.h"
+#include "net/workers.h"
+#include "record/compress.h"
+#include "record/marker.h"
+#include "store/topic_config.h"
+
+namespace spool::broker {
+
+/// What a client is told of a batch.
+struct Appended {
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;
+  std::string message;  ///< where there is an error
+  Offset base{-1};
+  std::int64_t append_time_ms = -1;  ///< with log append time
+  Offset log_start{-1};
+  Offset upto{0};   ///< what has to be on disk for acks=all
+  Epoch epoch{-1};  ///< the leader epoch that it was appended under
+  /// With INVALID_TXN_STATE: the producer was not admitted to this partition, and may be yet.
+  bool not_admitted = false;
+  /// It gives more than was asked for when it is decompressed, is to be packed in another way, or
+  /// the partition is parked: judge() and append it where nobody waits.
+  bool takes_long = false;
+  std::int64_t unpacked_bytes = 0;  ///< what was decompressed to look at it
+};
+
+/// What a batch has to fit.
+enum class Rules : std::uint8_t {
+  kClients,  ///< all that Kafka's brokers ask of their clients
+  kLocal,    ///< what a local command asks of itself: the topic's own max.message.bytes
+};
+
+/// One that was not stored.
+[[nodiscard]] Appended refused(kafka::ErrorCode code, std::string message);
+[[nodiscard]] Appended refused_as_closed();
+
+/// Offsets of a partition, as of one moment.
+struct Bounds {
+  Offset start;
+  Offset stable;  ///< the last stable offset
+  Offset end;     ///< the high watermark: of the log, where no other node has it
+  Epoch epoch;
+};
+
+/// Thread-safe.
+class Partition : public std::enable_shared_from_this<Partition> {
+ public:
+  Partition(const LogEnv& env, PartitionPlace place, const TopicConfig& config,
+            net::Workers& workers, Descriptors& descriptors);
+
+  [[nodiscard]] PartitionPlace place() const {
+    const std::lock_guard guard(mutex_);
+    return place_;
+  }
+  [[nodiscard]] Traffic& traffic() { return traffic_; }
+
+  /// Can be read, and tells its bounds.
+  [[nodiscard]] bool is_open();
+  /// Can be appended to at once.
+  [[nodiscard]] bool takes_appends();
+  /// Has files open.
+  [[nodiscard]] bool has_log();
+  /// When the files that it has open were used last, by steady_ms(); nullopt: there are none.
+  [[nodiscard]] std::optional<std::int64_t> files_used_ms();
+  /// Recovers what was not closed well. May take long, and waits for another call of it.
+  [[nodiscard]] Result<void> open();
+  /// As open(), for who only reads: one that was never written to gets no folder.
+  [[nodiscard]] Result<void> open_if_written();
+
+  /// What a produce request holds for this partition. The offsets are written into `records`.
+  /// So much may be decompressed for a request while others wait: a few milliseconds.
+  static constexpr std::int64_t kQuickBytesMax = std::int64_t{4} << 20;
+  /// `look_bytes_max`: the most to decompress; nullopt: judge() has looked at the records, and this
+  /// may take long.
+  [[nodiscard]] Appended append(MutableBytes records, Rules rules = Rules::kClients,
+                                std::optional<std::int64_t> look_bytes_max = kQuickBytesMax);
+  /// What is wrong with the records of a batch that append() has no time for. Takes long, up to
+  /// kDecompressedBytesMax of memory, and no lock. `repacked` is what to append instead where the
+  /// topic's compression.type says so; else it stays empty.
+  [[nodiscard]] std::optional<Appended> judge(MutableBytes records, Rules rules,
+                                              Buffer& repacked) const;
+  /// All that is there, for who asks whether it is on disk.
+  [[nodiscard]] Appended appended();
+  /// As append(), of a batch that the server has made itself.
+  [[nodiscard]] Appended append_own(MutableBytes batch);
+
+  /// Takes transactional batches of the producer in this epoch, until its next marker.
+  void admit(std::int64_t producer_id, std::int16_t epoch);
+  /// Before the producer's coordinator is asked, and with what it says; see log/admissions.h.
+  [[nodiscard]] std::uint64_t begin_admission(std::int64_t producer_id);
+  void end_admission(std::uint64_t question, std::int16_t epoch, bool yes);
+  /// Appends the marker, which readers see on return. INVALID_PRODUCER_EPOCH when the producer has
+  /// a newer epoch: then there is nothing to end.
+  [[nodiscard]] Appended end_transaction(const TxnMarker& marker);
+  /// What is known of each producer, by its id.
+  [[nodiscard]] Result<std::map<std::int64_t, ProducerEntry>> producers();
+
+  /// `done` hears, from a worker, when all below `upto` is on disk, or that it will not be.
+  /// `epoch`: of the last record of these; where another one has its offset now, that one does not
+  /// count.
+  void when_on_disk(Offset upto, std::function<void(bool ok)> done, Epoch epoch = Epoch(-1));
+
+  [[nodiscard]] Bounds bounds();
+  /// Has looked at its log. One that follows, or waits for a leader, may be open without that.
+  [[nodiscard]] bool knows_log() const {
+    const std::lock_guard guard(mutex_);
+    return appender_ != nullptr || parked_;
+  }
+  /// Of all that is in the log, whether clients see it or not.
+  [[nodiscard]] Offset log_end() const {
+    const std::lock_guard guard(mutex_);
+    return end_.next_offset;
+  }
+  /// From `offset` on, at most up to the last stable offset with `committed`. Errc::kOutOfRange.
+  [[nodiscard]] Result<Slice> read(Offset offset, std::int64_t bytes_max, bool whole_first,
+                                   bool committed);
+  /// Aborted transactions that a reader of [from, to) must know of.
+  [[nodiscard]] std::vector<AbortedEntry> aborted(Offset from, Offset to);
+
+  /// `tell` is called once, from the thread that appends, when there is more than at `seen`; at
+  /// once where there is already. What is forgotten meanwhile costs nothing.
+  void when_more(Offset seen, const std::shared_ptr<std::function<void()>>& tell);
+
+  /// Has those who wait for more look again.
+  void wake_clients();
+
+  static constexpr std::int64_t kParkMs = 60'000;
+  /// Closes the files where nobody has used them for so long, nor is opening or trimming the
+  /// partition. Waits for the disk.
+  void park(std::int64_t idle_ms = kParkMs);
+
+  /// Records below `target` are gone, on return durably so; those of an open transaction and behind
+  /// it stay. No target: all that may go. Gives the log start. Errc::kOutOfRange. Waits for the
+  /// disk.
+  [[nodiscard]] Result<Offset> trim(std::optional<Offset> target);
+
+  /// Ends the segment that is appended to: what is in it can be removed or compacted then. Waits
+  /// for the disk.
+  [[nodiscard]] Result<void> end_segment();
+
+  /// Whether segments that take no more may be removed or compacted: not while other replicas may
+  /// still have a say in them.
+  [[nodiscard]] bool may_be_cleaned();
+  /// Up to where they have none, for expire().
+  [[nodiscard]] Offset agreed();
+  /// After the log start was moved, or segments were replaced.
+  void look_again();
+  /// The server has appended with another appender: readers are told. Waits for the disk.
+  void follow_end();
+  /// The topic's configs are other ones now: the next append opens the log with them.
+  void configure(PartitionPlace place, const TopicConfig& config);
+  /// Syncs what was appended, and renews the recovery point. Who waits for records is told.
+  [[nodiscard]] Result<void> close();
+
+  // Of a partition that other nodes have too; partition_replicas.cc.
+
+  /// Nothing is taken or told from now on, until lead(). Before anything else.
+  /// `lost`, from any thread: the disk lost what this node led with, so that another one has to.
+  void replicate(NodeId me, std::function<void()> lost);
+  /// What the disk says of the high watermark. Before it is opened.
+  void know_high(Offset high);
+  /// What it is to say.
+  [[nodiscard]] Offset high_for_disk();
+  /// For the controller, where nobody leads. May take long: opens the log.
+  [[nodiscard]] Result<cluster::LogTold> tell_log();
+  /// This node leads as `state` says, or goes on leading. May take long: opens the log.
+  [[nodiscard]] Result<void> lead(const cluster::PartitionState& state, std::int32_t min_isr);
+  /// Another one leads, or nobody. Who waits for a promise hears that there is none. Opens the log.
+  [[nodiscard]] Result<void> follow(const cluster::PartitionState& state);
+  /// Other nodes have the partition now: closes it, and calls `remove` for its files; false where
+  /// it has come back meanwhile. Gives what that gives.
+  [[nodiscard]] Result<bool> drop(const std::function<Result<bool>()>& remove);
+  /// A leader that may have been replaced tells and takes nothing, until it is sure again.
+  void suspend(bool suspended);
+  enum class Standing : std::uint8_t {
+    kLeads,     ///< always, where no other node has the partition
+    kSettling,  ///< leads, and cannot tell yet up to where clients have seen
+    kElsewhere,
+  };
+  [[nodiscard]] Standing standing();
+  /// What is to be said of the partition to a client that is wrong here.
+  [[nodiscard]] cluster::PartitionState replicas();
+  /// Where the log ends, if this node leads and clients do not see all of it yet.
+  [[nodiscard]] std::optional<Offset> unseen();
+  /// Whether acks=all can be promised.
+  [[nodiscard]] bool enough_in_sync();
+  /// The ISR whose replication window an append counts against. Empty if there is no follower to
+  /// wait for, or if the high watermark cannot advance because the ISR is too small.
+  [[nodiscard]] cluster::ReplicationWindows::Isr window_isr();
+  /// Keeps `reservation` until the high watermark reaches `upto` or can no longer advance.
+  void hold_until_replicated(Offset upto, cluster::ReplicationWindows::Reservation reservation);
+  /// Whether no follower in sync has records below `start` any more, as far as this leader knows.
+  [[nodiscard]] bool trimmed_everywhere(Offset start);
+
+  /// For followers: what to ask the leader next. nullopt where there is nothing yet: then `later`,
+  /// from any thread, hears when to come again, at once or not so soon.
+  [[nodiscard]] std::optional<ReplicaAsk> ask(std::function<void(bool soon)> later);
+  /// The leader's answer to that. `done`, from any thread, when what was taken is on disk: then it
+  /// is time to ask again, or not so soon.
+  void take(const ReplicaAsk& asked, const ReplicaNews& news, std::function<void(bool soon)> done);
+
+  /// For the leader: what a follower is told, up to `bytes_max` of records.
+  [[nodiscard]] ReplicaNews tell(NodeId follower, std::int64_t life, const ReplicaAsk& asked,
+                                 std::int64_t bytes_max, std::int64_t now_ms);
+  /// `tell` is called once when the log ends behind `seen`, or the partition changes; at once where
+  /// it does already.
+  void when_longer(Offset seen, const std::shared_ptr<std::function<void()>>& tell);
+  [[nodiscard]] std::optional<cluster::IsrProposal> propose(
+      std::int64_t lag_ms, std::int64_t now_ms, const std::function<bool(NodeId)>& may_join);
+  void answered(const cluster::IsrProposal& proposal, cluster::LeaderState::Answer answer,
+                std::int64_t now_ms);
+
+ private:
+  struct Ack {
+    Offset upto;
+    std::function<void(bool ok)> done;
+  };
+  /// Of who has written with a producer id.
+  struct Known {
+    Producers recent;
+    ProducerReplay replay;
+  };
+  [[nodiscard]] Result<void> open_now();
+  [[nodiscard]] Result<void> open_now_if_written();
+  [[nodiscard]] std::unique_lock<std::mutex> lock_open();
+  void begin_without_files();
+  [[nodiscard]] Result<void> load_producers();
+  [[nodiscard]] Result<void> look_at_start();
+  [[nodiscard]] std::optional<Appended> refuse(const BatchView& batch, Rules rules,
+                                               std::optional<std::int64_t> look_bytes_max);
+  [[nodiscard]] std::optional<Appended> refuse_time(const BatchHeader& header) const;
+  [[nodiscard]] std::optional<Codec> repacked(const BatchHeader& header) const;
+  [[nodiscard]] std::optional<Appended> judge_producer(const BatchHeader& header);
+  [[nodiscard]] std::optional<Appended> judge_transaction(const BatchHeader& header);
+  [[nodiscard]] Appended place(MutableBytes batch);
+  void note_placed(const BatchView& placed, const Appender::End& before);
+  void note_producer(const BatchView& placed, const Appender::End& begin);
+  void find_open();
+  [[nodiscard]] Result<Offset> load_snapshot(Known& known, const PartitionFiles& files);
+  [[nodiscard]] Result<void> mend_aborted(const PartitionFiles& files, Offset from);
+  void save_snapshot(Offset ended_segment);
+  void forget_producers();
+  void save_aborted(const AbortedEntry& entry);
+  void appended_or_not(kafka::ErrorCode error);
+  void wake();
+  void hand_over();
+  [[nodiscard]] Result<Offset> trimmed();
+  /// What clients see ends here.
+  [[nodiscard]] const Appender::End& shown() const { return replicas_ ? replicas_->high : end_; }
+  [[nodiscard]] const Appender::End& stable() const {
+    const Appender::End& end = shown();
+    if (open_.empty() || open_.begin()->second.next_offset >= end.next_offset) return end;
+    return open_.begin()->second;
+  }
+  void wait_for_disk(Offset upto, std::function<void(bool ok)> done);
+  void follow_on_disk(Offset upto, std::function<void(bool ok)> done);
+  void sync_all();
+
+  using Later = std::vector<std::function<void()>>;
+  [[nodiscard]] bool lead_on(const cluster::PartitionState& state, std::int32_t min_isr);
+  void know_end();
+  [[nodiscard]] Appender::End end_at(Offset offset);
+  void raise_high(Offset high, Later& later);
+  void sync_for_followers();
+  void synced_for_followers(bool ok);
+  void longer();
+  void fail_promises();
+  [[nodiscard]] bool follows();
+  [[nodiscard]] Result<void> cut(Offset end);
+  [[nodiscard]] Result<void> begin_anew(Offset start, bool expired);
+  [[nodiscard]] Result<void> look_at_cut();
+  [[nodiscard]] Result<void> take_batches(Bytes batches);
+
+  const LogEnv& env_;
+  net::Workers& workers_;
+  Descriptors& descriptors_;
+  Traffic traffic_;
+  std::mutex open_mutex_;     ///< taken before mutex_, for an open()
+  mutable std::mutex mutex_;  ///< guards all below
+  PartitionPlace place_;
+  TopicConfig config_;
+  std::shared_ptr<Appender> appender_;  ///< empty: closed, or parked
+  bool parked_ = false;
+  std::int64_t used_ms_ = 0;  ///< when files were used last, of a clock that never steps
+  std::optional<Slices> slices_;
+  Appender::End end_;
+  Offset log_start_;
+  /// Where transactions without an end begin; read_committed reads up to the first.
+  std::map<Offset, Appender::End> open_;
+  std::vector<AbortedEntry> aborted_;  ///< ascending by their ends
+  bool aborted_saved_ = true;          ///< all of them are in the files beside the segments
+  std::optional<Known> producers_;     ///< read from the log when one writes
+  std::size_t producers_max_ = 0;      ///< when so many are known, old ones are looked for
+  Admissions admitted_;
+  std::int64_t tell_again_ms_ = 0;       ///< not before is another failed append told
+  std::int64_t hand_over_again_ms_ = 0;  ///< nor is the partition given up for one: all may fail
+  Decompressor decompressor_;
+  Buffer scratch_;
+  Offset on_disk_;
+  bool syncing_ = false;
+  std::deque<Ack> acks_;
+  std::vector<std::weak_ptr<std::function<void()>>> waiting_;
+  std::unique_ptr<Replication> replicas_;  ///< empty: no other node has it
+};
+
+}  // namespace spool::broker

@@ -1,0 +1,607 @@
+// A partition that other nodes have too: leading it, following another leader, and the high
+// watermark that both keep.
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "broker/partition/partition.h"
+#include "log/recover.h"
+
+namespace spool::broker {
+
+namespace {
+
+using cluster::LeaderState;
+using cluster::PartitionState;
+using kafka::ErrorCode;
+
+constexpr std::int64_t kHandOverAgainMs = 30'000;
+
+/// With nothing held.
+void run_all(const std::vector<std::function<void()>>& calls) {
+  for (const auto& call : calls)
+    call();
+}
+
+}  // namespace
+
+void Partition::replicate(NodeId me, std::function<void()> lost) {
+  const std::lock_guard guard(mutex_);
+  place_.replicated = true;
+  if (!replicas_) replicas_ = std::make_unique<Replication>(me, std::move(lost));
+}
+
+/// The log was opened, or its files are other ones. Where batches end that were there before is not
+/// known, so that the high watermark passes all of them at once: before that no leader is settled.
+void Partition::know_end() {
+  Replication& r = *replicas_;
+  if (auto epochs = read_epochs(env_.fs, place_.dir)) r.epochs = std::move(*epochs);
+  if (r.high.next_offset < log_start_) r.high = {log_start_, 0, log_start_, end_.epoch};
+  // Once: behind a log that was lost or cut other records may come than those that were there.
+  if (!std::exchange(r.knows_high, true) && r.high.next_offset < r.high_on_disk)
+    r.high = end_at(r.high_on_disk);
+  if (r.high.next_offset >= end_.next_offset) {
+    r.high = end_;
+    r.ends.clear();
+  } else if (r.ends.empty() || r.ends.back().next_offset != end_.next_offset) {
+    r.ends = {end_};
+  }
+}
+
+/// Needs the mutex. As an end, `offset` or, where no batch begins there, what is before it. Where
+/// the log does not read the old high watermark stays: it is a lower bound.
+Appender::End Partition::end_at(Offset offset) {
+  if (offset >= end_.next_offset) return end_;
+  const auto slice = slices_->find(offset, 0, true, end_);
+  std::array<std::byte, kBatchHeaderBytes> raw{};
+  if (!slice || !slice->file) return replicas_->high;
+  const auto got = slice->file->read_at(raw, slice->position);
+  if (!got || *got < raw.size()) return replicas_->high;
+  const Offset next = std::min(offset, BatchHeader::decode(raw.data()).base_offset);
+  if (next <= replicas_->high.next_offset) return replicas_->high;
+  return {slice->segment, slice->position, next, end_.epoch};
+}
+
+void Partition::know_high(Offset high) {
+  const std::lock_guard guard(mutex_);
+  replicas_->high_on_disk = high;
+}
+
+Offset Partition::high_for_disk() {
+  const std::lock_guard guard(mutex_);
+  Replication& r = *replicas_;
+  const bool has_all = r.leads || (r.follows && cluster::contains(r.state.isr, r.me));
+  r.high_on_disk = has_all ? r.high.next_offset : std::max(r.high_on_disk, r.high.next_offset);
+  return r.high_on_disk;
+}
+
+Result<cluster::LogTold> Partition::tell_log() {
+  TRY(open_if_written());
+  cluster::LogTold out;
+  std::string cut;
+  {
+    const std::lock_guard guard(mutex_);
+    if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
+    const Replication& r = *replicas_;
+    if (place_.topic_id) out.topic = *place_.topic_id;
+    out.partition = place_.partition.value();
+    out.leader_epoch = r.state.leader_epoch;
+    out.end = end_.next_offset;
+    out.last = cluster::epoch_before(r.epochs, out.end);
+    out.high = std::max(r.high_on_disk, r.high.next_offset);
+    cut = cut_path(place_, out.end);
+  }
+  // What was cut there by a recovery may have been half a batch, or one that has rotted since it
+  // was acknowledged.
+  out.unsure = out.end == Offset(0) || env_.fs.stat(cut).has_value();
+  return out;
+}
+
+void Partition::raise_high(Offset high, Later& later) {
+  Replication& r = *replicas_;
+  const Offset before = r.high.next_offset;
+  for (; !r.ends.empty() && r.ends.front().next_offset <= high; r.ends.pop_front())
+    r.high = r.ends.front();
+  if (r.high.next_offset == end_.next_offset) r.high = end_;
+  r.reservations.erase(r.reservations.begin(), r.reservations.upper_bound(high));
+  if (r.high.next_offset == before) return;
+  const auto kept = std::stable_partition(
+      r.promises.begin(), r.promises.end(),
+      [&](const Replication::Promise& p) { return p.upto > r.high.next_offset; });
+  for (auto at = kept; at != r.promises.end(); ++at)
+    later.emplace_back([done = std::move(at->done)] { done(true); });
+  r.promises.erase(kept, r.promises.end());
+  later.emplace_back([this] { wake_clients(); });
+}
+
+/// Needs the mutex. In a worker, for who waits may want what the caller holds, or take long.
+void Partition::fail_promises() {
+  replicas_->reservations.clear();
+  for (auto& p : std::exchange(replicas_->promises, {}))
+    workers_.run([done = std::move(p.done)] { done(false); });
+}
+
+/// Whether this node leads in that epoch already; then it knows the new state.
+bool Partition::lead_on(const PartitionState& state, std::int32_t min_isr) {
+  Later later;
+  {
+    const std::lock_guard guard(mutex_);
+    Replication& r = *replicas_;
+    r.follows = false;
+    r.state = state;
+    if (!r.leads || r.leads->leader_epoch() != state.leader_epoch) return false;
+    r.leads->renew(state, min_isr);
+    raise_high(r.leads->high(), later);
+    // Nobody knows when there will be: who waits tries again, and is refused until then.
+    if (!r.leads->enough()) fail_promises();
+  }
+  run_all(later);
+  return true;
+}
+
+Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) {
+  if (lead_on(state, min_isr)) return {};
+  {
+    const std::lock_guard guard(mutex_);
+    if (state.leader_epoch <= replicas_->lost_epoch)
+      return fail(Errc::kIo, place_.name() + " has lost records, and begins a new leader epoch");
+  }
+  TRY(open_if_written());
+  {
+    const std::lock_guard one(open_mutex_);
+    const Epoch epoch(state.leader_epoch);
+    std::shared_ptr<Appender> appender;
+    {
+      const std::lock_guard guard(mutex_);
+      replicas_->leads.reset();  // of an epoch before: nothing is appended under that any more
+      replicas_->reservations.clear();
+      if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
+    }
+    // The epoch is written down where there are records.
+    if (log_end() > Offset(0) && !has_log()) TRY(open_now());
+    {
+      const std::lock_guard guard(mutex_);
+      appender = appender_;
+    }
+    if (appender) TRY(appender->lead(epoch));
+    const std::lock_guard guard(mutex_);
+    if (appender_ != appender) return fail(Errc::kIo, place_.name() + " was closed");
+    if (appender) end_ = appender->end();
+    end_.epoch = epoch;
+    know_end();
+    Replication& r = *replicas_;
+    if (!appender) r.epochs = {{epoch, Offset(0)}};
+    r.starts.clear();
+    admitted_.clear();  // their coordinator is asked again
+    const Offset end = end_.next_offset;
+    r.leads.emplace(r.me, state, min_isr,
+                    LeaderState::Log{end, std::min(on_disk_, end), r.high.next_offset},
+                    steady_ms());
+  }
+  synced_for_followers(true);
+  longer();
+  return {};
+}
+
+Result<void> Partition::follow(const PartitionState& state) {
+  {
+    const std::lock_guard guard(mutex_);
+    Replication& r = *replicas_;
+    r.leads.reset();
+    r.follows = false;
+    r.state = state;
+    fail_promises();
+  }
+  longer();
+  wake_clients();  // they are told to go elsewhere
+  if (state.leader == cluster::kNobody) return {};
+  TRY(open_if_written());
+  const std::lock_guard guard(mutex_);
+  replicas_->follows = true;
+  return {};
+}
+
+Result<bool> Partition::drop(const std::function<Result<bool>()>& remove) {
+  const std::lock_guard one(open_mutex_);
+  {
+    const std::lock_guard guard(mutex_);
+    const Replication& r = *replicas_;
+    // Of a node that stops, or a topic that goes, nothing is known: then nothing is removed either.
+    if (r.state.replicas.empty() || std::ranges::count(r.state.replicas, r.me) > 0) return false;
+    appender_.reset();
+    begin_without_files();
+    replicas_->high_on_disk = Offset(0);  // nothing is lost that is removed
+  }
+  return remove();
+}
+
+void Partition::suspend(bool suspended) {
+  {
+    const std::lock_guard guard(mutex_);
+    if (!replicas_ || std::exchange(replicas_->suspended, suspended) == suspended) return;
+    if (suspended) fail_promises();
+  }
+  if (suspended) wake_clients();
+}
+
+/// Asked for each batch: without replicas it costs nothing. They are there before anybody else
+/// finds the partition, or never.
+Partition::Standing Partition::standing() {
+  if (!replicas_) return Standing::kLeads;
+  const std::lock_guard guard(mutex_);
+  if (!replicas_->leads || replicas_->suspended) return Standing::kElsewhere;
+  return replicas_->leads->settled() ? Standing::kLeads : Standing::kSettling;
+}
+
+PartitionState Partition::replicas() {
+  const std::lock_guard guard(mutex_);
+  return replicas_ ? replicas_->state : PartitionState();
+}
+
+Offset Partition::agreed() {
+  const std::lock_guard guard(mutex_);
+  return replicas_ ? replicas_->high.next_offset : kAllAgreed;
+}
+
+bool Partition::may_be_cleaned() {
+  const std::lock_guard guard(mutex_);
+  return !replicas_ || ((appender_ || parked_) && replicas_->high.next_offset >= end_.segment);
+}
+
+std::optional<Offset> Partition::unseen() {
+  if (!replicas_) return std::nullopt;
+  const std::lock_guard guard(mutex_);
+  if (!replicas_->leads || replicas_->high.next_offset >= end_.next_offset) return std::nullopt;
+  return end_.next_offset;
+}
+
+bool Partition::enough_in_sync() {
+  if (!replicas_) return true;
+  const std::lock_guard guard(mutex_);
+  return replicas_->leads && replicas_->leads->enough();
+}
+
+cluster::ReplicationWindows::Isr Partition::window_isr() {
+  if (!replicas_) return {};
+  const std::lock_guard guard(mutex_);
+  const Replication& r = *replicas_;
+  if (!r.leads || !r.leads->enough() || r.state.isr.size() < 2) return {};
+  auto isr = r.state.isr;
+  std::ranges::sort(isr);
+  return isr;
+}
+
+void Partition::hold_until_replicated(Offset upto,
+                                      cluster::ReplicationWindows::Reservation reservation) {
+  const std::lock_guard guard(mutex_);
+  Replication& r = *replicas_;
+  if (r.leads && r.leads->enough() && !r.suspended && upto > r.leads->high())
+    r.reservations.emplace(upto, std::move(reservation));
+}
+
+bool Partition::trimmed_everywhere(Offset start) {
+  if (!replicas_) return true;
+  const std::lock_guard guard(mutex_);
+  const Replication& r = *replicas_;
+  return std::all_of(r.state.isr.begin(), r.state.isr.end(), [&](NodeId id) {
+    const auto told = r.starts.find(id);
+    return id == r.me || (told != r.starts.end() && told->second >= start);
+  });
+}
+
+/// The disk takes no more: another one in sync leads on, where there is one.
+void Partition::hand_over() {
+  {
+    const std::lock_guard guard(mutex_);
+    Replication& r = *replicas_;
+    const std::int64_t now = steady_ms();
+    if (!r.leads || r.state.isr.size() < 2 || now < hand_over_again_ms_) return;
+    hand_over_again_ms_ = now + kHandOverAgainMs;
+    r.leads.reset();
+    fail_promises();
+  }
+  replicas_->lost();
+}
+
+// --- a follower
+
+/// A leader counts what it hears of as safe. A log that was just opened may have more than the
+/// disk: its process was killed, or another leader came during a sync.
+std::optional<ReplicaAsk> Partition::ask(std::function<void(bool soon)> later) {
+  Offset end;
+  {
+    const std::lock_guard guard(mutex_);
+    const Replication& r = *replicas_;
+    end = end_.next_offset;
+    if (r.follows && (appender_ || parked_) && end <= on_disk_) {
+      ReplicaAsk out;
+      if (place_.topic_id) out.topic = *place_.topic_id;
+      out.number = place_.partition.value();
+      out.leader_epoch = r.state.leader_epoch;
+      out.offset = end;
+      out.last = cluster::epoch_before(r.epochs, end);
+      out.high = r.high.next_offset;
+      out.start = log_start_;
+      return out;
+    }
+    if (!r.follows) end = Offset(-1);
+  }
+  if (end < Offset(0)) {
+    later(false);
+  } else {
+    follow_on_disk(end, std::move(later));
+  }
+  return std::nullopt;
+}
+
+/// What the disk did not take is asked for again.
+void Partition::follow_on_disk(Offset upto, std::function<void(bool ok)> done) {
+  wait_for_disk(upto, [this, done = std::move(done)](bool ok) {
+    if (!ok && follows())
+      if (const auto opened = open(); !opened) env_.notice(opened.error().message());
+    done(ok);
+  });
+}
+
+bool Partition::follows() {
+  const std::lock_guard guard(mutex_);
+  return replicas_->follows;
+}
+
+/// Needs the mutex.
+Result<void> Partition::cut(Offset end) {
+  if (end <= log_start_) return begin_anew(end, false);
+  env_.notice(
+      fmt::format("{} is cut from offset {} to {}, where it parts from its leader's; what "
+                  "is cut is kept in '{}'",
+                  place_.name(), end_.next_offset.value(), end.value(), cut_path(place_, end)));
+  TRY(appender_->cut_back(end));
+  return look_at_cut();
+}
+
+/// Needs the mutex. Nothing of the log is its leader's: as an empty one it begins where that
+/// starts, for good, so that whoever leads next gives no offset again. `expired`: it was older than
+/// all that the leader has.
+Result<void> Partition::begin_anew(Offset start, bool expired) {
+  if (end_.next_offset > log_start_)
+    env_.notice(
+        fmt::format("{} begins anew at offset {}: of {} to {} its leader has nothing{}",
+                    place_.name(), start.value(), log_start_.value(), end_.next_offset.value() - 1,
+                    expired ? "" : fmt::format("; they are kept in '{}/spool.cut-*'", place_.dir)));
+  TRY(appender_->begin_anew(start, !expired));
+  on_disk_ = start;
+  return look_at_cut();
+}
+
+/// Needs the mutex.
+Result<void> Partition::look_at_cut() {
+  Replication& r = *replicas_;
+  producers_.reset();
+  open_.clear();
+  aborted_.clear();
+  end_ = appender_->end();
+  on_disk_ = std::min(on_disk_, end_.next_offset);
+  slices_->forget();
+  TRY(look_at_start());
+  while (!r.ends.empty() && r.ends.back().next_offset > end_.next_offset)
+    r.ends.pop_back();
+  know_end();
+  cluster::cut_epochs(r.epochs, end_.next_offset);
+  return load_producers();
+}
+
+/// Needs the mutex. What is no whole batch comes again.
+Result<void> Partition::take_batches(Bytes batches) {
+  Replication& r = *replicas_;
+  while (!batches.empty()) {
+    BatchView view;
+    const BatchState state = check_batch(batches, view.header);
+    if (state == BatchState::kPartial) return {};
+    if (state != BatchState::kWhole)
+      return fail(Errc::kCorrupt, fmt::format("{}: the leader's records at offset {} are damaged",
+                                              place_.name(), end_.next_offset.value()));
+    view.bytes = batches.first(static_cast<std::size_t>(view.header.size()));
+    batches = batches.subspan(view.bytes.size());
+    // A fetch may begin within a batch that compaction has left.
+    if (view.header.next_offset() <= end_.next_offset) continue;
+    // Here a batch ends where the leader has the middle of one: another log, from there on.
+    if (view.header.base_offset < end_.next_offset) {
+      TRY(cut(view.header.base_offset));
+      if (end_.next_offset < view.header.base_offset) return {};
+    }
+    if (view.header.producer_id >= 0 && !producers_) TRY(load_producers());
+    const Appender::End before = end_;
+    appender_->agree(r.high.next_offset);
+    TRY(appender_->append_as_it_stands(view.bytes, before.next_offset));
+    if (r.epochs.empty() || r.epochs.back().epoch != view.header.leader_epoch) {
+      cluster::cut_epochs(r.epochs, view.header.base_offset);
+      if (r.epochs.empty() || r.epochs.back().epoch != view.header.leader_epoch)
+        r.epochs.push_back({view.header.leader_epoch, view.header.base_offset});
+    }
+    note_placed(view, before);
+  }
+  return {};
+}
+
+void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
+                     std::function<void(bool soon)> done) {
+  const bool changes =
+      !news.records.empty() || news.diverging || news.error == ErrorCode::kOffsetOutOfRange;
+  if (changes && follows() && !has_log())
+    if (const auto opened = open(); !opened) {
+      env_.notice(opened.error().message());
+      return done(false);
+    }
+  Later later;
+  Result<void> taken;
+  Offset upto(-1);
+  {
+    const std::lock_guard guard(mutex_);
+    Replication& r = *replicas_;
+    const bool current = r.follows && (appender_ || !changes) &&
+                         r.state.leader_epoch == asked.leader_epoch &&
+                         end_.next_offset == asked.offset;
+    if (!current) {
+      // It is about a log that was another one.
+    } else if (news.error == ErrorCode::kOffsetOutOfRange) {
+      // What comes next has expired there.
+      taken = begin_anew(news.log_start, true);
+    } else if (news.error == ErrorCode::kNone && news.diverging) {
+      const Offset end = cluster::cut_for(r.epochs, end_.next_offset, *news.diverging);
+      // What would be left of the log has expired there, or nothing would be.
+      taken = end <= std::max(log_start_, news.log_start) ? begin_anew(news.log_start, false)
+                                                          : cut(end);
+    } else if (news.error == ErrorCode::kNone) {
+      taken = take_batches(as_bytes(news.records));
+      r.high_on_disk =
+          std::max(r.high_on_disk, news.high);  // also where this log is not so far yet
+      if (end_.next_offset > asked.offset) upto = end_.next_offset;
+      raise_high(std::min(news.high, end_.next_offset), later);
+    }
+  }
+  run_all(later);
+  if (!taken) env_.notice(taken.error().message());
+  const bool soon =
+      taken && (news.error == ErrorCode::kNone || news.error == ErrorCode::kOffsetOutOfRange);
+  if (upto < Offset(0)) return done(soon);
+  follow_on_disk(upto, [soon, done = std::move(done)](bool ok) { done(ok && soon); });
+}
+
+// --- a leader
+
+ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk& asked,
+                            std::int64_t bytes_max, std::int64_t now_ms) {
+  ReplicaNews out;
+  out.topic = asked.topic;
+  out.number = asked.number;
+  out.asked = asked.offset;
+  Later later;
+  Result<Slice> slice;
+  {
+    const std::lock_guard guard(mutex_);
+    if (!replicas_ || (!appender_ && !parked_) || !replicas_->leads ||
+        replicas_->leads->leader_epoch() != asked.leader_epoch) {
+      out.error = ErrorCode::kNotLeaderOrFollower;
+      return out;
+    }
+    Replication& r = *replicas_;
+    // One that may lead as well knows better: what was acknowledged is gone here without a trace.
+    if (asked.high > end_.next_offset && cluster::contains(r.state.eligible, follower)) {
+      env_.notice(
+          fmt::format("{} ends at offset {}, and node {} has what was acknowledged up to {}",
+                      place_.name(), end_.next_offset.value(), follower, asked.high.value()));
+      r.lost_epoch = asked.leader_epoch;
+      r.leads.reset();
+      workers_.run(r.lost);
+      out.error = ErrorCode::kNotLeaderOrFollower;
+      return out;
+    }
+    out.log_start = log_start_;
+    if (asked.offset < log_start_) {
+      out.error = ErrorCode::kOffsetOutOfRange;
+      return out;
+    }
+    out.diverging = cluster::diverging(r.epochs, end_.next_offset, asked.offset, asked.last);
+    if (out.diverging) return out;
+    r.starts[follower] = asked.start;
+    if (r.leads->fetched(follower, life, asked.offset, now_ms)) raise_high(r.leads->high(), later);
+    out.high = r.leads->high();
+    slice = slices_->find(asked.offset, bytes_max, true, end_);
+    if (descriptors_.few()) slices_->forget();
+  }
+  run_all(later);
+  if (!slice) {
+    out.error = ErrorCode::kKafkaStorageError;
+    env_.notice(slice.error().message());
+    return out;
+  }
+  if (slice->bytes == 0) return out;
+  out.records.resize(static_cast<std::size_t>(sendable_bytes(*slice)));
+  const auto got = slice->file->read_at(
+      {reinterpret_cast<std::byte*>(out.records.data()), out.records.size()}, slice->position);
+  if (!got) {
+    out.error = ErrorCode::kKafkaStorageError;
+    env_.notice(got.error().message());
+  }
+  out.records.resize(got.value_or(0));
+  return out;
+}
+
+void Partition::when_longer(Offset seen, const std::shared_ptr<std::function<void()>>& tell) {
+  {
+    const std::lock_guard guard(mutex_);
+    if (replicas_ && replicas_->leads && end_.next_offset <= seen) {
+      std::erase_if(replicas_->followers, [](const auto& w) { return w.expired(); });
+      replicas_->followers.push_back(tell);
+      return;
+    }
+  }
+  (*tell)();
+}
+
+/// The log is longer, or another one leads: followers look again, and the leader's own disk is one
+/// of those that count.
+void Partition::longer() {
+  std::vector<std::weak_ptr<std::function<void()>>> followers;
+  {
+    const std::lock_guard guard(mutex_);
+    followers.swap(replicas_->followers);
+  }
+  for (const auto& f : followers)
+    if (const auto tell = f.lock()) (*tell)();
+  sync_for_followers();
+}
+
+void Partition::sync_for_followers() {
+  Offset upto;
+  {
+    const std::lock_guard guard(mutex_);
+    Replication& r = *replicas_;
+    if (!r.leads || r.sync_asked || !appender_) return;
+    upto = end_.next_offset;
+    if (upto <= on_disk_) return;
+    r.sync_asked = true;
+  }
+  wait_for_disk(upto, [this](bool ok) { synced_for_followers(ok); });
+}
+
+void Partition::synced_for_followers(bool ok) {
+  Later later;
+  {
+    const std::lock_guard guard(mutex_);
+    Replication& r = *replicas_;
+    r.sync_asked = false;
+    if (!ok && r.leads) {
+      // Followers may have more now than this log, and it must not give those offsets again.
+      r.lost_epoch = r.leads->leader_epoch();
+      r.leads.reset();
+      fail_promises();
+      later.push_back(r.lost);
+    } else if (r.leads && r.leads->synced(on_disk_)) {
+      raise_high(r.leads->high(), later);
+    }
+  }
+  run_all(later);
+  if (ok) sync_for_followers();
+}
+
+std::optional<cluster::IsrProposal> Partition::propose(
+    std::int64_t lag_ms, std::int64_t now_ms, const std::function<bool(NodeId)>& may_join) {
+  const std::lock_guard guard(mutex_);
+  if (!replicas_ || !replicas_->leads) return std::nullopt;
+  return replicas_->leads->propose(lag_ms, now_ms, may_join);
+}
+
+void Partition::answered(const cluster::IsrProposal& proposal, LeaderState::Answer answer,
+                         std::int64_t now_ms) {
+  const std::lock_guard guard(mutex_);
+  if (!replicas_ || !replicas_->leads || replicas_->leads->leader_epoch() != proposal.leader_epoch)
+    return;
+  replicas_->leads->answered(proposal, answer, now_ms);
+}
+
+}  // namespace spool::broker

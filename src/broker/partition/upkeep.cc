@@ -1,0 +1,260 @@
+#include "broker/partition/upkeep.h"
+
+#include <algorithm>
+#include <chrono>
+#include <limits>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "broker/broker.h"
+#include "broker/group/group_service.h"
+#include "broker/replication/cluster_node.h"
+#include "log/compact.h"
+#include "log/retention.h"
+#include "store/gaps.h"
+#include "store/upkeep.h"
+
+namespace spool::broker {
+
+namespace {
+
+using Clock = std::chrono::steady_clock;
+using std::chrono::milliseconds;
+
+/// Of all that wait for the disk this thread is the last.
+void yield_the_disk() {
+  constexpr int kThisThread = 1;
+  constexpr int kBestEffort = 2 << 13;
+  constexpr int kLast = 7;
+  (void)::syscall(SYS_ioprio_set, kThisThread, 0, kBestEffort | kLast);
+}
+
+/// Whether all records of the segment that is appended to are older than `age_ms`, so that it can
+/// be ended: nobody else does that where nothing is appended.
+Result<bool> end_is_older(const LogEnv& env, const PartitionPlace& place, std::int64_t age_ms) {
+  const std::int64_t now = env.clock.now().value();
+  if (age_ms < 0 || now < age_ms) return false;
+  const auto files = list_partition(env.fs, place.dir);
+  if (!files && files.error().code == Errc::kNotFound) return false;
+  if (!files) return fail(files.error());
+  if (files->segments.empty()) return false;
+  TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, files->segments.back()));
+  if (log.size == 0) return false;
+  return segment_older(env, place, files->segments.back(), TimestampMs(now - age_ms));
+}
+
+/// What of a group's offsets was committed before `cutoff`; of one that had members it counts from
+/// when the last one left.
+std::vector<OffsetChange> forgotten(const GroupRecord& record, TimestampMs cutoff) {
+  std::vector<OffsetChange> out;
+  const TimestampMs left = record.classic ? record.classic->state_time : kNoTimestamp;
+  for (const auto& [at, value] : record.offsets)
+    if (std::max(value.commit_time, left) < cutoff)
+      out.push_back({at, std::nullopt, {}, Epoch(-1)});
+  return out;
+}
+
+}  // namespace
+
+void Upkeep::begin() {
+  thread_ = std::thread([this] { run(); });
+}
+
+void Upkeep::stop() {
+  {
+    const std::lock_guard guard(mutex_);
+    stop_ = true;
+    changed_.notify_all();
+  }
+  if (thread_.joinable()) thread_.join();
+}
+
+bool Upkeep::stopping() {
+  const std::lock_guard guard(mutex_);
+  return stop_;
+}
+
+void Upkeep::compact_soon(const std::string& topic, std::int32_t partition) {
+  const std::lock_guard guard(mutex_);
+  due_.emplace(topic, partition);
+  changed_.notify_all();
+}
+
+void Upkeep::run() {
+  yield_the_disk();
+  const milliseconds look_every(broker_.settings().number("log.retention.check.interval.ms"));
+  const milliseconds forget_every(broker_.settings().number("offsets.retention.check.interval.ms"));
+  auto look_at = Clock::now() + look_every;
+  auto forget_at = Clock::now() + forget_every;
+  for (;;) {
+    std::pair<std::string, std::int32_t> next;
+    {
+      std::unique_lock guard(mutex_);
+      changed_.wait_until(guard, std::min(look_at, forget_at),
+                          [&] { return stop_ || !due_.empty(); });
+      if (stop_) return;
+      if (!due_.empty()) next = std::move(due_.extract(due_.begin()).value());
+    }
+    if (!next.first.empty()) compact(next.first, next.second);
+    if (Clock::now() >= look_at) {
+      look_at_all();
+      look_at = Clock::now() + look_every;
+    }
+    if (Clock::now() >= forget_at) {
+      forget_offsets();
+      forget_at = Clock::now() + forget_every;
+    }
+  }
+}
+
+void Upkeep::look_at_all() {
+  for (const TopicPtr& topic : broker_.topics().all())
+    for (const PartitionId p : topic->info.partitions) {
+      if (stopping()) return;
+      look_at(*topic, p.value());
+    }
+}
+
+void Upkeep::look_at(const Topic& topic, std::int32_t number) {
+  // A node that was down or is cut off may have missed a change that extends retention.
+  const ClusterNode* const node = broker_.cluster();
+  if (node != nullptr && !(node->up_to_date() && node->sure())) return;
+  const auto partition = topic.partition(number);
+  const TopicInfo kept = broker_.topics().effective(topic.info);
+  if (!partition || !kept.config_known || !partition->may_be_cleaned()) return;
+  const auto done = [&]() -> Result<void> {
+    TRY(expire(kept, *partition, PartitionId(number)));
+    if (kept.config.compacts()) TRY(compact(topic, *partition, PartitionId(number)));
+    return {};
+  }();
+  const auto harmless = [](Errc code) {
+    return code == Errc::kDeleted || code == Errc::kCancelled;
+  };
+  if (!done && !harmless(done.error().code))
+    broker_.log(fmt::format("{}-{}: what it does not keep could not be removed: {}",
+                            topic.info.name, number, done.error().message()));
+}
+
+Result<void> Upkeep::expire(const TopicInfo& kept, Partition& partition, PartitionId number) {
+  if (!told_unknown_ && retention_unknown(kept)) {
+    told_unknown_ = true;
+    broker_.log(
+        fmt::format("topic '{}' and its like keep all records: Kafka's broker made them without a "
+                    "retention.ms, and what it goes by is not known; -c log.retention.hours=168 "
+                    "would be its default",
+                    kept.name));
+  }
+  const LogEnv& env = broker_.store().env();
+  PartitionPlace place = upkeep_place(broker_.store(), kept, number);
+  std::int64_t age = place.config.retention_ms;
+  if (kept.config.compacts()) {
+    const std::int64_t lag = kept.config.max_compaction_lag_ms();
+    if (lag != std::numeric_limits<std::int64_t>::max()) age = age < 0 ? lag : std::min(age, lag);
+  }
+  TRY_ASSIGN(const bool old, end_is_older(env, place, age));
+  if (old) {
+    TRY(partition.open());
+    TRY(partition.end_segment());
+  }
+  TRY_ASSIGN(const Expired gone, spool::expire(env, place, partition.agreed()));
+  if (gone.segments > 0) partition.look_again();
+  return {};
+}
+
+void Upkeep::compact(const std::string& name, std::int32_t number) {
+  TopicPtr topic = broker_.topics().find(name);
+  if (!topic && broker_.cluster() == nullptr) {
+    // The topic that keeps offsets is made by who writes the first one.
+    (void)broker_.topics().load();
+    topic = broker_.topics().find(name);
+  }
+  const auto partition = topic ? topic->partition(number) : nullptr;
+  if (!partition || !partition->may_be_cleaned()) return;
+  const auto done = compact(*topic, *partition, PartitionId(number));
+  if (!done && done.error().code != Errc::kCancelled)
+    broker_.log(
+        fmt::format("{}-{} could not be compacted: {}", name, number, done.error().message()));
+}
+
+Result<void> Upkeep::compact(const Topic& topic, Partition& partition, PartitionId number) {
+  Settings& settings = broker_.settings();
+  if (!settings.flag("log.cleaner.enable")) return {};
+  LogEnv env = broker_.store().env();
+  env.stop = [this] { return stopping(); };
+  const TopicInfo before = broker_.topics().effective(topic.info);
+  CompactRules rules = compact_rules(before);
+  rules.map_bytes = static_cast<std::size_t>(settings.number("log.cleaner.dedupe.buffer.size"));
+  const auto plan = plan_compaction(env, upkeep_place(broker_.store(), before, number), rules);
+  if (!plan && plan.error().code == Errc::kNotFound) return {};
+  if (!plan) return fail(plan.error());
+  if (!plan->due(rules)) return {};
+  TRY_ASSIGN(const TopicInfo info, allow_gaps(broker_.store(), topic.info));
+  const TopicInfo kept = broker_.topics().effective(info);
+  const PartitionPlace place = upkeep_place(broker_.store(), kept, number);
+  partition.configure(place, kept.config);
+  CompactOptions options;
+  options.when_due = true;
+  options.progress = [&, began = Clock::now()](std::int64_t done, std::int64_t) mutable {
+    if (done == 0) began = Clock::now();  // another pass
+    const double rate = settings.real("log.cleaner.io.max.bytes.per.second");
+    const std::chrono::duration<double> due(static_cast<double>(done) / rate);
+    std::unique_lock guard(mutex_);
+    changed_.wait_until(guard, began + std::chrono::duration_cast<Clock::duration>(due),
+                        [this] { return stop_; });
+  };
+  auto done = spool::compact(env, place, rules, options);
+  partition.look_again();
+  if (!done) return fail(done.error());
+  return {};
+}
+
+/// A group with members keeps its offsets. Whether it has any is known to the coordinator alone,
+/// and what is committed meanwhile is written by the same thread that removes.
+void Upkeep::forget_offsets() {
+  if (broker_.groups().here() != kafka::ErrorCode::kNone) return;
+  const std::int64_t keep_ms = broker_.settings().number("offsets.retention.minutes") * 60'000;
+  const TimestampMs cutoff = broker_.store().env().clock.now() + -keep_ms;
+  const auto groups = broker_.offsets().groups();
+  if (!groups) return broker_.log(groups.error().message());
+  for (const auto& row : *groups) {
+    const std::size_t old = forgotten(row.second, cutoff).size();
+    if (old == 0 && !row.second.offsets.empty()) continue;
+    broker_.groups().run([this, name = row.first, cutoff](Groups& all, GroupTime, GroupActions&) {
+      const auto group = all.describe(name);
+      if (group && group->state != GroupState::kEmpty) return;
+      broker_.groups().write([this, name, cutoff] {
+        const auto now = broker_.offsets().group(name);
+        if (!now || !*now) return;
+        const auto gone = forgotten(**now, cutoff);
+        if (gone.size() == (*now)->offsets.size()) return forget_group(name, cutoff);
+        if (gone.empty()) return;
+        if (const auto done = broker_.offsets().change(name, gone, false); !done)
+          broker_.log(fmt::format("old offsets of group '{}' could not be removed: {}", name,
+                                  done.error().message()));
+      });
+    });
+  }
+}
+
+/// One that has no members, and no offsets that count any more. In the thread that writes.
+void Upkeep::forget_group(const std::string& name, TimestampMs cutoff) {
+  const auto open = broker_.offsets().undecided(name);
+  if (!open || !open->empty()) return;
+  broker_.groups().run([this, name, cutoff](Groups& all, GroupTime, GroupActions&) {
+    if (all.remove(name) != kafka::ErrorCode::kNone) return;
+    // What a member writes that joins from now on comes behind this.
+    broker_.groups().write([this, name, cutoff] {
+      const auto now = broker_.offsets().group(name);
+      // Somebody may have committed in between.
+      if (!now || !*now || forgotten(**now, cutoff).size() == (*now)->offsets.size())
+        if (const auto done = broker_.offsets().remove(name); !done)
+          broker_.log(fmt::format("the old group '{}' could not be removed: {}", name,
+                                  done.error().message()));
+      broker_.groups().take_up(name);
+    });
+  });
+}
+
+}  // namespace spool::broker

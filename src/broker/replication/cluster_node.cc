@@ -1,0 +1,590 @@
+#include "broker/replication/cluster_node.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "broker/broker.h"
+#include "io/atomic_file.h"
+#include "quorum/vote_file.h"
+
+namespace spool::broker {
+
+namespace {
+
+using kafka::ErrorCode;
+
+constexpr std::int64_t kAgreeMs = 30'000;
+constexpr std::int64_t kOthersMs = 1000;
+constexpr std::int64_t kIdsAtOnce = 1000;
+constexpr std::int64_t kStopMs = 100;
+constexpr std::int64_t kMeetMs = 10'000;
+constexpr std::int64_t kMeetAgainMs = 500;
+/// Nodes whose connection was refused try again twice a second.
+constexpr std::int64_t kCalledMs = 1000;
+constexpr std::int64_t kRememberedMs = 10'000;
+constexpr const char* kNodeFile = "spool.node";
+constexpr std::string_view kNodeHead = "spool node 1";
+constexpr std::string_view kDirectoryHead = "directory ";
+constexpr std::string_view kClusterHead = "cluster ";
+
+}  // namespace
+
+ClusterNode::ClusterNode(Broker& broker, ClusterOptions options)
+    : broker_(broker),
+      options_(std::move(options)),
+      me_(broker.options().node_id),
+      windows_(std::make_shared<cluster::ReplicationWindows>(options_.lag_ms, steady_ms)) {}
+
+ClusterNode::~ClusterNode() {
+  stop();
+}
+
+void ClusterNode::prepare() {
+  for (const TopicPtr& topic : broker_.topics().all())
+    for (const auto& p : topic->partitions)
+      if (p) join(*p);
+  makers_.run([this] {
+    if (const auto removed = broker_.store().remove_dropped(); !removed)
+      broker_.log(removed.error().message());
+  });
+}
+
+void ClusterNode::join(Partition& partition) {
+  partition.replicate(me_, [this] {
+    broker_.log("a disk failed under partitions that this node leads: others take over",
+                LogLevel::kError);
+    control_->register_again();
+  });
+}
+
+/// Which directory this is, and of which cluster: it is known there when what was agreed on is
+/// lost.
+Result<void> ClusterNode::read_node_file() {
+  const LogEnv& env = broker_.store().env();
+  const std::string path = join_path(env.root, kNodeFile);
+  const auto text = read_file(env.fs, path, 4096);
+  if (!text && text.error().code != Errc::kNotFound) return fail(text.error());
+  if (!text) {
+    directory_ = Uuid::random();
+    return write_node_file();
+  }
+  TRY_ASSIGN(std::string_view body, without_checksum(*text, path));
+  const auto line = [&body](std::string_view head) -> std::optional<std::string_view> {
+    const std::size_t end = body.find('\n');
+    if (!body.starts_with(head) || end == std::string_view::npos) return std::nullopt;
+    const std::string_view out = body.substr(head.size(), end - head.size());
+    body.remove_prefix(end + 1);
+    return out;
+  };
+  const bool known = line(kNodeHead).has_value();
+  const auto id = known ? line(kDirectoryHead) : std::nullopt;
+  const auto directory = id ? Uuid::parse(*id) : std::nullopt;
+  if (!directory)
+    return fail(Errc::kCorrupt, fmt::format("'{}' does not say which directory this is", path));
+  directory_ = *directory;
+  former_cluster_ = line(kClusterHead).value_or("");
+  return {};
+}
+
+Result<void> ClusterNode::write_node_file() {
+  const LogEnv& env = broker_.store().env();
+  std::string text = fmt::format("{}\n{}{}\n", kNodeHead, kDirectoryHead, directory_.text());
+  if (!former_cluster_.empty()) text += fmt::format("{}{}\n", kClusterHead, former_cluster_);
+  return replace_file(env.fs, join_path(env.root, kNodeFile), with_checksum(text), env.file_mode,
+                      Durability::kNamed);
+}
+
+cluster::ControllerConfig ClusterNode::rules() const {
+  cluster::ControllerConfig out;
+  out.nodes = static_cast<std::int32_t>(options_.peers.size());
+  out.replication_factor = options_.replication_factor;
+  const TopicConfig defaults = broker_.settings().topic_defaults();
+  out.min_isr = 0;
+  if (const auto said = defaults.is_set("min.insync.replicas")
+                            ? defaults.text("min.insync.replicas")
+                            : std::nullopt)
+    out.min_isr = std::stoi(std::string(*said));
+  out.unclean = defaults.unclean_leader_election();
+  out.static_configs = broker_.options().configs;
+  return out;
+}
+
+std::optional<std::string> ClusterNode::default_of(std::string_view config) const {
+  const std::size_t known = image()->nodes().size();
+  if (config == "default.replication.factor") return std::to_string(rules().replicas_among(known));
+  if (config == "min.insync.replicas") return std::to_string(rules().min_isr_among(known));
+  return std::nullopt;
+}
+
+Control::Options ClusterNode::control_options(const net::Address& address) const {
+  Control::Options out;
+  out.controller = rules();
+  out.node.id = me_;
+  out.node.directory = directory_;
+  out.node.host = address.host;
+  out.node.port = address.port;
+  out.node.rack = options_.rack;
+  return out;
+}
+
+Result<void> ClusterNode::start(const net::Address& address) {
+  if (options_.new_cluster) TRY(leave_lost_cluster());
+  TRY_ASSIGN(const auto first, first_image());
+  load_watermarks();
+  TRY(read_node_file());
+  peer::Options peers;
+  peers.self = me_;
+  peers.certificates = options_.certificates;
+  peers.plaintext = options_.plaintext;
+  peers.notice = [this](const std::string& text) { broker_.log(text); };
+  for (const quorum::Member& m : options_.peers) {
+    if (m.id != peer::kAnybody) peers.peers[m.id] = m.address;
+    if (m.id == me_) peers.listen = options_.listen.value_or(m.address);
+  }
+  TRY_ASSIGN(channel_, peer::TcpChannel::open(peers));
+  Control::Hooks hooks;
+  hooks.image = [this] { return image(); };
+  hooks.lives = [this](std::int64_t life) {
+    life_ = life;
+    if (life >= 0) fetcher_->set_life(life);
+    act_soon();
+  };
+  hooks.sure = [this](bool sure) {
+    sure_ = sure;
+    if (!sure) broker_.log("no controller hears this node: it stops answering for partitions");
+    replicas_.run([this] { suspend_all(); });
+  };
+  hooks.gone = [this](NodeId node) {
+    const std::lock_guard guard(mutex_);
+    if (const cluster::Node* const was = image_->node(node)) gone_[node] = was->life;
+  };
+  hooks.log = [this](const std::string& text) { broker_.log(text, LogLevel::kInfo); };
+  control_ = std::make_unique<Control>(control_options(address), *channel_, hooks);
+  server_ = std::make_unique<ReplicaServer>(
+      broker_.topics(), replicas_, control_->loop(),
+      [this](const std::shared_ptr<Partition>& p) { look_at_isr(p); },
+      [this](const std::string& text) { broker_.log(text); });
+  fetcher_ = std::make_unique<ReplicaFetcher>(*channel_, replicas_, makers_, control_->loop());
+  channel_->serve(peer::Kind::kReplicaFetch,
+                  [this](NodeId from, const std::string& request, peer::Channel::Reply reply) {
+                    server_->serve(from, request, std::move(reply));
+                  });
+  channel_->serve(peer::Kind::kForward, answers_);
+  channel_->serve(peer::Kind::kKnown,
+                  [this](NodeId, const std::string& request, peer::Channel::Reply reply) {
+                    tell_when_known(request, std::move(reply));
+                  });
+  quorum::Options options;
+  options.dir = broker_.store().root();
+  TRY_ASSIGN(options.peers, known_nodes());
+  options.first_snapshot = first;
+  if (!options_.new_cluster) options.former_cluster = former_cluster_;
+  TRY_ASSIGN(const auto promise, quorum::read_promise(broker_.store().env().fs, options.dir));
+  const bool member = promise && promise->settled;
+  const bool brings_topics = first && options.former_cluster.empty();
+  if (options.peers.size() == 1 && !member && !brings_topics && !options_.new_cluster) {
+    const auto caller = channel_->caller(kCalledMs);
+    if (caller) {
+      broker_.log(fmt::format(
+          "node {} takes this node for one of its cluster, which it joins again", caller->first));
+      options.peers.push_back({caller->first, caller->second, {}});
+    } else if (!options.former_cluster.empty()) {
+      return fail(Errc::kConflict,
+                  fmt::format("'{}' is of cluster {}, has lost what that agreed on, and no other "
+                              "node of it calls: start this one when they run, or with "
+                              "--new-cluster to go on without them",
+                              options.dir, options.former_cluster));
+    }
+  }
+  quorum::Events events;
+  events.member = [this](const std::string& id) {
+    {
+      const std::lock_guard guard(mutex_);
+      cluster_id_ = id;
+    }
+    if (std::exchange(former_cluster_, id) == id) return;
+    if (const auto written = write_node_file(); !written) broker_.log(written.error().message());
+  };
+  events.leadership = [this](const quorum::Leadership& l) { control_->on_leadership(l); };
+  events.notice = [this](const std::string& text) { broker_.log(text); };
+  events.refused = [this](const Error& error) {
+    if (options_.refused) options_.refused(error);
+  };
+  TRY_ASSIGN(quorum_, quorum::open(options, *channel_, *this, std::move(events)));
+  control_->begin(*quorum_);
+  look_at_all_isr();
+  keep_watermarks();
+  return {};
+}
+
+/// All that were named, and who listens where only an address was.
+Result<std::vector<quorum::Member>> ClusterNode::known_nodes() {
+  const LogEnv& env = broker_.store().env();
+  const bool member = env.fs.stat(join_path(env.root, "spool.quorum")).has_value();
+  std::vector<quorum::Member> out;
+  for (quorum::Member node : options_.peers) {
+    if (node.id == peer::kAnybody) {
+      const auto met = channel_->meet(node.address, member ? kMeetAgainMs : kMeetMs);
+      if (!met && member) continue;  // it knows the others by itself
+      if (!met) return fail(met.error());
+      node.id = *met;
+    }
+    out.push_back(std::move(node));
+  }
+  return out;
+}
+
+/// What was agreed on with others is kept aside; what this node has of it is in the directory's own
+/// catalogue.
+Result<void> ClusterNode::leave_lost_cluster() {
+  const LogEnv& env = broker_.store().env();
+  const std::string quorum = join_path(env.root, "spool.quorum");
+  if (env.fs.stat(quorum) && env.fs.stat(quorum + ".lost")) {
+    // The option was left in a service's command line: others may have joined since.
+    broker_.log(
+        fmt::format("--new-cluster was done before, and is passed over: leave it out. Where "
+                    "the cluster is lost once more, remove '{}.lost' first",
+                    quorum));
+    return {};
+  }
+  for (const char* name : {"spool.quorum-log", "spool.quorum-snapshot", "spool.quorum"}) {
+    const std::string path = join_path(env.root, name);
+    const auto moved = env.fs.rename(path, path + ".lost");
+    if (!moved && moved.error().code != Errc::kNotFound) return moved;
+  }
+  // Also where there was none: the next start must not leave the new one.
+  TRY(env.fs.open(quorum + ".lost", OpenMode::kCreate, env.file_mode));
+  return env.fs.sync_dir(env.root);
+}
+
+/// What a directory that was used alone brings into the cluster that it begins: its topics, with
+/// this node as their only replica.
+Result<std::optional<std::string>> ClusterNode::first_image() {
+  const LogEnv& env = broker_.store().env();
+  if (env.fs.stat(join_path(env.root, "spool.quorum"))) return std::optional<std::string>();
+  cluster::Change all;
+  for (const TopicPtr& t : broker_.topics().all()) {
+    if (!t->info.ours || !t->info.id)
+      return fail(Errc::kConflict,
+                  fmt::format("topic '{}' is not of this directory's own catalogue: copy it to one "
+                              "that is, then the directory can begin a cluster",
+                              t->info.name));
+    cluster::TopicState& topic = all.topics.emplace_back();
+    topic.id = *t->info.id;
+    topic.name = t->info.name;
+    for (const auto& [name, value] : t->info.config.values())
+      topic.configs[name] = value;
+    for (std::size_t p = 0; p < t->info.partitions.size(); ++p) {
+      cluster::PartitionState& state = topic.partitions.emplace_back();
+      state.replicas = state.eligible = {me_};
+      // Above what the log has, for its leader begins a new one.
+      const auto epochs = read_epochs(env.fs, t->partitions[p]->place().dir);
+      if (epochs && !epochs->empty()) state.leader_epoch = epochs->back().epoch.value();
+    }
+  }
+  if (all.topics.empty()) return std::optional<std::string>();
+  const ConfigValues defaults = broker_.settings().changed(true);
+  all.configs =
+      cluster::broker_config_records(cluster::kNobody, {defaults.begin(), defaults.end()});
+  // Producers may go on whose ids a cluster before has given: these are above all of them.
+  constexpr std::int64_t kIdsAMillisecond = 4096;
+  cluster::Image image;
+  all.next_producer_id = image.next_producer_id() + env.clock.now().value() * kIdsAMillisecond;
+  image.apply(all);
+  return std::optional(image.snapshot());
+}
+
+void ClusterNode::leave(std::int64_t for_ms) {
+  if (!control_ || life_ < 0) return;
+  std::mutex mutex;
+  std::condition_variable changed;
+  bool left = false;
+  control_->leave(for_ms, [&] {
+    const std::lock_guard guard(mutex);
+    left = true;
+    changed.notify_all();
+  });
+  std::unique_lock guard(mutex);
+  changed.wait(guard, [&] { return left; });
+}
+
+void ClusterNode::stop() {
+  if (stop_.exchange(true) || !channel_) return;
+  changed_.notify_all();
+  if (quorum_ && quorum_->leadership().leader == me_ && options_.peers.size() > 1) {
+    const auto moved = std::make_shared<std::atomic<bool>>(false);
+    quorum_->transfer(quorum::kNobody, [moved](const auto&) { *moved = true; });
+    for (std::int64_t ms = 0; ms < kStopMs && !*moved; ms += 5)
+      std::this_thread::sleep_for(std::chrono::milliseconds(5));
+  }
+  windows_->cancel_all();
+  fetcher_->stop();
+  channel_->serve(peer::Kind::kReplicaFetch, {});
+  channel_->serve(peer::Kind::kForward, {});
+  channel_->serve(peer::Kind::kKnown, {});
+  roles_.stop();
+  // Whoever waits for the disks of others hears that it was in vain: those that follow here too.
+  cluster::PartitionState nobody;
+  for (const TopicPtr& topic : broker_.topics().all())
+    for (const auto& p : topic->partitions)
+      if (p) (void)p->follow(nobody);
+  patient_.stop();
+  duties_thread_.stop();
+  control_->stop();
+  quorum_.reset();
+  replicas_.stop();
+  makers_.stop();
+  write_watermarks();
+  channel_.reset();
+}
+
+ClusterNode::ImagePtr ClusterNode::image() const {
+  const std::lock_guard guard(mutex_);
+  return image_;
+}
+
+std::string ClusterNode::cluster_id() const {
+  const std::lock_guard guard(mutex_);
+  return cluster_id_;
+}
+
+bool ClusterNode::left_lately(NodeId node) const {
+  const std::lock_guard guard(mutex_);
+  const auto at = left_at_ms_.find(node);
+  return at != left_at_ms_.end() && steady_ms() - at->second < kRememberedMs;
+}
+
+bool ClusterNode::mourns() const {
+  const std::lock_guard guard(mutex_);
+  return std::any_of(gone_.begin(), gone_.end(), [this](const auto& entry) {
+    const cluster::Node* const now = image_->node(entry.first);
+    return now != nullptr && now->life == entry.second && !now->fenced;
+  });
+}
+
+bool ClusterNode::up_to_date() const {
+  const std::lock_guard guard(mutex_);
+  return life_ >= 0 && acted_ >= life_;
+}
+
+// --- what the quorum agreed on
+
+void ClusterNode::apply(std::uint64_t, std::string_view command) {
+  const auto change = cluster::decode_change(command);
+  if (!change) {
+    // Whoever goes on without it has another image than the others.
+    broker_.log(change.error().message(), LogLevel::kError);
+    std::abort();
+  }
+  auto next = std::make_shared<cluster::Image>(*image());
+  if (next->apply(*change)) learn(std::move(next));
+}
+
+std::string ClusterNode::snapshot() const {
+  return image()->snapshot();
+}
+
+Result<void> ClusterNode::restore(std::string_view snapshot) {
+  TRY_ASSIGN(auto image, cluster::Image::restore(snapshot));
+  learn(std::make_shared<const cluster::Image>(std::move(image)));
+  return {};
+}
+
+void ClusterNode::learn(ImagePtr image) {
+  {
+    const std::lock_guard guard(mutex_);
+    for (const auto& [id, node] : image->nodes()) {
+      const cluster::Node* const before = image_ ? image_->node(id) : nullptr;
+      if (node.fenced && before != nullptr && !before->fenced) left_at_ms_[id] = steady_ms();
+    }
+    image_ = std::move(image);
+  }
+  control_->learned();
+  act_soon();
+}
+
+// --- what others here want agreed on
+
+std::vector<ClusterNode::Answer> ClusterNode::agree_all(std::vector<ControlAsk> asks) {
+  struct Waiting {
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::vector<ControlTold> told;
+    std::size_t left = 0;
+  };
+  const auto waiting = std::make_shared<Waiting>();
+  waiting->told.resize(asks.size());
+  waiting->left = asks.size();
+  const bool others = asks.front().op != ControlOp::kProducerIds;
+  for (std::size_t i = 0; i < asks.size(); ++i)
+    control_->ask(std::move(asks[i]), kAgreeMs, true, [waiting, i](const ControlTold& told) {
+      const std::lock_guard guard(waiting->mutex);
+      waiting->told[i] = told;
+      --waiting->left;
+      waiting->changed.notify_all();
+    });
+  std::vector<ControlTold> all;
+  {
+    std::unique_lock guard(waiting->mutex);
+    while (waiting->left > 0 && !stop_)
+      waiting->changed.wait_for(guard, std::chrono::milliseconds(100));
+    all = waiting->told;
+  }
+  std::vector<Answer> out;
+  std::int64_t version = -1;
+  for (ControlTold& told : all) {
+    if (!told.decided) {
+      out.push_back({ErrorCode::kRequestTimedOut, "no controller has answered in time", 0});
+      continue;
+    }
+    if (told.error == ErrorCode::kNone) version = std::max(version, told.version);
+    out.push_back({told.error, std::move(told.message), told.value});
+  }
+  if (version < 0) return out;
+  std::unique_lock guard(mutex_);
+  const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(kAgreeMs);
+  while (acted_ < version && !stop_ && std::chrono::steady_clock::now() < until)
+    changed_.wait_for(guard, std::chrono::milliseconds(100));
+  guard.unlock();
+  if (others) wait_for_others(version);
+  return out;
+}
+
+void ClusterNode::wait_for_others(std::int64_t version) {
+  struct Waiting {
+    std::mutex mutex;
+    std::condition_variable changed;
+    std::size_t left = 0;
+  };
+  const auto waiting = std::make_shared<Waiting>();
+  const ImagePtr now = image();
+  std::vector<NodeId> others;
+  for (const auto& [id, node] : now->nodes())
+    if (id != me_ && !node.fenced) others.push_back(id);
+  waiting->left = others.size();
+  for (const NodeId id : others)
+    channel_->call(id, peer::Kind::kKnown, cluster::pack(version), kOthersMs,
+                   [waiting](const Result<std::string>&) {
+                     const std::lock_guard guard(waiting->mutex);
+                     --waiting->left;
+                     waiting->changed.notify_all();
+                   });
+  std::unique_lock guard(waiting->mutex);
+  while (waiting->left > 0 && !stop_)
+    waiting->changed.wait_for(guard, std::chrono::milliseconds(100));
+}
+
+/// In the channel's thread.
+void ClusterNode::tell_when_known(const std::string& request, peer::Channel::Reply reply) {
+  const auto version = cluster::unpack<std::int64_t>(request);
+  if (!version) return;
+  {
+    const std::lock_guard guard(mutex_);
+    if (acted_ < *version) {
+      asking_.emplace(*version, std::move(reply));
+      return;
+    }
+  }
+  reply({});
+}
+
+Result<TopicPtr> ClusterNode::create_topic(const std::string& name, std::int32_t partitions,
+                                           const TopicConfig& config) {
+  cluster::NewTopic request;
+  request.name = name;
+  request.id = Uuid::random();
+  request.now_ms = broker_.store().env().clock.now().value();
+  request.partitions = partitions;
+  for (const auto& [key, value] : config.values())
+    request.configs[key] = value;
+  const Answer answer = agree(ControlOp::kCreateTopic, request);
+  if (answer.error == ErrorCode::kTopicAlreadyExists) return fail(Errc::kExists, answer.message);
+  if (answer.error != ErrorCode::kNone)
+    return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
+  TopicPtr topic = broker_.topics().find(name);
+  if (!topic) return fail(Errc::kNotFound, fmt::format("topic '{}' is not here yet", name));
+  return topic;
+}
+
+Result<TopicPtr> ClusterNode::alter_topic(
+    const std::string& name, const TopicChange& change,
+    const std::vector<std::vector<std::int32_t>>& assignment) {
+  const TopicPtr topic = broker_.topics().find(name);
+  if (!topic || !topic->info.id)
+    return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
+  // What a directory would refuse, before all of them have to.
+  TRY(broker_.store().alter_topic(name, change, true));
+  cluster::AlterTopic request;
+  request.id = *topic->info.id;
+  for (const std::string& key : change.erase)
+    request.configs[key] = std::nullopt;
+  for (const auto& [key, value] : change.set)
+    request.configs[key] = value;
+  request.partitions = change.partitions.value_or(0);
+  request.assignment = assignment;
+  const Answer answer = agree(ControlOp::kAlterTopic, request);
+  if (answer.error != ErrorCode::kNone)
+    return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
+  return broker_.topics().find(name);
+}
+
+Result<std::int64_t> ClusterNode::next_producer_id() {
+  {
+    const std::lock_guard guard(mutex_);
+    if (next_id_ < end_id_) return next_id_++;
+  }
+  const Answer answer = agree(ControlOp::kProducerIds, kIdsAtOnce);
+  if (answer.error != ErrorCode::kNone)
+    return fail(kafka::error_of(answer.error, "a producer id", answer.message));
+  const std::lock_guard guard(mutex_);
+  next_id_ = answer.value;
+  end_id_ = answer.value + kIdsAtOnce;
+  return next_id_++;
+}
+
+// --- who is in sync
+
+/// A follower has told how far it is.
+void ClusterNode::look_at_isr(const std::shared_ptr<Partition>& partition) {
+  const ImagePtr now = image();
+  const auto proposal = partition->propose(options_.lag_ms, steady_ms(), [&now](NodeId id) {
+    const cluster::Node* const node = now->node(id);
+    return node != nullptr && node->may_lead();
+  });
+  if (proposal) propose(partition, *proposal);
+}
+
+/// Those that say nothing are noticed too.
+void ClusterNode::look_at_all_isr() {
+  control_->loop().post([this] {
+    control_->loop().after(options_.lag_ms / 4, [this] {
+      replicas_.run([this] {
+        for (const TopicPtr& topic : broker_.topics().all())
+          for (const auto& p : topic->partitions)
+            if (p) look_at_isr(p);
+        look_at_all_isr();
+      });
+    });
+  });
+}
+
+void ClusterNode::propose(const std::shared_ptr<Partition>& partition,
+                          const cluster::IsrProposal& proposal) {
+  using Heard = cluster::LeaderState::Answer;
+  const PartitionPlace place = partition->place();
+  const IsrAsk body{me_, life_, place.topic_id.value_or(Uuid()), place.partition.value(), proposal};
+  control_->ask(ControlOp::kChangeIsr, body, 2000, false,
+                [this, partition, proposal](const ControlTold& told) {
+                  const Heard answer = !told.decided                    ? Heard::kUnknown
+                                       : told.error == ErrorCode::kNone ? Heard::kAccepted
+                                                                        : Heard::kRefused;
+                  replicas_.run([partition, proposal, answer] {
+                    partition->answered(proposal, answer, steady_ms());
+                  });
+                });
+}
+
+}  // namespace spool::broker

@@ -1,0 +1,216 @@
+#pragma once
+/// A server that is one of several: the image of the cluster, and what this node does by it. It
+/// makes and removes the topics of the directory as the image says, lets partitions lead or follow,
+/// and keeps them replicated.
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "broker/metadata/topics.h"
+#include "broker/replication/cluster_options.h"
+#include "broker/replication/control.h"
+#include "broker/replication/replica_fetcher.h"
+#include "broker/replication/replica_server.h"
+#include "cluster/config_records.h"
+#include "cluster/replication_window.h"
+#include "net/workers.h"
+#include "peer/channel.h"
+#include "quorum/quorum.h"
+
+namespace spool::broker {
+
+class Broker;
+
+/// Thread-safe, but for start() and stop().
+class ClusterNode : private quorum::StateMachine {
+ public:
+  ClusterNode(Broker& broker, ClusterOptions options);
+  ~ClusterNode() override;
+
+  /// Before clients can connect: no partition is taken for one that is here alone.
+  void prepare();
+  /// Takes part from now on. `address`: where clients reach this node.
+  [[nodiscard]] Result<void> start(const net::Address& address);
+  /// Hands over what this node leads, for `for_ms` at most.
+  void leave(std::int64_t for_ms);
+  void stop();
+
+  using ImagePtr = std::shared_ptr<const cluster::Image>;
+  [[nodiscard]] ImagePtr image() const;
+  [[nodiscard]] NodeId me() const { return me_; }
+  /// False: others may have taken over what this node led.
+  [[nodiscard]] bool sure() const { return sure_; }
+  [[nodiscard]] NodeId controller() const { return control_->controller(); }
+  [[nodiscard]] std::string cluster_id() const;
+  /// A node's process is gone, and in a moment others will lead what it led: who asks for leaders
+  /// now would be told the ones before, and perhaps not ask again for seconds.
+  [[nodiscard]] bool mourns() const;
+
+  /// It was here some seconds ago, and may be again in some. librdkafka takes a node that it is not
+  /// told of for gone for good, but keeps it as the coordinator of a group, and waits for it for
+  /// minutes.
+  [[nodiscard]] bool left_lately(NodeId node) const;
+
+  /// This node does by what was agreed on since it began. Before, it knows no more than what its
+  /// directory had when it ended.
+  [[nodiscard]] bool up_to_date() const;
+
+  /// For what has to be agreed on: runs the job where it may wait for that.
+  void patiently(std::function<void()> job) { patient_.run(std::move(job)); }
+  struct Answer {
+    kafka::ErrorCode error = kafka::ErrorCode::kNone;
+    std::string message;
+    std::int64_t value = 0;
+  };
+  /// Asks the controller, and waits until this node does as was agreed, and the others, too, unless
+  /// they are slow: whoever asks one of them next is not told of the time before. Not in a loop's
+  /// thread, nor in a worker that others wait for.
+  template <class T>
+  [[nodiscard]] Answer agree(ControlOp op, const T& body) {
+    return agree(ControlAsk{op, cluster::pack(body)});
+  }
+  [[nodiscard]] Answer agree(ControlAsk ask) { return agree_all({std::move(ask)}).front(); }
+  /// The same for many at once, which takes hardly longer.
+  [[nodiscard]] std::vector<Answer> agree_all(std::vector<ControlAsk> asks);
+  /// As above; gives the topic as it is here then.
+  [[nodiscard]] Result<TopicPtr> create_topic(const std::string& name, std::int32_t partitions,
+                                              const TopicConfig& config);
+  /// As Topics::alter(). `assignment`: of new partitions; may be empty.
+  [[nodiscard]] Result<TopicPtr> alter_topic(
+      const std::string& name, const TopicChange& change,
+      const std::vector<std::vector<std::int32_t>>& assignment = {});
+  [[nodiscard]] Result<std::int64_t> next_producer_id();
+  /// Commits validated configs of `node`, or cluster-wide defaults for kNobody. Waits like agree().
+  [[nodiscard]] Answer alter_broker_configs(NodeId node, const cluster::ConfigUpdates& updates,
+                                            bool validate_only);
+
+  [[nodiscard]] cluster::ReplicationWindows& replication_windows() { return *windows_; }
+
+  /// What holds here for a config of a broker that nobody has set, where that isn't as alone.
+  [[nodiscard]] std::optional<std::string> default_of(std::string_view config) const;
+
+  /// Asks another node, which has `answer_by`. Neither may wait for anything.
+  void forward(NodeId to, std::string request, std::int64_t timeout_ms, peer::Channel::Done done) {
+    channel_->call(to, peer::Kind::kForward, std::move(request), timeout_ms, std::move(done));
+  }
+  /// Before start().
+  void answer_by(peer::Channel::Handler handler) { answers_ = std::move(handler); }
+
+  /// Called in a thread of its own: whether this node leads partition 0 of the topic. Gives false
+  /// where it failed, and is called again.
+  using Duty = std::function<bool(bool leads)>;
+  /// Before start().
+  void watch(std::string topic, Duty duty) { duties_[std::move(topic)] = {std::move(duty), false}; }
+
+ private:
+  void apply(std::uint64_t index, std::string_view command) override;
+  [[nodiscard]] std::string snapshot() const override;
+  [[nodiscard]] Result<void> restore(std::string_view snapshot) override;
+
+  void learn(std::shared_ptr<const cluster::Image> image);
+  void wait_for_others(std::int64_t version);
+  void tell_when_known(const std::string& request, peer::Channel::Reply reply);
+  [[nodiscard]] Answer require_version(cluster::MetadataVersion needed, NodeId node,
+                                       std::string_view action);
+  void apply_broker_configs(const cluster::Image& image);
+  void act_soon();
+  void act();
+  void act_later();
+  void failed(const std::string& what);
+  [[nodiscard]] bool mirror(const cluster::Image& image);
+  void mirror(const cluster::TopicState& topic);
+  void forget_offsets(const std::string& topic);
+  void take_roles(const cluster::Image& image);
+  void take_role(const cluster::Image& image, const cluster::TopicState& topic,
+                 std::int32_t number);
+  void resign(const Uuid& topic, std::int32_t number, const cluster::PartitionState& state);
+  void tell_logs(const cluster::Image& image);
+  [[nodiscard]] bool acts_again();
+  void take_duties(const cluster::Image& image);
+  void drop_all(const std::vector<std::pair<TopicPtr, PartitionId>>& partitions);
+  void join(Partition& partition);
+  void look_at_isr(const std::shared_ptr<Partition>& partition);
+  void look_at_all_isr();
+  void propose(const std::shared_ptr<Partition>& partition, const cluster::IsrProposal& proposal);
+  void suspend_all();
+  void load_watermarks();
+  void write_watermarks();
+  void keep_watermarks();
+  [[nodiscard]] Result<std::optional<std::string>> first_image();
+  [[nodiscard]] Result<void> leave_lost_cluster();
+  [[nodiscard]] Result<std::vector<quorum::Member>> known_nodes();
+  [[nodiscard]] Result<void> read_node_file();
+  [[nodiscard]] Result<void> write_node_file();
+  [[nodiscard]] cluster::ControllerConfig rules() const;
+  [[nodiscard]] Control::Options control_options(const net::Address& address) const;
+
+  Broker& broker_;
+  const ClusterOptions options_;
+  const NodeId me_;
+  const std::shared_ptr<cluster::ReplicationWindows> windows_;
+  Uuid directory_;              ///< a new one has nothing of what the node had before
+  std::string former_cluster_;  ///< of which it was when it was written down last
+  std::unique_ptr<peer::TcpChannel> channel_;
+  std::unique_ptr<Control> control_;
+  std::unique_ptr<quorum::Quorum> quorum_;
+  net::Workers roles_{1};
+  net::Workers replicas_{3};
+  net::Workers makers_{2};
+  net::Workers patient_{2};
+  net::Workers duties_thread_{1};
+  peer::Channel::Handler answers_;
+  std::unique_ptr<ReplicaServer> server_;
+  std::unique_ptr<ReplicaFetcher> fetcher_;
+  std::atomic<std::int64_t> life_{-1};
+  std::atomic<bool> sure_{false};
+  std::atomic<bool> stop_{false};
+  /// Held while partitions are told of `sure_`: what was told last is what holds.
+  std::mutex suspend_mutex_;
+
+  mutable std::mutex mutex_;  ///< guards what follows
+  std::condition_variable changed_;
+  std::string cluster_id_;
+  ImagePtr image_ = std::make_shared<const cluster::Image>();
+  std::int64_t acted_ = 0;  ///< the version by which this node does
+  std::multimap<std::int64_t, peer::Channel::Reply> asking_;  ///< by the version they wait for
+  bool due_ = false;
+  std::map<NodeId, std::int64_t> gone_;        ///< with the lives that ended
+  std::map<NodeId, std::int64_t> left_at_ms_;  ///< for left_lately()
+  std::int64_t next_id_ = 0;
+  std::int64_t end_id_ = 0;
+
+  // In the thread that changes roles.
+  struct Role {
+    std::shared_ptr<Partition> partition;
+    std::int32_t partition_epoch = -1;
+    std::int64_t life = -1;
+    std::int32_t min_isr = 0;
+    bool operator==(const Role&) const = default;
+  };
+  std::map<std::pair<Uuid, std::int32_t>, Role> held_;
+  std::vector<std::pair<TopicPtr, PartitionId>> elsewhere_;  ///< nothing of them is to stay here
+  /// With what each one was told last; nothing where that failed.
+  std::map<std::string, std::pair<Duty, std::optional<bool>>> duties_;
+  /// What the controller was told of logs that nobody leads: partition, leader epoch, our life.
+  std::set<std::tuple<Uuid, std::int32_t, std::int32_t, std::int64_t>> told_logs_;
+  bool tells_again_ = false;
+  std::optional<cluster::Image::Configs> applied_configs_;
+  std::set<std::string> failures_;  ///< of this look at the image, and of the one before
+  std::set<std::string> told_failures_;
+
+  std::string watermarks_;        ///< as they were written last; for one thread at a time
+  bool told_watermarks_ = false;  ///< that they cannot be written
+};
+
+}  // namespace spool::broker

@@ -1,0 +1,245 @@
+// What this node does by the image of the cluster: its topics, and the roles of their partitions.
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "broker/broker.h"
+#include "broker/group/group_service.h"
+#include "broker/replication/cluster_node.h"
+
+namespace spool::broker {
+
+namespace {
+
+/// Topics that are made or removed before roles are looked at again: each waits for the disk, and
+/// clients of others may wait for a new leader.
+constexpr int kTopicsAtOnce = 50;
+/// What failed may go well then: files can be opened again, or the disk has room.
+constexpr std::int64_t kActAgainMs = 1000;
+
+}  // namespace
+
+void ClusterNode::act_soon() {
+  {
+    const std::lock_guard guard(mutex_);
+    if (std::exchange(due_, true)) return;
+  }
+  roles_.run([this] { act(); });
+}
+
+void ClusterNode::act_later() {
+  control_->loop().post([this] { control_->loop().after(kActAgainMs, [this] { act_soon(); }); });
+}
+
+/// It is tried again, and said once.
+void ClusterNode::failed(const std::string& what) {
+  if (!told_failures_.contains(what)) broker_.log(what, LogLevel::kError);
+  failures_.insert(what);
+}
+
+void ClusterNode::act() {
+  ImagePtr now;
+  {
+    const std::lock_guard guard(mutex_);
+    due_ = false;
+    now = image_;
+  }
+  // A node that starts learns the cluster's history from its beginning, when the topics that it has
+  // were not there yet. An image that knows this life of the node is as new as the node is.
+  const cluster::Node* const me = now->node(me_);
+  const bool current = me != nullptr && life_ >= 0 && me->life == life_;
+  if (current) apply_broker_configs(*now);
+  const bool all = current && mirror(*now);
+  const bool stuck = !failures_.empty();
+  take_roles(*now);
+  if (current) tell_logs(*now);
+  take_duties(*now);
+  if (!elsewhere_.empty())
+    makers_.run([this, gone = std::exchange(elsewhere_, {})] { drop_all(gone); });
+  told_failures_ = std::exchange(failures_, {});
+  if (current && !all && !stuck) {
+    act_soon();
+  } else if (!told_failures_.empty()) {
+    act_later();
+  }
+  if (!all) return;
+  std::vector<peer::Channel::Reply> told;
+  {
+    const std::lock_guard guard(mutex_);
+    acted_ = std::max(acted_, now->version());
+    changed_.notify_all();
+    const auto end = asking_.upper_bound(acted_);
+    for (auto at = asking_.begin(); at != end; ++at)
+      told.push_back(std::move(at->second));
+    asking_.erase(asking_.begin(), end);
+  }
+  for (const peer::Channel::Reply& reply : told)
+    reply({});
+}
+
+/// The directory's catalogue has the topics of the image then. False: there is more to do.
+bool ClusterNode::mirror(const cluster::Image& image) {
+  int left = kTopicsAtOnce;
+  for (const TopicPtr& here : broker_.topics().all()) {
+    const auto there = here->info.id ? image.topic(*here->info.id) : nullptr;
+    if (there || !here->info.ours) continue;
+    if (left-- == 0) return false;
+    for (std::size_t p = 0; p < here->partitions.size(); ++p) {
+      held_.erase({*here->info.id, static_cast<std::int32_t>(p)});
+      fetcher_->forget(here->partitions[p].get());
+      // Who waits for the disks of others hears that it was in vain.
+      if (here->partitions[p]) (void)here->partitions[p]->follow({});
+    }
+    if (const auto gone = broker_.topics().remove(*here); !gone) failed(gone.error().message());
+    if (broker_.groups().here() == kafka::ErrorCode::kNone) forget_offsets(here->info.name);
+  }
+  for (const auto& [name, topic] : image.topics()) {
+    if (!broker_.topics().find(topic->id) && left-- == 0) return false;
+    mirror(*topic);
+  }
+  return true;
+}
+
+void ClusterNode::mirror(const cluster::TopicState& topic) {
+  const auto prepare = [this](Partition& p) { join(p); };
+  const auto count = static_cast<std::int32_t>(topic.partitions.size());
+  TopicConfig config;
+  for (const auto& [name, value] : topic.configs)
+    config.keep(name, value);
+  const TopicPtr here = broker_.topics().find(topic.id);
+  if (!here) {
+    if (const auto made = broker_.topics().adopt(topic.name, topic.id, count, config, prepare);
+        !made)
+      failed(made.error().message());
+    return;
+  }
+  TopicChange change;
+  for (const auto& [name, value] : here->info.config.values())
+    if (!config.is_set(name)) change.erase.push_back(name);
+  for (const auto& [name, value] : config.values())
+    if (!here->info.config.is_set(name) || here->info.config.text(name) != value)
+      change.set.emplace_back(name, value);
+  if (count != static_cast<std::int32_t>(here->info.partitions.size())) change.partitions = count;
+  if (change.set.empty() && change.erase.empty() && !change.partitions) return;
+  if (const auto altered = broker_.topics().alter(topic.name, change, prepare); !altered)
+    failed(altered.error().message());
+}
+
+/// What groups have read of a topic that is gone.
+void ClusterNode::forget_offsets(const std::string& topic) {
+  broker_.groups().write([this, topic] {
+    if (const auto done = broker_.offsets().remove_topic(topic); !done)
+      broker_.log(done.error().message());
+  });
+}
+
+/// First what this node leads from now on: clients wait for that.
+void ClusterNode::take_roles(const cluster::Image& image) {
+  for (const bool leads : {true, false})
+    for (const auto& [name, topic] : image.topics())
+      for (std::size_t p = 0; p < topic->partitions.size(); ++p)
+        if ((topic->partitions[p].leader == me_) == leads)
+          take_role(image, *topic, static_cast<std::int32_t>(p));
+}
+
+void ClusterNode::take_role(const cluster::Image& image, const cluster::TopicState& topic,
+                            std::int32_t number) {
+  const cluster::PartitionState& state = topic.partitions[static_cast<std::size_t>(number)];
+  const TopicPtr here = broker_.topics().find(topic.id);
+  const auto partition = here ? here->partition(number) : nullptr;
+  if (!partition) return;
+  // What is said of a life before ended with it.
+  const cluster::Node* const me = image.node(me_);
+  const std::int64_t life = me != nullptr && me->life == life_ ? me->life : -1;
+  const Role now{partition, state.partition_epoch, life, topic.min_isr};
+  Role& role = held_[{topic.id, number}];
+  if (role == now) return;
+  role = now;
+  const bool current = life >= 0;
+  const bool mine =
+      std::find(state.replicas.begin(), state.replicas.end(), me_) != state.replicas.end();
+  const auto done = [&]() -> Result<void> {
+    if (current && mine && state.leader == me_) {
+      fetcher_->forget(partition.get());
+      {
+        const std::lock_guard guard(suspend_mutex_);
+        partition->suspend(!sure_);
+      }
+      TRY(partition->lead(state, topic.min_isr));
+      broker_.log(fmt::format("{}-{}: leads in epoch {}, {} in sync", topic.name, number,
+                              state.leader_epoch, state.isr.size()),
+                  LogLevel::kInfo);
+      return {};
+    }
+    cluster::PartitionState follows = state;
+    if (!current || !mine || state.leader == me_) follows.leader = cluster::kNobody;
+    if (follows.leader == cluster::kNobody) fetcher_->forget(partition.get());
+    TRY(partition->follow(follows));
+    if (current && !mine) elsewhere_.emplace_back(here, PartitionId(number));
+    if (follows.leader != cluster::kNobody)
+      fetcher_->follow(partition, state.leader, state.leader_epoch);
+    return {};
+  }();
+  if (done) return;
+  failed(fmt::format("{}-{}: {}", topic.name, number, done.error().message()));
+  role.partition_epoch = -1;
+  if (current && mine && state.leader == me_ && state.isr.size() > 1)
+    resign(topic.id, number, state);
+}
+
+/// Of what this node cannot lead: another one in sync can. It is tried again here until that is
+/// agreed on.
+void ClusterNode::resign(const Uuid& topic, std::int32_t number,
+                         const cluster::PartitionState& state) {
+  IsrAsk ask{me_, life_, topic, number, {state.leader_epoch, state.partition_epoch, {}}};
+  for (const NodeId id : state.isr)
+    if (id != me_) ask.proposal.isr.push_back({id, -1});
+  control_->ask(ControlOp::kChangeIsr, ask, kActAgainMs, false, [](const ControlTold&) {});
+}
+
+/// What was agreed on stays so: a partition that comes back later is got from its leader.
+void ClusterNode::drop_all(const std::vector<std::pair<TopicPtr, PartitionId>>& partitions) {
+  Store& store = broker_.store();
+  bool any = false;
+  for (const auto& [topic, number] : partitions) {
+    const auto dropped = topic->partition(number.value())->drop([&store, &topic, &number] {
+      return store.drop_partition(topic->info, number);
+    });
+    if (!dropped) broker_.log(dropped.error().message());
+    any = any || dropped.value_or(false);
+  }
+  if (!any) return;
+  if (const auto removed = store.remove_dropped(); !removed) broker_.log(removed.error().message());
+}
+
+void ClusterNode::take_duties(const cluster::Image& image) {
+  for (auto& [name, entry] : duties_) {
+    const auto topic = image.topic(name);
+    const auto role = topic ? held_.find({topic->id, 0}) : held_.end();
+    const bool leads = topic && topic->partitions.front().leader == me_ && role != held_.end() &&
+                       role->second.partition_epoch == topic->partitions.front().partition_epoch &&
+                       role->second.partition->standing() != Partition::Standing::kElsewhere;
+    if (entry.second == leads) continue;
+    entry.second = leads;
+    duties_thread_.run([this, &duty = entry, leads] {
+      if (duty.first(leads)) return;
+      roles_.run([&duty, leads] {
+        if (duty.second == leads) duty.second.reset();
+      });
+      act_later();
+    });
+  }
+}
+
+void ClusterNode::suspend_all() {
+  const std::lock_guard guard(suspend_mutex_);
+  const bool sure = sure_;
+  for (const TopicPtr& topic : broker_.topics().all())
+    for (const auto& p : topic->partitions)
+      if (p) p->suspend(!sure);
+  // What this node coordinates is taken up only where it is sure.
+  if (sure) act_soon();
+}
+
+}  // namespace spool::broker

@@ -1,0 +1,344 @@
+#include "broker/replication/control.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "cluster/config_records.h"
+#include "cluster/pack.h"
+
+namespace spool::broker {
+
+namespace {
+
+using cluster::Decision;
+using kafka::ErrorCode;
+
+constexpr std::int64_t kTickMs = 50;
+constexpr std::int64_t kBeatMs = 500;
+constexpr std::int64_t kAnswerMs = 2000;
+constexpr std::int64_t kAgainMs = 20;
+
+template <class T>
+T body_of(const ControlAsk& ask, bool& good) {
+  auto out = cluster::unpack<T>(ask.body);
+  good = out.has_value();
+  return out ? *std::move(out) : T{};
+}
+
+}  // namespace
+
+Control::Control(Options options, peer::Channel& channel, Hooks hooks)
+    : options_(std::move(options)), channel_(channel), hooks_(std::move(hooks)) {}
+
+void Control::begin(quorum::Quorum& quorum) {
+  quorum_ = &quorum;
+  channel_.serve(peer::Kind::kController,
+                 [this](NodeId, std::string request, peer::Channel::Reply reply) {
+                   loop_.post([this, request = std::move(request), reply = std::move(reply)] {
+                     const auto ask = cluster::unpack<ControlAsk>(request);
+                     if (!ask) return;
+                     decide(*ask, [reply](const ControlTold& told) { reply(cluster::pack(told)); });
+                   });
+                 });
+  channel_.on_gone([this](NodeId node) {
+    hooks_.gone(node);
+    loop_.post([this, node] {
+      const auto image = hooks_.image();
+      const cluster::Node* const was = image->node(node);
+      if (was == nullptr) return;
+      gone_[node] = was->life;
+      hooks_.log(fmt::format("the process of node {} is gone", node));
+      if (controller_) agree(controller_->gone(node), {}, [](const ControlTold&) {});
+    });
+  });
+  loop_.after(0, [this] { tick(); });
+  thread_ = std::thread([this] { loop_.run(); });
+}
+
+void Control::stop() {
+  if (!thread_.joinable()) return;
+  channel_.serve(peer::Kind::kController, {});
+  channel_.on_gone({});
+  loop_.stop();
+  thread_.join();
+}
+
+void Control::on_leadership(const quorum::Leadership& leadership) {
+  leader_ = leadership.leader;
+  loop_.post([this, leadership] {
+    follow_leader(leadership);
+    if (!leadership.ready) controller_.reset();
+    think();
+  });
+}
+
+void Control::follow_leader(const quorum::Leadership& now) {
+  const NodeId before = std::exchange(leadership_, now).leader;
+  if (now.leader == before) return;
+  if (before == options_.node.id) {
+    // What this node told itself since it lost the others counts no more than what they heard.
+    const std::int64_t heard = steady_ms() - 2 * options_.election_ms;
+    sure_until_ms_ = std::min(sure_until_ms_, heard + options_.controller.session_ms);
+  } else if (before != cluster::kNobody) {
+    silent_ms_[before] = steady_ms() - options_.election_ms;
+  }
+  if (now.leader == cluster::kNobody) return;
+  if (now.leader != options_.node.id) silent_ms_.clear();
+  // The one that was asked before may be frozen, and the new one counts from now on.
+  beating_ = false;
+  beat();
+}
+
+/// Begins to decide, where this node leads the quorum and knows all that was agreed on.
+void Control::think() {
+  if (controller_ || !leadership_.ready || proposed_ > 0) return;
+  controller_.emplace(options_.controller, *hooks_.image(), steady_ms());
+  for (const auto& [id, since] : std::exchange(silent_ms_, {}))
+    controller_->silent(id, since);
+  hooks_.log(fmt::format("node {} is the controller", options_.node.id));
+  // Those that died before anybody could decide about it.
+  for (const auto& [id, life] : std::exchange(gone_, {})) {
+    const cluster::Node* const now = controller_->draft().node(id);
+    if (now != nullptr && now->life == life)
+      agree(controller_->gone(id), {}, [](const ControlTold&) {});
+  }
+}
+
+void Control::agree(Decision decision, ControlTold told, std::function<void(ControlTold)> reply) {
+  told.decided = true;
+  told.error = decision.error;
+  told.message = std::move(decision.message);
+  told.version = controller_->draft().version();
+  if (decision.change.empty()) return reply(std::move(told));
+  ++proposed_;
+  quorum_->propose(std::move(decision.change),
+                   [this, told = std::move(told), reply = std::move(reply)](const auto& index) {
+                     loop_.post([this, told, reply, agreed = index.has_value()]() mutable {
+                       --proposed_;
+                       // The draft is of a future that does not come.
+                       if (!agreed) controller_.reset();
+                       think();
+                       told.decided = agreed;
+                       reply(std::move(told));
+                     });
+                   });
+}
+
+void Control::decide(const ControlAsk& ask, std::function<void(ControlTold)> reply) {
+  if (!controller_) return reply({});
+  ControlTold told;
+  Decision decision = run(ask, told);
+  agree(std::move(decision), std::move(told), std::move(reply));
+}
+
+Decision Control::run(const ControlAsk& ask, ControlTold& told) {
+  cluster::Controller& c = *controller_;
+  const std::int64_t now = steady_ms();
+  bool good = true;
+  Decision out;
+  switch (ask.op) {
+    case ControlOp::kRegister: {
+      const auto body = body_of<cluster::RegisterNode>(ask, good);
+      if (!good) break;
+      out = c.register_node(body, now);
+      told.value = c.draft().version();
+      return out;
+    }
+    case ControlOp::kHeartbeat: {
+      const auto body = body_of<cluster::Heartbeat>(ask, good);
+      if (!good) break;
+      out = c.heartbeat(body, now);
+      told.value = body.leaving ? c.led_by(body.node) : 0;
+      return out;
+    }
+    case ControlOp::kChangeIsr: {
+      const auto b = body_of<IsrAsk>(ask, good);
+      if (!good) break;
+      return c.change_isr(b.leader, b.life, b.topic, b.partition, b.proposal);
+    }
+    case ControlOp::kTellLogs: {
+      const auto body = body_of<cluster::LogsTold>(ask, good);
+      if (!good) break;
+      return c.tell_logs(body);
+    }
+    case ControlOp::kCreateTopic: {
+      const auto body = body_of<cluster::NewTopic>(ask, good);
+      if (!good) break;
+      // Asked again by somebody who did not hear the answer.
+      const auto there = c.draft().topic(body.name);
+      if (there && there->id == body.id) return {};
+      return c.create_topic(body);
+    }
+    case ControlOp::kDeleteTopic: {
+      const auto id = body_of<Uuid>(ask, good);
+      if (!good) break;
+      return c.delete_topic(id);
+    }
+    case ControlOp::kAlterTopic: {
+      const auto body = body_of<cluster::AlterTopic>(ask, good);
+      if (!good) break;
+      return c.alter_topic(body);
+    }
+    case ControlOp::kProducerIds: {
+      const auto count = body_of<std::int64_t>(ask, good);
+      if (!good || count < 1) break;
+      told.value = c.draft().next_producer_id();
+      return c.give_producer_ids(count);
+    }
+    case ControlOp::kSetConfigs: {
+      auto configs = body_of<std::vector<cluster::Change::Config>>(ask, good);
+      if (!good) break;
+      return c.set_configs(std::move(configs));
+    }
+    case ControlOp::kElect: {
+      const auto b = body_of<ElectAsk>(ask, good);
+      if (!good) break;
+      return c.elect(b.topic, b.partition, b.unclean);
+    }
+    case ControlOp::kReassign: {
+      const auto b = body_of<ReassignAsk>(ask, good);
+      if (!good) break;
+      return c.reassign(b.topic, b.partition, b.replicas);
+    }
+  }
+  return {ErrorCode::kInvalidRequest, "the controller does not know what is asked", {}};
+}
+
+void Control::ask(ControlAsk ask, std::int64_t for_ms, bool again, Done done) {
+  if (!loop_.here()) {
+    loop_.post([this, ask = std::move(ask), for_ms, again, done = std::move(done)]() mutable {
+      this->ask(std::move(ask), for_ms, again, std::move(done));
+    });
+    return;
+  }
+  const std::int64_t began = steady_ms();
+  const auto told = [this, ask, for_ms, again, done, began](const ControlTold& t) {
+    const std::int64_t left = for_ms - (steady_ms() - began) - kAgainMs;
+    if (t.decided || !again || left <= 0) return done(t);
+    loop_.after(kAgainMs, [this, ask, left, done] { this->ask(ask, left, true, done); });
+  };
+  const NodeId leader = leadership_.leader;
+  if (leader == cluster::kNobody) return told({});
+  if (leader == options_.node.id) return decide(ask, told);
+  channel_.call(leader, peer::Kind::kController, cluster::pack(ask), std::min(for_ms, kAnswerMs),
+                [this, told](const Result<std::string>& answer) {
+                  auto read = answer ? cluster::unpack<ControlTold>(*answer) : std::nullopt;
+                  loop_.post([told, t = read.value_or(ControlTold{})] { told(t); });
+                });
+}
+
+// --- this node, as the controller knows it
+
+void Control::register_now() {
+  if (std::exchange(registering_, true)) return;
+  cluster::RegisterNode request{options_.node, true};
+  const std::int64_t sent = steady_ms();
+  ask(ControlOp::kRegister, request, kAnswerMs, false, [this, sent](const ControlTold& told) {
+    registering_ = false;
+    if (!told.decided) return;
+    if (told.error != ErrorCode::kNone) {
+      hooks_.log("the cluster does not take this node yet: " + told.message);
+      return;
+    }
+    life_ = told.value;
+    hooks_.lives(life_);
+    heard(sent);
+    advertise_version();
+    beat();
+  });
+}
+
+void Control::advertise_version() {
+  if (std::exchange(advertising_, true)) return;
+  const std::vector records{cluster::metadata_version_record(options_.node.id, life_)};
+  ask(ControlOp::kSetConfigs, records, kAnswerMs, false, [this](const ControlTold& told) {
+    advertising_ = false;
+    if (told.decided) advertised_ = told.version;
+  });
+}
+
+void Control::register_again() {
+  loop_.post([this] {
+    life_ = -1;
+    hooks_.lives(-1);
+  });
+}
+
+/// For this long nobody else thinks that the node is dead.
+void Control::heard(std::int64_t sent_ms) {
+  sure_until_ms_ = std::max(sure_until_ms_, sent_ms + options_.controller.session_ms);
+  if (!std::exchange(sure_, true)) hooks_.sure(true);
+}
+
+void Control::beat() {
+  if (life_ < 0 || std::exchange(beating_, true)) return;
+  const std::int64_t sent = steady_ms();
+  const std::uint64_t number = ++beat_;
+  beat_ms_ = sent;
+  const cluster::Heartbeat body{options_.node.id, life_, hooks_.image()->version(), leaving_};
+  ask(ControlOp::kHeartbeat, body, kAnswerMs, false, [=, this](const ControlTold& told) {
+    if (number != beat_) return;
+    beating_ = false;
+    if (!told.decided) return;
+    if (told.error != ErrorCode::kNone) {
+      hooks_.log("this node registers again: " + told.message);
+      life_ = -1;
+      hooks_.lives(-1);
+      return;
+    }
+    heard(sent);
+    if (leaving_ != body.leaving) return beat();
+    if (!leaving_ || told.value > 0 || !left_) return;
+    std::exchange(left_, nullptr)();
+  });
+}
+
+void Control::learned() {
+  loop_.post([this] {
+    const auto image = hooks_.image();
+    const cluster::Node* const me = image->node(options_.node.id);
+    if (me != nullptr && me->fenced && me->life == life_) beat();
+  });
+}
+
+void Control::leave(std::int64_t for_ms, std::function<void()> done) {
+  loop_.post([this, for_ms, done = std::move(done)] {
+    leaving_ = true;
+    left_ = done;
+    leave_until_ms_ = steady_ms() + for_ms;
+    beat();
+  });
+}
+
+void Control::tick() {
+  loop_.after(kTickMs, [this] { tick(); });
+  const std::int64_t now = steady_ms();
+  if (controller_) {
+    agree(controller_->on_time(now), {}, [](const ControlTold&) {});
+    std::vector<NodeId> members;
+    for (const quorum::Member& m : quorum_->members())
+      members.push_back(m.id);
+    if (!members.empty()) agree(controller_->remove_others(members), {}, [](const ControlTold&) {});
+  }
+  if (sure_ && now > sure_until_ms_) {
+    sure_ = false;
+    hooks_.sure(false);
+  }
+  if (left_ && now > leave_until_ms_) std::exchange(left_, nullptr)();
+  if (life_ < 0) {
+    if (!leaving_) register_now();
+    return;
+  }
+  const auto image = hooks_.image();
+  const cluster::Node* const me = image->node(options_.node.id);
+  if (me != nullptr && me->life == life_ && image->version() >= advertised_ &&
+      cluster::metadata_version(*image, me->id) != cluster::MetadataVersion::kLatest)
+    advertise_version();
+  const bool waits = me == nullptr || me->fenced || leaving_;
+  if (waits || now - beat_ms_ >= kBeatMs) beat();
+}
+
+}  // namespace spool::broker

@@ -1,0 +1,181 @@
+#include "broker/replication/replica_fetcher.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "cluster/pack.h"
+
+namespace spool::broker {
+
+namespace {
+
+/// How long a leader may keep a question where there is nothing new, and an answer be late.
+constexpr std::int32_t kWaitMs = 500;
+constexpr std::int64_t kLateMs = 2000;
+/// After something went wrong: soon, since a new leader begins in a moment, then later and later.
+constexpr std::int64_t kFetchAgainMsMin = 20;
+constexpr std::int64_t kFetchAgainMsMax = 5000;
+/// An answer that takes longer is too long for the link, and one that takes less could be longer.
+constexpr std::int64_t kSlowMs = 1000;
+constexpr std::int64_t kFastMs = 250;
+constexpr std::int64_t kFetchBytesMin = std::int64_t{64} << 10;
+constexpr std::int64_t kFetchBytesFirst = std::int64_t{1} << 20;
+
+}  // namespace
+
+void ReplicaFetcher::set_life(std::int64_t life) {
+  const std::lock_guard guard(mutex_);
+  life_ = life;
+}
+
+void ReplicaFetcher::follow(const std::shared_ptr<Partition>& partition, NodeId leader,
+                            std::int32_t epoch) {
+  {
+    const std::lock_guard guard(mutex_);
+    Followed& f = all_[partition.get()];
+    if (f.partition && f.leader == leader && f.epoch == epoch) return;
+    f = {partition, leader, epoch, 0, 0};
+  }
+  look_soon(leader);
+}
+
+void ReplicaFetcher::forget(const Partition* partition) {
+  const std::lock_guard guard(mutex_);
+  all_.erase(partition);
+}
+
+void ReplicaFetcher::stop() {
+  const std::lock_guard guard(mutex_);
+  stop_ = true;
+  all_.clear();
+}
+
+/// Those that come meanwhile are in the same call.
+void ReplicaFetcher::look_soon(NodeId leader) {
+  {
+    const std::lock_guard guard(mutex_);
+    if (stop_ || std::exchange(due_[leader], true)) return;
+  }
+  workers_.run([this, leader] { look(leader); });
+}
+
+void ReplicaFetcher::look(NodeId leader) {
+  std::vector<std::shared_ptr<Partition>> partitions;
+  ReplicaFetch fetch;
+  std::uint64_t turn = 0;
+  {
+    const std::lock_guard guard(mutex_);
+    due_[leader] = false;
+    turn = ++turns_;
+    fetch.life = life_;
+    fetch.bytes_max = bytes_max_.try_emplace(leader, kFetchBytesFirst).first->second;
+    for (auto& [key, f] : all_) {
+      if (f.leader != leader || f.turn != 0) continue;
+      f.turn = turn;
+      partitions.push_back(f.partition);
+    }
+  }
+  std::vector<Asked> asked;
+  for (const auto& p : partitions) {
+    const auto ask = p->ask([this, p, turn](bool soon) { ask_again(p.get(), turn, soon); });
+    if (!ask) continue;
+    asked.push_back({p.get(), *ask});
+    fetch.parts.push_back(*ask);
+  }
+  if (asked.empty()) return;
+  fetch.wait_ms = kWaitMs;
+  channel_.call(leader, peer::Kind::kReplicaFetch, cluster::pack(fetch), kWaitMs + kLateMs,
+                [this, leader, turn, sent = steady_ms(),
+                 asked = std::move(asked)](Result<std::string> answer) {
+                  if (answer) measure(leader, sent, answer->size());
+                  workers_.run([this, turn, asked, answer = std::move(answer)] {
+                    answered(turn, asked, answer);
+                  });
+                });
+}
+
+void ReplicaFetcher::measure(NodeId leader, std::int64_t sent_ms, std::size_t bytes) {
+  const std::int64_t took = steady_ms() - sent_ms;
+  const std::lock_guard guard(mutex_);
+  std::int64_t& most = bytes_max_[leader];
+  if (took > kSlowMs) {
+    most = std::max(most / 2, kFetchBytesMin);
+  } else if (took < kFastMs && static_cast<std::int64_t>(bytes) >= most / 2) {
+    most = std::min(most * 2, kReplicaAnswerBytesMax);
+  }
+}
+
+void ReplicaFetcher::answered(std::uint64_t turn, const std::vector<Asked>& asked,
+                              const Result<std::string>& answer) {
+  auto told = answer ? cluster::unpack<ReplicaFetched>(*answer) : std::nullopt;
+  std::map<std::pair<Uuid, std::int32_t>, ReplicaNews*> news;
+  if (told)
+    for (ReplicaNews& n : told->parts)
+      news[{n.topic, n.number}] = &n;
+  for (const Asked& a : asked) {
+    std::shared_ptr<Partition> partition;
+    {
+      const std::lock_guard guard(mutex_);
+      const auto at = all_.find(a.partition);
+      if (at == all_.end() || at->second.turn != turn) continue;
+      partition = at->second.partition;
+    }
+    const auto at = news.find({a.ask.topic, a.ask.number});
+    if (at == news.end()) {
+      ask_again(a.partition, turn, told.has_value());
+      continue;
+    }
+    if (at->second->records.empty() || partition->has_log()) {
+      take(partition, a.ask, *at->second, turn);
+      continue;
+    }
+    makers_.run([this, partition, ask = a.ask, turn, n = std::move(*at->second)] {
+      take(partition, ask, n, turn);
+    });
+  }
+}
+
+void ReplicaFetcher::take(const std::shared_ptr<Partition>& partition, const ReplicaAsk& ask,
+                          const ReplicaNews& news, std::uint64_t turn) {
+  partition->take(ask, news, [this, partition, start = news.log_start, turn](bool soon) {
+    // What was deleted on purpose must not come back with another leader.
+    const Bounds here = partition->bounds();
+    const bool fits = start <= here.start || (start <= here.end && partition->trim(start));
+    ask_again(partition.get(), turn, soon && fits);
+  });
+}
+
+void ReplicaFetcher::ask_again(const Partition* partition, std::uint64_t turn, bool soon) {
+  std::int64_t wait_ms = 0;
+  {
+    const std::lock_guard guard(mutex_);
+    const auto at = all_.find(partition);
+    if (at == all_.end() || at->second.turn != turn) return;
+    std::int64_t& since = at->second.failing_ms;
+    if (soon) {
+      since = 0;
+    } else {
+      const std::int64_t now = steady_ms();
+      if (since == 0) since = now;
+      wait_ms = std::clamp((now - since) / 4, kFetchAgainMsMin, kFetchAgainMsMax);
+    }
+  }
+  if (soon) return ask_now(partition, turn);
+  loop_.post([this, partition, turn, wait_ms] {
+    loop_.after(wait_ms, [this, partition, turn] { ask_now(partition, turn); });
+  });
+}
+
+void ReplicaFetcher::ask_now(const Partition* partition, std::uint64_t turn) {
+  NodeId leader = cluster::kNobody;
+  {
+    const std::lock_guard guard(mutex_);
+    const auto at = all_.find(partition);
+    if (at == all_.end() || at->second.turn != turn) return;
+    at->second.turn = 0;
+    leader = at->second.leader;
+  }
+  look_soon(leader);
+}
+
+}  // namespace spool::broker
