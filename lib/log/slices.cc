@@ -144,23 +144,28 @@ Result<std::int64_t> Slices::hint(Offset base, File& log, Offset offset) {
 }
 
 Result<Slice> Slices::find(Offset offset, std::int64_t bytes_max, bool whole_first,
-                           const Appender::End& end) {
-  auto slice = search(offset, bytes_max, whole_first, end);
+                           const Appender::End& end, bool strict) {
+  auto slice = search(offset, bytes_max, whole_first, end, strict);
   if (slice || slice.error().code != Errc::kCorrupt) return slice;
   // Compaction may have merged segments or left gaps since they were listed.
   forget();
   gaps_allowed_ = !place_.dense_now();
-  return search(offset, bytes_max, whole_first, end);
+  return search(offset, bytes_max, whole_first, end, strict);
 }
 
 Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_first,
-                             const Appender::End& end) {
+                             const Appender::End& end, bool strict) {
   if (offset >= end.next_offset) return Slice{};
   TRY(list(end));
   auto at = std::upper_bound(bases_.begin(), bases_.end(), offset);
   if (at != bases_.begin()) --at;
   // The offset may be behind the last batch of its segment: then the next one begins with it.
   for (; at != bases_.end() && *at <= end.segment; ++at) {
+    if (strict && *at > offset && at != bases_.begin() && place_.dense && !gaps_allowed_)
+      return fail(
+          Errc::kCorrupt,
+          fmt::format("'{}' is damaged: offsets {} to {} are missing; see 'spool topics repair {}'",
+                      place_.dir, offset.value(), at->value() - 1, place_.topic));
     TRY_ASSIGN(Open * open, segment(*at));
     const std::int64_t limit = *at == end.segment ? end.position : open->size;
     TRY_ASSIGN(std::int64_t position, hint(*at, *open->file, offset));

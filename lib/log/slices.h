@@ -46,9 +46,11 @@ class Slices {
   /// segment, and not behind `end`. The last batch of it may be cut off; the first one is whole:
   /// where it is longer than `bytes_max`, there is nothing, or all of it with `whole_first`.
   /// Nothing at the end. Errc::kNotFound when the segment is gone, Errc::kCorrupt when the header
-  /// of the first batch is corrupt. Use sendable_bytes() to validate the others.
+  /// of the first batch is corrupt. Use sendable_bytes() to validate the others. Offsets that are
+  /// missing between two segments are skipped; with `strict` they are Errc::kCorrupt, unless the
+  /// topic may have gaps.
   [[nodiscard]] Result<Slice> find(Offset offset, std::int64_t bytes_max, bool whole_first,
-                                   const Appender::End& end);
+                                   const Appender::End& end, bool strict = false);
 
   /// After retention, a trim or a compaction: files are not what they were. Closes all.
   void forget();
@@ -61,7 +63,7 @@ class Slices {
     std::uint64_t used = 0;
   };
   [[nodiscard]] Result<Slice> search(Offset offset, std::int64_t bytes_max, bool whole_first,
-                                     const Appender::End& end);
+                                     const Appender::End& end, bool strict);
   [[nodiscard]] Result<void> list(const Appender::End& end);
   [[nodiscard]] Result<Open*> segment(Offset base);
   /// A position where a batch begins that is not behind `offset`, by the offset index.

@@ -76,6 +76,42 @@ TEST_F(ServedPartitionThreads, ParkedOneIsReadAndOpensForTheNextAppend) {
   EXPECT_EQ(must(partition->trim(Offset(2))), Offset(2));
 }
 
+TEST_F(ServedPartitionThreads, MissingSegmentFailsConsumersButNotFollowers) {
+  for (const char* value : {"a", "b", "c", "d"}) {
+    append(value);
+    must(partition->end_segment());
+  }
+  const PartitionPlace place = partition->place();
+  for (const Offset lost : {Offset(1), Offset(3)}) {
+    must(fs.unlink(segment_path(place.dir, lost, kLogSuffix)));
+    EXPECT_GT(must(partition->read(lost - 1, 1000, true, false)).bytes, 0);
+    const auto slice = partition->read(lost, 1000, true, false);
+    ASSERT_FALSE(slice);
+    EXPECT_EQ(slice.error().code, Errc::kCorrupt);
+  }
+
+  partition->replicate(1, [] { FAIL() << "the leader resigned"; });
+  cluster::PartitionState state;
+  state.replicas = {1, 2};
+  state.isr = {1};
+  state.leader = 1;
+  state.leader_epoch = 5;
+  broker::ReplicaAsk fetch;
+  fetch.leader_epoch = state.leader_epoch;
+  fetch.offset = Offset(1);
+  fetch.last = partition->appended().epoch;
+  must(partition->lead(state, 1));
+  const broker::ReplicaNews news = partition->tell(2, 1, fetch, 1000, 0);
+  ASSERT_FALSE(news.records.empty());
+  EXPECT_EQ(BatchHeader::decode(as_bytes(news.records).data()).base_offset, Offset(2));
+
+  std::promise<bool> visible;
+  partition->when_on_disk(Offset(4), [&](bool ok) { visible.set_value(ok); });
+  ASSERT_TRUE(visible.get_future().get());
+  must(place.allow_gaps());
+  EXPECT_EQ(must(partition->read(Offset(1), 1000, true, false)).segment, Offset(2));
+}
+
 TEST_F(ServedPartitionThreads, AllOfAParkedOneIsOnDisk) {
   append("a");
   partition->park(0);

@@ -526,12 +526,12 @@ Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_
                                                log_start_.value(), end_.next_offset.value()));
   const Appender::End& end = committed ? stable() : shown();
   if (offset < end.next_offset) used_ms_ = steady_ms();
-  auto slice = slices_->find(offset, bytes_max, whole_first, end);
+  auto slice = slices_->find(offset, bytes_max, whole_first, end, /*strict=*/true);
   if (!slice && slice.error().code == Errc::kNotFound) {
     slices_->forget();
     TRY(look_at_start());
     if (offset < log_start_) return fail(Errc::kOutOfRange, "the segment has expired");
-    slice = slices_->find(offset, bytes_max, whole_first, end);
+    slice = slices_->find(offset, bytes_max, whole_first, end, /*strict=*/true);
   }
   if (slices_->has_files() && descriptors_.few()) slices_->forget();
   return slice;
