@@ -92,9 +92,13 @@ Controller::Controller(const ControllerConfig& config, Image image, std::int64_t
   apply_defaults(draft_);
 }
 
-/// Cluster-wide broker configs override the values that this controller was started with.
+/// The configs of the controller's own broker override cluster-wide ones, and those static ones.
 void Controller::apply_defaults(const Image& image) {
-  for (const auto& [name, dynamic] : broker_configs(image, kNobody)) {
+  ConfigUpdates configs = broker_configs(image, config_.node);
+  configs.insert(config_.node_configs.begin(), config_.node_configs.end());
+  for (const auto& [name, value] : broker_configs(image, kNobody))
+    if (!configs[name]) configs[name] = value;
+  for (const auto& [name, dynamic] : configs) {
     const auto fallback = config_.static_configs.find(name);
     const std::string value =
         dynamic.value_or(fallback == config_.static_configs.end() ? "" : fallback->second);
@@ -626,7 +630,8 @@ Decision Controller::set_configs(std::vector<Change::Config> configs) {
   change.configs = std::move(configs);
   if (std::ranges::any_of(change.configs,
                           [](const Change::Config& c) { return is_controller_config(c.name); })) {
-    Image updated;
+    Image updated = draft_;
+    change.after = updated.version();
     updated.apply(change);
     apply_defaults(updated);
     for (const auto& [name, topic] : draft_.topics()) {

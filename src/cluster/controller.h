@@ -55,6 +55,9 @@ struct ControllerConfig {
   std::int64_t patience_ms = 10'000;
   /// Broker configs from the command line. They apply again when a cluster-wide default is deleted.
   std::map<std::string, std::string, std::less<>> static_configs{};
+  NodeId node = kNobody;  ///< the broker that runs this controller
+  /// Its dynamic configs at startup, which include those that were never replicated.
+  std::map<std::string, std::string, std::less<>> node_configs{};
 
   /// What the first two come to where so many nodes are known.
   [[nodiscard]] std::int32_t replicas_among(std::size_t known) const;

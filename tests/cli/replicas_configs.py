@@ -63,8 +63,7 @@ def test_refusals(server):
             ("9", "max.connections", "1", INVALID_REQUEST, "no node 9"),
             ("-1", "max.connections", "1", INVALID_REQUEST, "not a broker id"),
             ("", "max.connections", "many", INVALID_CONFIG, "'many'"),
-            ("2", "#metadata.version", "9", INVALID_CONFIG, "unknown"),
-            ("2", "min.insync.replicas", "1", INVALID_CONFIG, "for all brokers")):
+            ("2", "#metadata.version", "9", INVALID_CONFIG, "unknown")):
         got = alter(server, broker, {name: value})
         assert got[0] == error and text in got[1], got
 
@@ -98,6 +97,20 @@ def test_min_insync_replicas(cluster):
     cluster.write(1)
 
 
+def test_controller_configs_of_one_broker(cluster):
+    """The controller's own value overrides the cluster-wide one. Node 3 is down."""
+    server, name = cluster.servers[1], "min.insync.replicas"
+    for node in "12":
+        equal(alter(server, node, {name: "3", "unclean.leader.election.enable": "true"}), OK)
+    equal(alter(server, "", {name: "1"}), OK)
+    expect(cluster, "unclean.leader.election.enable", "true", THIS_BROKER, (1, 2))
+    client = Client(cluster.servers[cluster.leader(but=3)])
+    eventually("a refusal", lambda: client.produce("t", batch([b"x"]))[0] == NOT_ENOUGH_REPLICAS)
+    for node in "12":
+        equal(alter(server, node, {}, incremental=False), OK)
+    cluster.write(1)
+
+
 def test_restart_and_replaced_disk(cluster):
     equal(alter(cluster.servers[1], "3", {"max.connections": "333"}), OK)
     for node in list(cluster.servers):
@@ -126,6 +139,7 @@ def main():
         test_refusals(cluster.servers[1])
         test_node_that_was_down(cluster)
         test_min_insync_replicas(cluster)
+        test_controller_configs_of_one_broker(cluster)
         test_restart_and_replaced_disk(cluster)
     finally:
         clean_up(root)

@@ -51,13 +51,6 @@ ClusterNode::Answer ClusterNode::require_version(cluster::MetadataVersion needed
 ClusterNode::Answer ClusterNode::alter_broker_configs(NodeId node,
                                                       const cluster::ConfigUpdates& updates,
                                                       bool validate_only) {
-  for (const auto& [name, value] : updates)
-    if (node != cluster::kNobody && value && cluster::is_controller_config(name))
-      return {kafka::ErrorCode::kInvalidConfig,
-              fmt::format("cannot set '{}' for one broker, because it must hold whichever node "
-                          "leads; set it for all brokers or for a topic",
-                          name),
-              0};
   Answer supported =
       require_version(cluster::MetadataVersion::kBrokerConfigs, node, "change broker configs");
   if (supported.error != kafka::ErrorCode::kNone || validate_only) return supported;

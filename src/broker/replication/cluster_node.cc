@@ -108,6 +108,8 @@ cluster::ControllerConfig ClusterNode::rules() const {
                             : std::nullopt)
     out.min_isr = std::stoi(std::string(*said));
   out.unclean = defaults.unclean_leader_election();
+  out.node = me_;
+  out.node_configs = broker_.settings().changed(false);
   out.static_configs = broker_.options().configs;
   return out;
 }
