@@ -7,72 +7,14 @@
 
 #include "base/clock.h"
 #include "log/lookup.h"
-#include "log/records_flaw.h"
 #include "log/state_file.h"
 #include "log/trim.h"
-#include "record/builder.h"
-#include "record/rewriter.h"
 
 namespace spool::broker {
 
-namespace {
-
 using kafka::ErrorCode;
 
-/// What Kafka takes where a topic says nothing.
-constexpr std::int64_t kMessageBytesMax = 1048588;
-constexpr std::size_t kScratchKeep = std::size_t{1} << 20;
 constexpr std::int64_t kTellAgainMs = 10'000;
-
-/// Looks at what the batch holds. Says `takes_long` where that is more than `bytes_max`.
-std::optional<Appended> refuse_records(const BatchView& batch, bool keys,
-                                       Decompressor& decompressor, Buffer& scratch,
-                                       std::size_t bytes_max) {
-  const auto flaw = records_flaw(batch, decompressor, scratch, bytes_max);
-  if (!flaw) {
-    Appended out = refused(ErrorCode::kInvalidRecord, flaw.error().message());
-    out.takes_long = bytes_max < kDecompressedBytesMax;
-    return out;
-  }
-  if (!flaw->empty()) return refused(ErrorCode::kInvalidRecord, *flaw);
-  if (!keys) return std::nullopt;
-  auto records = open_records(batch, decompressor, bytes_max, scratch);
-  if (!records) return refused(ErrorCode::kCorruptMessage, records.error().message());
-  while (const RecordView* r = records->next())
-    if (!r->key)
-      return refused(ErrorCode::kInvalidRecord,
-                     "a record without a key, and the topic is compacted");
-  return std::nullopt;
-}
-
-/// Some clients leave out how new the newest record is: brokers work it out. Where the records do
-/// not read nothing is changed, and whoever looks at them says why.
-void complete_time(MutableBytes batch, BatchHeader& header, Decompressor& decompressor,
-                   Buffer& scratch, std::size_t bytes_max) {
-  if (header.max_timestamp >= header.base_timestamp) return;
-  auto records = open_records({header, batch}, decompressor, bytes_max, scratch);
-  if (!records) return;
-  TimestampMs newest = kNoTimestamp;
-  while (const RecordView* r = records->next())
-    newest = std::max(newest, r->timestamp);
-  if (!records->ok()) return;
-  set_max_timestamp(batch, newest);
-  header.max_timestamp = newest;
-}
-
-}  // namespace
-
-Appended refused(ErrorCode code, std::string message) {
-  Appended out;
-  out.error = code;
-  out.message = std::move(message);
-  return out;
-}
-
-/// A client that tries again finds it open, or another server.
-Appended refused_as_closed() {
-  return refused(ErrorCode::kNotLeaderOrFollower, "the partition was closed");
-}
 
 Partition::Partition(const LogEnv& env, PartitionPlace place, const TopicConfig& config,
                      net::Workers& workers, Descriptors& descriptors)
@@ -80,18 +22,18 @@ Partition::Partition(const LogEnv& env, PartitionPlace place, const TopicConfig&
       workers_(workers),
       descriptors_(descriptors),
       place_(std::move(place)),
-      config_(config) {}
+      validator_(env.clock, config) {}
 
 /// One that another node leads is not opened for clients: they are told to go there.
 bool Partition::is_open() {
   const std::lock_guard guard(mutex_);
-  return appender_ != nullptr || parked_ || (replicas_ && !replicas_->leads);
+  return appender_ != nullptr || parked_ || (replicas_ && !replicas_->leader());
 }
 
 bool Partition::takes_appends() {
   const std::lock_guard guard(mutex_);
   used_ms_ = steady_ms();
-  return appender_ != nullptr || (replicas_ && !replicas_->leads);
+  return appender_ != nullptr || (replicas_ && !replicas_->leader());
 }
 
 bool Partition::has_log() {
@@ -153,9 +95,7 @@ void Partition::begin_without_files() {
   end_ = Appender::End();
   on_disk_ = log_start_ = Offset(0);
   slices_.emplace(env_, place_);
-  producers_.reset();
-  open_.clear();
-  aborted_.clear();
+  producers_.unload();
   if (replicas_) know_end();
   parked_ = true;
 }
@@ -202,7 +142,8 @@ Result<void> Partition::open_now() {
     const std::lock_guard guard(mutex_);
     place = place_;
     // There was no folder to write it down in, see open_if_written().
-    if (parked_ && replicas_ && replicas_->leads) leads = Epoch(replicas_->leads->leader_epoch());
+    if (parked_ && replicas_ && replicas_->leader())
+      leads = Epoch(replicas_->leader()->leader_epoch());
   }
   auto appender = std::make_shared<Appender>(env_, place);
   TRY(appender->open());
@@ -222,11 +163,9 @@ Result<void> Partition::open_now() {
   slices_.emplace(env_, place_);
   TRY(look_at_start());
   if (replicas_) know_end();
-  producers_.reset();
-  open_.clear();
-  aborted_.clear();
+  producers_.unload();
   TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
-  if (!state || !state->plain) TRY(load_producers());
+  if (!state || !state->plain) TRY(producers_.ensure_loaded());
   appender_ = std::move(appender);
   return {};
 }
@@ -234,101 +173,27 @@ Result<void> Partition::open_now() {
 Result<void> Partition::look_at_start() {
   TRY_ASSIGN(const PartitionView view, view_partition(env_, place_));
   log_start_ = view.log_start;
-  std::erase_if(aborted_, [&](const AbortedEntry& e) { return e.last < log_start_; });
+  producers_.drop_aborted_before_start();
   return {};
-}
-
-std::optional<Appended> Partition::refuse(const BatchView& batch, Rules rules,
-                                          std::optional<std::int64_t> look_bytes_max) {
-  const BatchHeader& h = batch.header;
-  const std::int64_t bytes_max =
-      config_.max_message_bytes().value_or(rules == Rules::kLocal ? h.size() : kMessageBytesMax);
-  if (h.size() > bytes_max)
-    return refused(
-        ErrorCode::kMessageTooLarge,
-        fmt::format("a batch of {} bytes, and max.message.bytes is {}", h.size(), bytes_max));
-  if (replicas_ && h.size() > kReplicaBatchBytesMax)
-    return refused(ErrorCode::kMessageTooLarge,
-                   fmt::format("a batch of {} bytes, and the nodes of a cluster give each other {} "
-                               "at most",
-                               h.size(), kReplicaBatchBytesMax));
-  if (h.control()) return refused(ErrorCode::kInvalidRecord, "clients write no control batches");
-  if (h.transactional() && h.producer_id < 0)
-    return refused(ErrorCode::kInvalidRecord, "a transaction without a producer id");
-  if (h.producer_id >= 0 && (h.producer_epoch < 0 || h.base_sequence < 0))
-    return refused(ErrorCode::kInvalidRecord, "a producer id without epoch and sequence");
-  if (h.count == 0 || h.count != h.last_offset_delta + 1)
-    return refused(ErrorCode::kInvalidRecord, "a batch whose offsets have gaps");
-  if (rules == Rules::kClients)
-    if (auto no = refuse_time(h)) return no;
-  if (!look_bytes_max) return std::nullopt;
-  if (rules == Rules::kClients && repacked(h)) {
-    Appended out = refused(ErrorCode::kInvalidRecord, "its records are to be packed anew");
-    out.takes_long = true;
-    return out;
-  }
-  const bool keys = rules == Rules::kClients && config_.compacts();
-  return refuse_records(batch, keys, decompressor_, scratch_,
-                        static_cast<std::size_t>(*look_bytes_max));
-}
-
-/// How the topic's records are to be packed, where these are not.
-std::optional<Codec> Partition::repacked(const BatchHeader& header) const {
-  const std::optional<Codec> codec = config_.compression_type();
-  return codec && *codec != header.codec() ? codec : std::nullopt;
 }
 
 std::optional<Appended> Partition::judge(MutableBytes records, Rules rules,
                                          Buffer& repacked) const {
-  BatchView batch{BatchHeader::decode(records.data()), records};
-  bool keys = false;
-  std::optional<Codec> codec;
-  int level = 0;
-  if (rules == Rules::kClients) {
-    const std::lock_guard guard(mutex_);
-    keys = config_.compacts();
-    codec = this->repacked(batch.header);
-    if (codec) level = config_.compression_level(*codec);
-  }
-  {
-    Decompressor decompressor;
-    Buffer scratch;
-    if (rules == Rules::kClients)
-      complete_time(records, batch.header, decompressor, scratch, kDecompressedBytesMax);
-    auto no = refuse_records(batch, keys, decompressor, scratch, kDecompressedBytesMax);
-    if (no || !codec) return no;
-  }
-  if (const auto done = repack(batch, *codec, level, kDecompressedBytesMax, repacked); !done)
-    return refused(kafka::error_code_of(done.error()), done.error().message());
-  return std::nullopt;
-}
-
-std::optional<Appended> Partition::refuse_time(const BatchHeader& header) const {
-  if (config_.log_append_time()) return std::nullopt;
-  const std::int64_t now = env_.clock.now().value();
-  const std::int64_t before = config_.message_timestamp_before_max_ms();
-  const std::int64_t after = config_.message_timestamp_after_max_ms();
-  const std::int64_t newest = header.max_timestamp.value();
-  if (newest < 0 || (newest - now <= after && (now <= before || newest >= now - before)))
-    return std::nullopt;
-  return refused(ErrorCode::kInvalidTimestamp,
-                 fmt::format("timestamp {} is outside of what "
-                             "message.timestamp.{}.max.ms allows",
-                             newest, newest > now ? "after" : "before"));
+  std::unique_lock guard(mutex_);
+  const RecordPolicy policy = validator_.policy(BatchHeader::decode(records.data()), rules);
+  guard.unlock();
+  return policy.apply(records, repacked);
 }
 
 /// The batch is the last one in the log, which ended at `before`.
 void Partition::note_placed(const BatchView& placed, const Appender::End& before) {
   end_ = appender_->end();
-  if (replicas_) {
-    replicas_->ends.push_back(end_);
-    if (replicas_->leads) replicas_->leads->appended(end_.next_offset);
-  }
+  if (replicas_) replicas_->appended(end_);
   const bool rolled = end_.segment != before.segment;
-  if (rolled && producers_) save_snapshot(before.segment);
+  if (rolled) producers_.save_snapshot(before.segment);
   if (placed.header.producer_id >= 0)
-    note_producer(placed, {end_.segment, rolled ? 0 : before.position, placed.header.base_offset,
-                           end_.epoch});
+    producers_.appended(placed, {end_.segment, rolled ? 0 : before.position,
+                                 placed.header.base_offset, end_.epoch});
   if (!rolled) return;
   slices_->forget();
   (void)look_at_start();  // it stays where it was; the next segment looks again
@@ -338,7 +203,7 @@ void Partition::note_placed(const BatchView& placed, const Appender::End& before
 Appended Partition::place(MutableBytes batch) {
   Appended out;
   const Appender::End before = end_;
-  if (replicas_) appender_->agree(replicas_->high.next_offset);
+  if (replicas_) appender_->agree(replicas_->high().next_offset);
   const auto done = appender_->append(batch);
   if (!done) {
     const ErrorCode code = kafka::error_code_of(done.error());
@@ -375,27 +240,14 @@ Appended Partition::append(MutableBytes records, Rules rules,
   Appended out;
   {
     const std::unique_lock guard = look_bytes_max ? std::unique_lock(mutex_) : lock_open();
-    if ((!appender_ && !parked_) || (replicas_ && !replicas_->leads)) return refused_as_closed();
-    BatchView view;
-    const BatchState state = check_batch(records, view.header);
-    view.bytes = records;
-    if (state != BatchState::kWhole)
-      return refused(ErrorCode::kCorruptMessage, "the records are no whole batch of version 2");
-    if (view.header.size() != static_cast<std::int64_t>(records.size()))
-      return refused(ErrorCode::kInvalidRecord, "more than one batch for a partition");
-    scratch_.clear();
-    if (rules == Rules::kClients && look_bytes_max)
-      complete_time(records, view.header, decompressor_, scratch_,
-                    static_cast<std::size_t>(*look_bytes_max));
-    auto no = refuse(view, rules, look_bytes_max);
-    const auto unpacked = static_cast<std::int64_t>(scratch_.size());
-    scratch_.shrink(kScratchKeep);  // also of a batch that was too much
+    if ((!appender_ && !parked_) || (replicas_ && !replicas_->leader())) return refused_as_closed();
+    auto [header, no, unpacked] =
+        validator_.validate(records, rules, replicas_ != nullptr, look_bytes_max);
     if (!no && !appender_) {
       no = refused_as_closed();
       no->takes_long = true;
     }
-    if (!no) no = judge_producer(view.header);
-    if (!no) no = judge_transaction(view.header);
+    if (!no && header.producer_id >= 0) no = producers_.check(header);
     out = no ? std::move(*no) : place(records);
     out.unpacked_bytes = unpacked;
   }
@@ -407,7 +259,7 @@ Appended Partition::append_own(MutableBytes batch) {
   Appended out;
   {
     const std::unique_lock guard = lock_open();
-    if (!appender_ || (replicas_ && !replicas_->leads)) return refused_as_closed();
+    if (!appender_ || (replicas_ && !replicas_->leader())) return refused_as_closed();
     out = place(batch);
   }
   appended_or_not(out.error);
@@ -427,13 +279,7 @@ void Partition::wake() {
 }
 
 void Partition::wake_clients() {
-  std::vector<std::weak_ptr<std::function<void()>>> waiting;
-  {
-    const std::lock_guard guard(mutex_);
-    waiting.swap(waiting_);
-  }
-  for (const auto& w : waiting)
-    if (const auto tell = w.lock()) (*tell)();
+  consumers_.wake_all(std::unique_lock(mutex_));
 }
 
 void Partition::when_on_disk(Offset upto, std::function<void(bool ok)> done, Epoch epoch) {
@@ -441,17 +287,15 @@ void Partition::when_on_disk(Offset upto, std::function<void(bool ok)> done, Epo
     const std::lock_guard guard(mutex_);
     const bool gone =
         replicas_ && epoch >= Epoch(0) && upto > log_start_ &&
-        (upto > end_.next_offset || cluster::epoch_before(replicas_->epochs, upto) != epoch);
+        (upto > end_.next_offset || cluster::epoch_before(replicas_->epochs(), upto) != epoch);
     if (gone) {
       workers_.run([done = std::move(done)] { done(false); });
       return;
     }
-    if (replicas_ && replicas_->leads && upto > replicas_->high.next_offset) {
-      replicas_->promises.push_back({upto, std::move(done)});
-      return;
-    }
+    if (replicas_ && replicas_->leader() && upto > replicas_->high().next_offset)
+      return replicas_->when_replicated({upto, std::move(done)});
     if (replicas_) {
-      workers_.run([done = std::move(done), ok = replicas_->leads.has_value()] { done(ok); });
+      workers_.run([done = std::move(done), ok = replicas_->leader() != nullptr] { done(ok); });
       return;
     }
   }
@@ -465,7 +309,7 @@ void Partition::wait_for_disk(Offset upto, std::function<void(bool ok)> done) {
       workers_.run([done = std::move(done)] { done(true); });
       return;
     }
-    acks_.push_back({upto, std::move(done)});
+    acks_.add({upto, std::move(done)});
     if (std::exchange(syncing_, true)) return;
   }
   // Without the mutex, for which the worker would wait at once.
@@ -489,24 +333,21 @@ void Partition::sync_all() {
       parked = !appender && parked_;
       end = end_.next_offset;
       // A sync failed since it was appended, and the log that was opened then has less.
-      lost = std::ranges::any_of(acks_, [&](const Ack& a) { return a.upto > end; });
+      lost = acks_.any_beyond(end);
     }
     const bool ok = !lost && (parked || (appender && appender->sync()));
-    std::deque<Ack> acks;
+    std::vector<PendingAcks::Ack> acks;
     {
       const std::lock_guard guard(mutex_);
       if (ok) {
         on_disk_ = std::max(on_disk_, end);
-        const auto later = std::stable_partition(acks_.begin(), acks_.end(),
-                                                 [&](const Ack& a) { return a.upto <= end; });
-        acks.assign(std::make_move_iterator(acks_.begin()), std::make_move_iterator(later));
-        acks_.erase(acks_.begin(), later);
+        acks = acks_.take_upto(end);
       } else {
-        acks.swap(acks_);
+        acks = acks_.take_all();
         if (appender_ == appender && !lost) appender_.reset();
       }
     }
-    for (Ack& a : acks)
+    for (auto& a : acks)
       a.done(ok);
   }
 }
@@ -514,7 +355,7 @@ void Partition::sync_all() {
 Bounds Partition::bounds() {
   const std::lock_guard guard(mutex_);
   return {log_start_, stable().next_offset, shown().next_offset,
-          replicas_ ? Epoch(replicas_->state.leader_epoch) : end_.epoch};
+          replicas_ ? Epoch(replicas_->state().leader_epoch) : end_.epoch};
 }
 
 Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_first,
@@ -540,11 +381,7 @@ Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_
 void Partition::when_more(Offset seen, const std::shared_ptr<std::function<void()>>& tell) {
   {
     const std::lock_guard guard(mutex_);
-    if (shown().next_offset <= seen) {
-      std::erase_if(waiting_, [](const auto& w) { return w.expired(); });
-      waiting_.push_back(tell);
-      return;
-    }
+    if (shown().next_offset <= seen) return consumers_.add(tell);
   }
   (*tell)();
 }
@@ -579,9 +416,9 @@ Result<Offset> Partition::trimmed() {
   slices_->forget();
   TRY(look_at_start());
   if (replicas_) know_end();
-  find_open();
+  producers_.locate_open_transactions();
   // Nothing is left that says who wrote it.
-  if (producers_ && end_.segment == end_.next_offset) save_snapshot(end_.segment);
+  if (end_.segment == end_.next_offset) producers_.save_snapshot(end_.segment);
   return log_start_;
 }
 
@@ -590,11 +427,11 @@ Result<void> Partition::end_segment() {
   if (!has_log()) TRY(open_now());
   const std::lock_guard guard(mutex_);
   if (!appender_) return fail(Errc::kIo, place_.name() + " was closed");
-  if (replicas_) appender_->agree(replicas_->high.next_offset);
+  if (replicas_) appender_->agree(replicas_->high().next_offset);
   TRY(appender_->end_segment());
   const Offset ended = end_.segment;
   end_ = appender_->end();
-  if (end_.segment != ended && producers_) save_snapshot(ended);
+  if (end_.segment != ended) producers_.save_snapshot(ended);
   if (replicas_) know_end();
   slices_->forget();
   return {};
@@ -614,7 +451,7 @@ void Partition::look_again() {
   if (!slices_) return;
   slices_->forget();
   (void)look_at_start();
-  find_open();
+  producers_.locate_open_transactions();
 }
 
 void Partition::configure(PartitionPlace place, const TopicConfig& config) {
@@ -623,7 +460,7 @@ void Partition::configure(PartitionPlace place, const TopicConfig& config) {
     const std::lock_guard guard(mutex_);
     place_ = std::move(place);
     place_.replicated = replicas_ != nullptr;
-    config_ = config;
+    validator_.configure(config);
     if (!appender_) return;
   }
   (void)open_now();  // else the one that was open goes on under the configs before
@@ -641,6 +478,46 @@ Result<void> Partition::close() {
   if (!appender) return {};
   TRY(appender->sync());
   return appender->close();
+}
+
+void Partition::admit(std::int64_t producer_id, std::int16_t epoch) {
+  const std::lock_guard guard(mutex_);
+  producers_.verifications().admit(producer_id, epoch);
+}
+
+std::uint64_t Partition::begin_admission(std::int64_t producer_id) {
+  const std::lock_guard guard(mutex_);
+  return producers_.verifications().ask(producer_id);
+}
+
+void Partition::end_admission(std::uint64_t question, std::int16_t epoch, bool yes) {
+  const std::lock_guard guard(mutex_);
+  producers_.verifications().answer(question, epoch, yes);
+}
+
+Result<std::map<std::int64_t, ProducerEntry>> Partition::producers() {
+  const std::unique_lock guard = lock_open();
+  if (!appender_) return fail(Errc::kIo, place_.name() + " was closed");
+  TRY(producers_.ensure_loaded());
+  return producers_.entries();
+}
+
+Appended Partition::end_transaction(const TxnMarker& marker) {
+  Appended out;
+  {
+    const std::unique_lock guard = lock_open();
+    if (!appender_ || (replicas_ && !replicas_->leader())) return refused_as_closed();
+    if (auto rejection = producers_.accept_marker(marker)) return *rejection;
+    Buffer batch = marker_batch(marker, env_.clock.now());
+    out = place(batch.mutable_bytes());
+  }
+  appended_or_not(out.error);
+  return out;
+}
+
+std::vector<AbortedEntry> Partition::aborted(Offset from, Offset to) {
+  const std::lock_guard guard(mutex_);
+  return producers_.aborted(from, to);
 }
 
 }  // namespace spool::broker

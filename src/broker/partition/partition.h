@@ -13,7 +13,6 @@
 /// see ends at the high watermark, and "on disk" means on the disks of all in sync.
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -24,46 +23,10 @@
 
 #include "broker/metrics.h"
 #include "broker/partition/descriptors.h"
-#include "broker/partition/replication.h"
-#include "kafka/errors.h"
-#include "log/admissions.h"
-#include "log/appender.h"
-#include "log/producer_replay.h"
-#include "log/producers.h"
-#include "log/slices.h"
-#include "net/workers.h"
-#include "record/compress.h"
-#include "record/marker.h"
-#include "store/topic_config.h"
+#include "broker/partition/producer_state.h"
+#include "broker/partition/replica_state.h"
 
 namespace spool::broker {
-
-/// What a client is told of a batch.
-struct Appended {
-  kafka::ErrorCode error = kafka::ErrorCode::kNone;
-  std::string message;  ///< where there is an error
-  Offset base{-1};
-  std::int64_t append_time_ms = -1;  ///< with log append time
-  Offset log_start{-1};
-  Offset upto{0};   ///< what has to be on disk for acks=all
-  Epoch epoch{-1};  ///< the leader epoch that it was appended under
-  /// With INVALID_TXN_STATE: the producer was not admitted to this partition, and may be yet.
-  bool not_admitted = false;
-  /// It gives more than was asked for when it is decompressed, is to be packed in another way, or
-  /// the partition is parked: judge() and append it where nobody waits.
-  bool takes_long = false;
-  std::int64_t unpacked_bytes = 0;  ///< what was decompressed to look at it
-};
-
-/// What a batch has to fit.
-enum class Rules : std::uint8_t {
-  kClients,  ///< all that Kafka's brokers ask of their clients
-  kLocal,    ///< what a local command asks of itself: the topic's own max.message.bytes
-};
-
-/// One that was not stored.
-[[nodiscard]] Appended refused(kafka::ErrorCode code, std::string message);
-[[nodiscard]] Appended refused_as_closed();
 
 /// Offsets of a partition, as of one moment.
 struct Bounds {
@@ -242,60 +205,31 @@ class Partition : public std::enable_shared_from_this<Partition> {
                 std::int64_t now_ms);
 
  private:
-  struct Ack {
-    Offset upto;
-    std::function<void(bool ok)> done;
-  };
-  /// Of who has written with a producer id.
-  struct Known {
-    Producers recent;
-    ProducerReplay replay;
-  };
   [[nodiscard]] Result<void> open_now();
   [[nodiscard]] Result<void> open_now_if_written();
   [[nodiscard]] std::unique_lock<std::mutex> lock_open();
   void begin_without_files();
-  [[nodiscard]] Result<void> load_producers();
   [[nodiscard]] Result<void> look_at_start();
-  [[nodiscard]] std::optional<Appended> refuse(const BatchView& batch, Rules rules,
-                                               std::optional<std::int64_t> look_bytes_max);
-  [[nodiscard]] std::optional<Appended> refuse_time(const BatchHeader& header) const;
-  [[nodiscard]] std::optional<Codec> repacked(const BatchHeader& header) const;
-  [[nodiscard]] std::optional<Appended> judge_producer(const BatchHeader& header);
-  [[nodiscard]] std::optional<Appended> judge_transaction(const BatchHeader& header);
   [[nodiscard]] Appended place(MutableBytes batch);
   void note_placed(const BatchView& placed, const Appender::End& before);
-  void note_producer(const BatchView& placed, const Appender::End& begin);
-  void find_open();
-  [[nodiscard]] Result<Offset> load_snapshot(Known& known, const PartitionFiles& files);
-  [[nodiscard]] Result<void> mend_aborted(const PartitionFiles& files, Offset from);
-  void save_snapshot(Offset ended_segment);
-  void forget_producers();
-  void save_aborted(const AbortedEntry& entry);
   void appended_or_not(kafka::ErrorCode error);
   void wake();
   void hand_over();
   [[nodiscard]] Result<Offset> trimmed();
   /// What clients see ends here.
-  [[nodiscard]] const Appender::End& shown() const { return replicas_ ? replicas_->high : end_; }
-  [[nodiscard]] const Appender::End& stable() const {
-    const Appender::End& end = shown();
-    if (open_.empty() || open_.begin()->second.next_offset >= end.next_offset) return end;
-    return open_.begin()->second;
-  }
+  [[nodiscard]] const Appender::End& shown() const { return replicas_ ? replicas_->high() : end_; }
+  [[nodiscard]] const Appender::End& stable() const { return producers_.last_stable(shown()); }
   void wait_for_disk(Offset upto, std::function<void(bool ok)> done);
   void follow_on_disk(Offset upto, std::function<void(bool ok)> done);
   void sync_all();
 
-  using Later = std::vector<std::function<void()>>;
   [[nodiscard]] bool lead_on(const cluster::PartitionState& state, std::int32_t min_isr);
   void know_end();
   [[nodiscard]] Appender::End end_at(Offset offset);
-  void raise_high(Offset high, Later& later);
+  void raise_high(Offset high, DeferredCalls& later);
   void sync_for_followers();
   void synced_for_followers(bool ok);
   void longer();
-  void fail_promises();
   [[nodiscard]] bool follows();
   [[nodiscard]] Result<void> cut(Offset end);
   [[nodiscard]] Result<void> begin_anew(Offset start, bool expired);
@@ -309,29 +243,23 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::mutex open_mutex_;     ///< taken before mutex_, for an open()
   mutable std::mutex mutex_;  ///< guards all below
   PartitionPlace place_;
-  TopicConfig config_;
   std::shared_ptr<Appender> appender_;  ///< empty: closed, or parked
   bool parked_ = false;
   std::int64_t used_ms_ = 0;  ///< when files were used last, of a clock that never steps
   std::optional<Slices> slices_;
   Appender::End end_;
   Offset log_start_;
-  /// Where transactions without an end begin; read_committed reads up to the first.
-  std::map<Offset, Appender::End> open_;
-  std::vector<AbortedEntry> aborted_;  ///< ascending by their ends
-  bool aborted_saved_ = true;          ///< all of them are in the files beside the segments
-  std::optional<Known> producers_;     ///< read from the log when one writes
-  std::size_t producers_max_ = 0;      ///< when so many are known, old ones are looked for
-  Admissions admitted_;
-  std::int64_t tell_again_ms_ = 0;       ///< not before is another failed append told
-  std::int64_t hand_over_again_ms_ = 0;  ///< nor is the partition given up for one: all may fail
-  Decompressor decompressor_;
-  Buffer scratch_;
+  std::int64_t tell_again_ms_ = 0;  ///< rate limit for logging failed appends
   Offset on_disk_;
   bool syncing_ = false;
-  std::deque<Ack> acks_;
-  std::vector<std::weak_ptr<std::function<void()>>> waiting_;
-  std::unique_ptr<Replication> replicas_;  ///< empty: no other node has it
+  bool sync_asked_ = false;  ///< the leader waits for its own sync
+  BatchValidator validator_;
+  ProducerState producers_{env_, place_, log_start_, end_, slices_};
+  PendingAcks acks_;  ///< wait for the local disk
+  WaitingFetches consumers_;
+  WaitingFetches followers_;
+  std::unique_ptr<ReplicaState> replicas_;  ///< empty on a standalone broker
+  std::function<void()> lost_;              ///< see replicate()
 };
 
 }  // namespace spool::broker

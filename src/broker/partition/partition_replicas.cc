@@ -19,8 +19,6 @@ using cluster::LeaderState;
 using cluster::PartitionState;
 using kafka::ErrorCode;
 
-constexpr std::int64_t kHandOverAgainMs = 30'000;
-
 /// With nothing held.
 void run_all(const std::vector<std::function<void()>>& calls) {
   for (const auto& call : calls)
@@ -32,24 +30,17 @@ void run_all(const std::vector<std::function<void()>>& calls) {
 void Partition::replicate(NodeId me, std::function<void()> lost) {
   const std::lock_guard guard(mutex_);
   place_.replicated = true;
-  if (!replicas_) replicas_ = std::make_unique<Replication>(me, std::move(lost));
+  if (replicas_) return;
+  lost_ = std::move(lost);
+  replicas_ = std::make_unique<ReplicaState>(me, workers_);
 }
 
 /// The log was opened, or its files are other ones. Where batches end that were there before is not
 /// known, so that the high watermark passes all of them at once: before that no leader is settled.
 void Partition::know_end() {
-  Replication& r = *replicas_;
-  if (auto epochs = read_epochs(env_.fs, place_.dir)) r.epochs = std::move(*epochs);
-  if (r.high.next_offset < log_start_) r.high = {log_start_, 0, log_start_, end_.epoch};
-  // Once: behind a log that was lost or cut other records may come than those that were there.
-  if (!std::exchange(r.knows_high, true) && r.high.next_offset < r.high_on_disk)
-    r.high = end_at(r.high_on_disk);
-  if (r.high.next_offset >= end_.next_offset) {
-    r.high = end_;
-    r.ends.clear();
-  } else if (r.ends.empty() || r.ends.back().next_offset != end_.next_offset) {
-    r.ends = {end_};
-  }
+  ReplicaState& r = *replicas_;
+  if (auto epochs = read_epochs(env_.fs, place_.dir)) r.epochs() = std::move(*epochs);
+  r.reopened(log_start_, end_, [this](Offset offset) { return end_at(offset); });
 }
 
 /// Needs the mutex. As an end, `offset` or, where no batch begins there, what is before it. Where
@@ -58,25 +49,22 @@ Appender::End Partition::end_at(Offset offset) {
   if (offset >= end_.next_offset) return end_;
   const auto slice = slices_->find(offset, 0, true, end_);
   std::array<std::byte, kBatchHeaderBytes> raw{};
-  if (!slice || !slice->file) return replicas_->high;
+  if (!slice || !slice->file) return replicas_->high();
   const auto got = slice->file->read_at(raw, slice->position);
-  if (!got || *got < raw.size()) return replicas_->high;
+  if (!got || *got < raw.size()) return replicas_->high();
   const Offset next = std::min(offset, BatchHeader::decode(raw.data()).base_offset);
-  if (next <= replicas_->high.next_offset) return replicas_->high;
+  if (next <= replicas_->high().next_offset) return replicas_->high();
   return {slice->segment, slice->position, next, end_.epoch};
 }
 
 void Partition::know_high(Offset high) {
   const std::lock_guard guard(mutex_);
-  replicas_->high_on_disk = high;
+  replicas_->set_checkpoint(high);
 }
 
 Offset Partition::high_for_disk() {
   const std::lock_guard guard(mutex_);
-  Replication& r = *replicas_;
-  const bool has_all = r.leads || (r.follows && cluster::contains(r.state.isr, r.me));
-  r.high_on_disk = has_all ? r.high.next_offset : std::max(r.high_on_disk, r.high.next_offset);
-  return r.high_on_disk;
+  return replicas_->renew_checkpoint();
 }
 
 Result<cluster::LogTold> Partition::tell_log() {
@@ -86,13 +74,13 @@ Result<cluster::LogTold> Partition::tell_log() {
   {
     const std::lock_guard guard(mutex_);
     if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
-    const Replication& r = *replicas_;
+    ReplicaState& r = *replicas_;
     if (place_.topic_id) out.topic = *place_.topic_id;
     out.partition = place_.partition.value();
-    out.leader_epoch = r.state.leader_epoch;
+    out.leader_epoch = r.state().leader_epoch;
     out.end = end_.next_offset;
-    out.last = cluster::epoch_before(r.epochs, out.end);
-    out.high = std::max(r.high_on_disk, r.high.next_offset);
+    out.last = cluster::epoch_before(r.epochs(), out.end);
+    out.high = std::max(r.checkpoint(), r.high().next_offset);
     cut = cut_path(place_, out.end);
   }
   // What was cut there by a recovery may have been half a batch, or one that has rotted since it
@@ -101,43 +89,22 @@ Result<cluster::LogTold> Partition::tell_log() {
   return out;
 }
 
-void Partition::raise_high(Offset high, Later& later) {
-  Replication& r = *replicas_;
-  const Offset before = r.high.next_offset;
-  for (; !r.ends.empty() && r.ends.front().next_offset <= high; r.ends.pop_front())
-    r.high = r.ends.front();
-  if (r.high.next_offset == end_.next_offset) r.high = end_;
-  r.reservations.erase(r.reservations.begin(), r.reservations.upper_bound(high));
-  if (r.high.next_offset == before) return;
-  const auto kept = std::stable_partition(
-      r.promises.begin(), r.promises.end(),
-      [&](const Replication::Promise& p) { return p.upto > r.high.next_offset; });
-  for (auto at = kept; at != r.promises.end(); ++at)
-    later.emplace_back([done = std::move(at->done)] { done(true); });
-  r.promises.erase(kept, r.promises.end());
-  later.emplace_back([this] { wake_clients(); });
-}
-
-/// Needs the mutex. In a worker, for who waits may want what the caller holds, or take long.
-void Partition::fail_promises() {
-  replicas_->reservations.clear();
-  for (auto& p : std::exchange(replicas_->promises, {}))
-    workers_.run([done = std::move(p.done)] { done(false); });
+void Partition::raise_high(Offset high, DeferredCalls& later) {
+  if (replicas_->raise_high(high, end_, later)) later.emplace_back([this] { wake_clients(); });
 }
 
 /// Whether this node leads in that epoch already; then it knows the new state.
 bool Partition::lead_on(const PartitionState& state, std::int32_t min_isr) {
-  Later later;
+  DeferredCalls later;
   {
     const std::lock_guard guard(mutex_);
-    Replication& r = *replicas_;
-    r.follows = false;
-    r.state = state;
-    if (!r.leads || r.leads->leader_epoch() != state.leader_epoch) return false;
-    r.leads->renew(state, min_isr);
-    raise_high(r.leads->high(), later);
+    ReplicaState& r = *replicas_;
+    r.assign(state);
+    if (!r.leads_in(state.leader_epoch)) return false;
+    r.leader()->renew(state, min_isr);
+    raise_high(r.leader()->high(), later);
     // Nobody knows when there will be: who waits tries again, and is refused until then.
-    if (!r.leads->enough()) fail_promises();
+    if (!r.leader()->enough()) replicas_->fail_pending();
   }
   run_all(later);
   return true;
@@ -147,7 +114,7 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
   if (lead_on(state, min_isr)) return {};
   {
     const std::lock_guard guard(mutex_);
-    if (state.leader_epoch <= replicas_->lost_epoch)
+    if (!replicas_->may_lead(state.leader_epoch))
       return fail(Errc::kIo, place_.name() + " has lost records, and begins a new leader epoch");
   }
   TRY(open_if_written());
@@ -157,8 +124,7 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
     std::shared_ptr<Appender> appender;
     {
       const std::lock_guard guard(mutex_);
-      replicas_->leads.reset();  // of an epoch before: nothing is appended under that any more
-      replicas_->reservations.clear();
+      replicas_->step_down();  // of an epoch before: nothing is appended under that any more
       if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
     }
     // The epoch is written down where there are records.
@@ -173,14 +139,10 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
     if (appender) end_ = appender->end();
     end_.epoch = epoch;
     know_end();
-    Replication& r = *replicas_;
-    if (!appender) r.epochs = {{epoch, Offset(0)}};
-    r.starts.clear();
-    admitted_.clear();  // their coordinator is asked again
-    const Offset end = end_.next_offset;
-    r.leads.emplace(r.me, state, min_isr,
-                    LeaderState::Log{end, std::min(on_disk_, end), r.high.next_offset},
-                    steady_ms());
+    ReplicaState& r = *replicas_;
+    if (!appender) r.epochs() = {{epoch, Offset(0)}};
+    producers_.verifications().clear();  // their coordinator is asked again
+    r.become_leader(state, min_isr, end_.next_offset, on_disk_);
   }
   synced_for_followers(true);
   longer();
@@ -190,18 +152,17 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
 Result<void> Partition::follow(const PartitionState& state) {
   {
     const std::lock_guard guard(mutex_);
-    Replication& r = *replicas_;
-    r.leads.reset();
-    r.follows = false;
-    r.state = state;
-    fail_promises();
+    ReplicaState& r = *replicas_;
+    r.step_down();
+    r.assign(state);
+    replicas_->fail_pending();
   }
   longer();
   wake_clients();  // they are told to go elsewhere
   if (state.leader == cluster::kNobody) return {};
   TRY(open_if_written());
   const std::lock_guard guard(mutex_);
-  replicas_->follows = true;
+  replicas_->become_follower();
   return {};
 }
 
@@ -209,12 +170,13 @@ Result<bool> Partition::drop(const std::function<Result<bool>()>& remove) {
   const std::lock_guard one(open_mutex_);
   {
     const std::lock_guard guard(mutex_);
-    const Replication& r = *replicas_;
+    ReplicaState& r = *replicas_;
     // Of a node that stops, or a topic that goes, nothing is known: then nothing is removed either.
-    if (r.state.replicas.empty() || std::ranges::count(r.state.replicas, r.me) > 0) return false;
+    if (r.state().replicas.empty() || std::ranges::count(r.state().replicas, r.me()) > 0)
+      return false;
     appender_.reset();
     begin_without_files();
-    replicas_->high_on_disk = Offset(0);  // nothing is lost that is removed
+    replicas_->set_checkpoint(Offset(0));  // nothing is lost that is removed
   }
   return remove();
 }
@@ -222,8 +184,8 @@ Result<bool> Partition::drop(const std::function<Result<bool>()>& remove) {
 void Partition::suspend(bool suspended) {
   {
     const std::lock_guard guard(mutex_);
-    if (!replicas_ || std::exchange(replicas_->suspended, suspended) == suspended) return;
-    if (suspended) fail_promises();
+    if (!replicas_ || !replicas_->suspend(suspended)) return;
+    if (suspended) replicas_->fail_pending();
   }
   if (suspended) wake_clients();
 }
@@ -233,44 +195,45 @@ void Partition::suspend(bool suspended) {
 Partition::Standing Partition::standing() {
   if (!replicas_) return Standing::kLeads;
   const std::lock_guard guard(mutex_);
-  if (!replicas_->leads || replicas_->suspended) return Standing::kElsewhere;
-  return replicas_->leads->settled() ? Standing::kLeads : Standing::kSettling;
+  if (!replicas_->leader() || replicas_->suspended()) return Standing::kElsewhere;
+  return replicas_->leader()->settled() ? Standing::kLeads : Standing::kSettling;
 }
 
 PartitionState Partition::replicas() {
   const std::lock_guard guard(mutex_);
-  return replicas_ ? replicas_->state : PartitionState();
+  return replicas_ ? replicas_->state() : PartitionState();
 }
 
 Offset Partition::agreed() {
   const std::lock_guard guard(mutex_);
-  return replicas_ ? replicas_->high.next_offset : kAllAgreed;
+  return replicas_ ? replicas_->high().next_offset : kAllAgreed;
 }
 
 bool Partition::may_be_cleaned() {
   const std::lock_guard guard(mutex_);
-  return !replicas_ || ((appender_ || parked_) && replicas_->high.next_offset >= end_.segment);
+  return !replicas_ || ((appender_ || parked_) && replicas_->high().next_offset >= end_.segment);
 }
 
 std::optional<Offset> Partition::unseen() {
   if (!replicas_) return std::nullopt;
   const std::lock_guard guard(mutex_);
-  if (!replicas_->leads || replicas_->high.next_offset >= end_.next_offset) return std::nullopt;
+  if (!replicas_->leader() || replicas_->high().next_offset >= end_.next_offset)
+    return std::nullopt;
   return end_.next_offset;
 }
 
 bool Partition::enough_in_sync() {
   if (!replicas_) return true;
   const std::lock_guard guard(mutex_);
-  return replicas_->leads && replicas_->leads->enough();
+  return replicas_->enough_in_sync();
 }
 
 cluster::ReplicationWindows::Isr Partition::window_isr() {
   if (!replicas_) return {};
   const std::lock_guard guard(mutex_);
-  const Replication& r = *replicas_;
-  if (!r.leads || !r.leads->enough() || r.state.isr.size() < 2) return {};
-  auto isr = r.state.isr;
+  ReplicaState& r = *replicas_;
+  if (!r.enough_in_sync() || r.state().isr.size() < 2) return {};
+  auto isr = r.state().isr;
   std::ranges::sort(isr);
   return isr;
 }
@@ -278,33 +241,19 @@ cluster::ReplicationWindows::Isr Partition::window_isr() {
 void Partition::hold_until_replicated(Offset upto,
                                       cluster::ReplicationWindows::Reservation reservation) {
   const std::lock_guard guard(mutex_);
-  Replication& r = *replicas_;
-  if (r.leads && r.leads->enough() && !r.suspended && upto > r.leads->high())
-    r.reservations.emplace(upto, std::move(reservation));
+  replicas_->hold(upto, std::move(reservation));
 }
 
 bool Partition::trimmed_everywhere(Offset start) {
   if (!replicas_) return true;
   const std::lock_guard guard(mutex_);
-  const Replication& r = *replicas_;
-  return std::all_of(r.state.isr.begin(), r.state.isr.end(), [&](NodeId id) {
-    const auto told = r.starts.find(id);
-    return id == r.me || (told != r.starts.end() && told->second >= start);
-  });
+  return replicas_->trimmed_everywhere(start);
 }
 
 /// The disk takes no more: another one in sync leads on, where there is one.
 void Partition::hand_over() {
-  {
-    const std::lock_guard guard(mutex_);
-    Replication& r = *replicas_;
-    const std::int64_t now = steady_ms();
-    if (!r.leads || r.state.isr.size() < 2 || now < hand_over_again_ms_) return;
-    hand_over_again_ms_ = now + kHandOverAgainMs;
-    r.leads.reset();
-    fail_promises();
-  }
-  replicas_->lost();
+  if (const std::lock_guard guard(mutex_); !replicas_->hand_over()) return;
+  lost_();
 }
 
 // --- a follower
@@ -315,20 +264,20 @@ std::optional<ReplicaAsk> Partition::ask(std::function<void(bool soon)> later) {
   Offset end;
   {
     const std::lock_guard guard(mutex_);
-    const Replication& r = *replicas_;
+    ReplicaState& r = *replicas_;
     end = end_.next_offset;
-    if (r.follows && (appender_ || parked_) && end <= on_disk_) {
+    if (r.follows() && (appender_ || parked_) && end <= on_disk_) {
       ReplicaAsk out;
       if (place_.topic_id) out.topic = *place_.topic_id;
       out.number = place_.partition.value();
-      out.leader_epoch = r.state.leader_epoch;
+      out.leader_epoch = r.state().leader_epoch;
       out.offset = end;
-      out.last = cluster::epoch_before(r.epochs, end);
-      out.high = r.high.next_offset;
+      out.last = cluster::epoch_before(r.epochs(), end);
+      out.high = r.high().next_offset;
       out.start = log_start_;
       return out;
     }
-    if (!r.follows) end = Offset(-1);
+    if (!r.follows()) end = Offset(-1);
   }
   if (end < Offset(0)) {
     later(false);
@@ -349,7 +298,7 @@ void Partition::follow_on_disk(Offset upto, std::function<void(bool ok)> done) {
 
 bool Partition::follows() {
   const std::lock_guard guard(mutex_);
-  return replicas_->follows;
+  return replicas_->follows();
 }
 
 /// Needs the mutex.
@@ -379,24 +328,21 @@ Result<void> Partition::begin_anew(Offset start, bool expired) {
 
 /// Needs the mutex.
 Result<void> Partition::look_at_cut() {
-  Replication& r = *replicas_;
-  producers_.reset();
-  open_.clear();
-  aborted_.clear();
+  ReplicaState& r = *replicas_;
+  producers_.unload();
   end_ = appender_->end();
   on_disk_ = std::min(on_disk_, end_.next_offset);
   slices_->forget();
   TRY(look_at_start());
-  while (!r.ends.empty() && r.ends.back().next_offset > end_.next_offset)
-    r.ends.pop_back();
+  r.truncated(end_.next_offset);
   know_end();
-  cluster::cut_epochs(r.epochs, end_.next_offset);
-  return load_producers();
+  cluster::cut_epochs(r.epochs(), end_.next_offset);
+  return producers_.ensure_loaded();
 }
 
 /// Needs the mutex. What is no whole batch comes again.
 Result<void> Partition::take_batches(Bytes batches) {
-  Replication& r = *replicas_;
+  ReplicaState& r = *replicas_;
   while (!batches.empty()) {
     BatchView view;
     const BatchState state = check_batch(batches, view.header);
@@ -413,14 +359,14 @@ Result<void> Partition::take_batches(Bytes batches) {
       TRY(cut(view.header.base_offset));
       if (end_.next_offset < view.header.base_offset) return {};
     }
-    if (view.header.producer_id >= 0 && !producers_) TRY(load_producers());
+    if (view.header.producer_id >= 0) TRY(producers_.ensure_loaded());
     const Appender::End before = end_;
-    appender_->agree(r.high.next_offset);
+    appender_->agree(r.high().next_offset);
     TRY(appender_->append_as_it_stands(view.bytes, before.next_offset));
-    if (r.epochs.empty() || r.epochs.back().epoch != view.header.leader_epoch) {
-      cluster::cut_epochs(r.epochs, view.header.base_offset);
-      if (r.epochs.empty() || r.epochs.back().epoch != view.header.leader_epoch)
-        r.epochs.push_back({view.header.leader_epoch, view.header.base_offset});
+    if (r.epochs().empty() || r.epochs().back().epoch != view.header.leader_epoch) {
+      cluster::cut_epochs(r.epochs(), view.header.base_offset);
+      if (r.epochs().empty() || r.epochs().back().epoch != view.header.leader_epoch)
+        r.epochs().push_back({view.header.leader_epoch, view.header.base_offset});
     }
     note_placed(view, before);
   }
@@ -436,14 +382,14 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
       env_.notice(opened.error().message());
       return done(false);
     }
-  Later later;
+  DeferredCalls later;
   Result<void> taken;
   Offset upto(-1);
   {
     const std::lock_guard guard(mutex_);
-    Replication& r = *replicas_;
-    const bool current = r.follows && (appender_ || !changes) &&
-                         r.state.leader_epoch == asked.leader_epoch &&
+    ReplicaState& r = *replicas_;
+    const bool current = r.follows() && (appender_ || !changes) &&
+                         r.state().leader_epoch == asked.leader_epoch &&
                          end_.next_offset == asked.offset;
     if (!current) {
       // It is about a log that was another one.
@@ -451,14 +397,14 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
       // What comes next has expired there.
       taken = begin_anew(news.log_start, true);
     } else if (news.error == ErrorCode::kNone && news.diverging) {
-      const Offset end = cluster::cut_for(r.epochs, end_.next_offset, *news.diverging);
+      const Offset end = cluster::cut_for(r.epochs(), end_.next_offset, *news.diverging);
       // What would be left of the log has expired there, or nothing would be.
       taken = end <= std::max(log_start_, news.log_start) ? begin_anew(news.log_start, false)
                                                           : cut(end);
     } else if (news.error == ErrorCode::kNone) {
       taken = take_batches(as_bytes(news.records));
-      r.high_on_disk =
-          std::max(r.high_on_disk, news.high);  // also where this log is not so far yet
+      r.set_checkpoint(
+          std::max(r.checkpoint(), news.high));  // also where this log is not so far yet
       if (end_.next_offset > asked.offset) upto = end_.next_offset;
       raise_high(std::min(news.high, end_.next_offset), later);
     }
@@ -479,24 +425,22 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
   out.topic = asked.topic;
   out.number = asked.number;
   out.asked = asked.offset;
-  Later later;
+  DeferredCalls later;
   Result<Slice> slice;
   {
     const std::lock_guard guard(mutex_);
-    if (!replicas_ || (!appender_ && !parked_) || !replicas_->leads ||
-        replicas_->leads->leader_epoch() != asked.leader_epoch) {
+    if (!replicas_ || (!appender_ && !parked_) || !replicas_->leads_in(asked.leader_epoch)) {
       out.error = ErrorCode::kNotLeaderOrFollower;
       return out;
     }
-    Replication& r = *replicas_;
+    ReplicaState& r = *replicas_;
     // One that may lead as well knows better: what was acknowledged is gone here without a trace.
-    if (asked.high > end_.next_offset && cluster::contains(r.state.eligible, follower)) {
+    if (asked.high > end_.next_offset && cluster::contains(r.state().eligible, follower)) {
       env_.notice(
           fmt::format("{} ends at offset {}, and node {} has what was acknowledged up to {}",
                       place_.name(), end_.next_offset.value(), follower, asked.high.value()));
-      r.lost_epoch = asked.leader_epoch;
-      r.leads.reset();
-      workers_.run(r.lost);
+      r.abandon_epoch();
+      workers_.run(lost_);
       out.error = ErrorCode::kNotLeaderOrFollower;
       return out;
     }
@@ -505,11 +449,12 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
       out.error = ErrorCode::kOffsetOutOfRange;
       return out;
     }
-    out.diverging = cluster::diverging(r.epochs, end_.next_offset, asked.offset, asked.last);
+    out.diverging = cluster::diverging(r.epochs(), end_.next_offset, asked.offset, asked.last);
     if (out.diverging) return out;
-    r.starts[follower] = asked.start;
-    if (r.leads->fetched(follower, life, asked.offset, now_ms)) raise_high(r.leads->high(), later);
-    out.high = r.leads->high();
+    r.follower_starts_at(follower, asked.start);
+    if (r.leader()->fetched(follower, life, asked.offset, now_ms))
+      raise_high(r.leader()->high(), later);
+    out.high = r.leader()->high();
     slice = slices_->find(asked.offset, bytes_max, true, end_);
     if (descriptors_.few()) slices_->forget();
   }
@@ -534,11 +479,7 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
 void Partition::when_longer(Offset seen, const std::shared_ptr<std::function<void()>>& tell) {
   {
     const std::lock_guard guard(mutex_);
-    if (replicas_ && replicas_->leads && end_.next_offset <= seen) {
-      std::erase_if(replicas_->followers, [](const auto& w) { return w.expired(); });
-      replicas_->followers.push_back(tell);
-      return;
-    }
+    if (replicas_ && replicas_->leader() && end_.next_offset <= seen) return followers_.add(tell);
   }
   (*tell)();
 }
@@ -546,13 +487,7 @@ void Partition::when_longer(Offset seen, const std::shared_ptr<std::function<voi
 /// The log is longer, or another one leads: followers look again, and the leader's own disk is one
 /// of those that count.
 void Partition::longer() {
-  std::vector<std::weak_ptr<std::function<void()>>> followers;
-  {
-    const std::lock_guard guard(mutex_);
-    followers.swap(replicas_->followers);
-  }
-  for (const auto& f : followers)
-    if (const auto tell = f.lock()) (*tell)();
+  followers_.wake_all(std::unique_lock(mutex_));
   sync_for_followers();
 }
 
@@ -560,29 +495,28 @@ void Partition::sync_for_followers() {
   Offset upto;
   {
     const std::lock_guard guard(mutex_);
-    Replication& r = *replicas_;
-    if (!r.leads || r.sync_asked || !appender_) return;
+    ReplicaState& r = *replicas_;
+    if (!r.leader() || sync_asked_ || !appender_) return;
     upto = end_.next_offset;
     if (upto <= on_disk_) return;
-    r.sync_asked = true;
+    sync_asked_ = true;
   }
   wait_for_disk(upto, [this](bool ok) { synced_for_followers(ok); });
 }
 
 void Partition::synced_for_followers(bool ok) {
-  Later later;
+  DeferredCalls later;
   {
     const std::lock_guard guard(mutex_);
-    Replication& r = *replicas_;
-    r.sync_asked = false;
-    if (!ok && r.leads) {
+    ReplicaState& r = *replicas_;
+    sync_asked_ = false;
+    if (!ok && r.leader()) {
       // Followers may have more now than this log, and it must not give those offsets again.
-      r.lost_epoch = r.leads->leader_epoch();
-      r.leads.reset();
-      fail_promises();
-      later.push_back(r.lost);
-    } else if (r.leads && r.leads->synced(on_disk_)) {
-      raise_high(r.leads->high(), later);
+      r.abandon_epoch();
+      replicas_->fail_pending();
+      later.push_back(lost_);
+    } else if (r.leader() && r.leader()->synced(on_disk_)) {
+      raise_high(r.leader()->high(), later);
     }
   }
   run_all(later);
@@ -592,16 +526,15 @@ void Partition::synced_for_followers(bool ok) {
 std::optional<cluster::IsrProposal> Partition::propose(
     std::int64_t lag_ms, std::int64_t now_ms, const std::function<bool(NodeId)>& may_join) {
   const std::lock_guard guard(mutex_);
-  if (!replicas_ || !replicas_->leads) return std::nullopt;
-  return replicas_->leads->propose(lag_ms, now_ms, may_join);
+  if (!replicas_ || !replicas_->leader()) return std::nullopt;
+  return replicas_->leader()->propose(lag_ms, now_ms, may_join);
 }
 
 void Partition::answered(const cluster::IsrProposal& proposal, LeaderState::Answer answer,
                          std::int64_t now_ms) {
   const std::lock_guard guard(mutex_);
-  if (!replicas_ || !replicas_->leads || replicas_->leads->leader_epoch() != proposal.leader_epoch)
-    return;
-  replicas_->leads->answered(proposal, answer, now_ms);
+  if (!replicas_ || !replicas_->leads_in(proposal.leader_epoch)) return;
+  replicas_->leader()->answered(proposal, answer, now_ms);
 }
 
 }  // namespace spool::broker

@@ -14,19 +14,12 @@
 /// 3. It is in the directory's own file, since the partition's folder may be what was lost.
 
 #include <cstdint>
-#include <deque>
-#include <functional>
-#include <map>
-#include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "cluster/controller.h"
-#include "cluster/leader_state.h"
 #include "cluster/lineage.h"
-#include "cluster/replication_window.h"
 #include "kafka/errors.h"
 #include "log/appender.h"
 
@@ -81,38 +74,6 @@ struct ReplicaNews {
 struct ReplicaFetched {
   std::vector<ReplicaNews> parts;
   static void fields(auto& io, auto& m) { io(m.parts); }
-};
-
-/// Guarded by the partition's mutex.
-struct Replication {
-  Replication(NodeId node, std::function<void()> on_lost) : me(node), lost(std::move(on_lost)) {}
-
-  struct Promise {
-    Offset upto;
-    std::function<void(bool ok)> done;
-  };
-
-  const NodeId me;
-  const std::function<void()> lost;
-  cluster::PartitionState state;              ///< as of the last lead() or follow()
-  std::optional<cluster::LeaderState> leads;  ///< else we follow, or rest
-  bool follows = false;
-  bool suspended = false;   ///< leads, and may have been replaced without knowing it
-  Appender::End high;       ///< what clients see ends here
-  Offset high_on_disk{0};   ///< or to be there soon; see above
-  bool knows_high = false;  ///< `high` is not below that any more
-  /// What this node led with in that leader epoch is gone, and offsets of it must not come again
-  /// under the same one.
-  std::int32_t lost_epoch = -1;
-  /// Ends of batches that are not below `high`, ascending.
-  std::deque<Appender::End> ends;
-  std::vector<EpochStart> epochs;
-  std::vector<Promise> promises;
-  /// Window space of the batches beyond the high watermark, by their end offsets.
-  std::multimap<Offset, cluster::ReplicationWindows::Reservation> reservations;
-  std::map<NodeId, Offset> starts;  ///< where the logs of followers start
-  bool sync_asked = false;
-  std::vector<std::weak_ptr<std::function<void()>>> followers;  ///< wait for more
 };
 
 }  // namespace spool::broker

@@ -1,11 +1,9 @@
-// What a partition knows of its producers: duplicates, transactions that are open, those that were
-// aborted, and who may write to one.
+#include "broker/partition/producer_state.h"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include "broker/partition/partition.h"
 #include "io/atomic_file.h"
 #include "log/cursor.h"
 #include "log/segment.h"
@@ -28,7 +26,7 @@ Offset open_since(const ProducerReplay& replay, std::int64_t producer_id) {
 }  // namespace
 
 /// What is damaged in the log decides nothing.
-Result<void> Partition::load_producers() {
+Result<void> ProducerState::load() {
   Known known;
   aborted_.clear();
   TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
@@ -47,9 +45,9 @@ Result<void> Partition::load_producers() {
   for (const auto& [id, p] : known.replay.producers())
     if (p.first_offset >= Offset(0)) open_.emplace(p.first_offset, Appender::End{});
   producers_ = std::move(known);
-  forget_producers();
-  find_open();
-  const auto mended = mend_aborted(files, from);
+  expire_producers();
+  locate_open_transactions();
+  const auto mended = repair_txn_indexes(files, from);
   aborted_saved_ = mended.has_value();
   if (!mended) env_.notice(fmt::format("{}: {}", place_.name(), mended.error().message()));
   return {};
@@ -59,7 +57,7 @@ Result<void> Partition::load_producers() {
 /// what is known of who wrote before it: a client may send again what was trimmed meanwhile. Not
 /// with the newest one: it has the last batch of each producer only, and a client may send five
 /// again.
-Result<Offset> Partition::load_snapshot(Known& known, const PartitionFiles& files) {
+Result<Offset> ProducerState::load_snapshot(Known& known, const PartitionFiles& files) {
   std::vector<Offset> fit;
   for (const Offset at : files.snapshots)
     if (at > log_start_ && at <= end_.segment &&
@@ -94,7 +92,7 @@ Result<Offset> Partition::load_snapshot(Known& known, const PartitionFiles& file
 
 /// A server that was killed may have written a marker and not its entry. The next snapshot says
 /// that the entries before it are all there.
-Result<void> Partition::mend_aborted(const PartitionFiles& files, Offset from) {
+Result<void> ProducerState::repair_txn_indexes(const PartitionFiles& files, Offset from) {
   for (std::size_t i = 0; i < files.segments.size(); ++i) {
     const bool last = i + 1 == files.segments.size();
     if (!last && files.segments[i + 1] <= from) continue;
@@ -113,14 +111,14 @@ Result<void> Partition::mend_aborted(const PartitionFiles& files, Offset from) {
 }
 
 /// For the segment that begins now: what was known before its first batch.
-void Partition::save_snapshot(Offset ended_segment) {
-  if (!aborted_saved_) return;
+void ProducerState::save_snapshot(Offset ended_segment) {
+  if (!producers_ || !aborted_saved_) return;
   const auto saved = [&]() -> Result<void> {
     const auto index = env_.fs.open(segment_path(place_.dir, ended_segment, kTxnIndexSuffix),
                                     OpenMode::kReadWrite, env_.file_mode);
     if (!index && index.error().code != Errc::kNotFound) return fail(index.error());
     if (index) TRY((*index)->sync());
-    forget_producers();
+    expire_producers();
     return replace_file(env_.fs, segment_path(place_.dir, end_.segment, kSnapshotSuffix),
                         producers_->replay.snapshot(), env_.file_mode, Durability::kNone);
   }();
@@ -130,7 +128,7 @@ void Partition::save_snapshot(Offset ended_segment) {
                             saved.error().message()));
 }
 
-void Partition::forget_producers() {
+void ProducerState::expire_producers() {
   const TimestampMs limit = env_.clock.now() - kProducerExpirationMs;
   for (const std::int64_t id : producers_->replay.forget_old(limit))
     producers_->recent.forget(id);
@@ -139,7 +137,7 @@ void Partition::forget_producers() {
 
 /// Where the open transactions begin in the files as they are now: at the log start, where that is
 /// behind their first record.
-void Partition::find_open() {
+void ProducerState::locate_open_transactions() {
   for (auto& [first, begin] : open_) {
     const Offset from = std::max(first, log_start_);
     begin = {log_start_, 0, from, end_.epoch};  // nothing can be read, where it is not found
@@ -148,16 +146,13 @@ void Partition::find_open() {
   }
 }
 
-/// What is told instead of appending; nothing where the batch is the producer's next one.
-std::optional<Appended> Partition::judge_producer(const BatchHeader& header) {
-  if (header.producer_id < 0) return std::nullopt;
-  if (!producers_)
-    if (auto done = load_producers(); !done)
-      return refused(kafka::error_code_of(done.error()), done.error().message());
+std::optional<Appended> ProducerState::check(const BatchHeader& header) {
+  if (auto done = ensure_loaded(); !done)
+    return refused(kafka::error_code_of(done.error()), done.error().message());
   const Producers::Judged judged = producers_->recent.judge(header);
   switch (judged.verdict) {
     case Producers::Verdict::kAppend:
-      return std::nullopt;
+      return check_transaction(header);
     case Producers::Verdict::kDuplicate: {
       Appended out;
       out.base = judged.stored.base_offset;
@@ -172,7 +167,7 @@ std::optional<Appended> Partition::judge_producer(const BatchHeader& header) {
                      fmt::format("producer {} has a newer epoch than {}", header.producer_id,
                                  header.producer_epoch));
     case Producers::Verdict::kOutOfOrder:
-      if (header.producer_id >= kMarkingIds) return std::nullopt;
+      if (header.producer_id >= kMarkingIds) return check_transaction(header);
       break;
   }
   return refused(ErrorCode::kOutOfOrderSequenceNumber,
@@ -181,8 +176,7 @@ std::optional<Appended> Partition::judge_producer(const BatchHeader& header) {
 }
 
 /// Whether the batch may belong to the transaction that it says.
-std::optional<Appended> Partition::judge_transaction(const BatchHeader& header) {
-  if (header.producer_id < 0) return std::nullopt;
+std::optional<Appended> ProducerState::check_transaction(const BatchHeader& header) {
   if (!header.transactional()) {
     if (open_since(producers_->replay, header.producer_id) < Offset(0)) return std::nullopt;
     return refused(ErrorCode::kInvalidTxnState,
@@ -196,30 +190,15 @@ std::optional<Appended> Partition::judge_transaction(const BatchHeader& header) 
   return out;
 }
 
-void Partition::admit(std::int64_t producer_id, std::int16_t epoch) {
-  const std::lock_guard guard(mutex_);
-  admitted_.admit(producer_id, epoch);
-}
-
-std::uint64_t Partition::begin_admission(std::int64_t producer_id) {
-  const std::lock_guard guard(mutex_);
-  return admitted_.ask(producer_id);
-}
-
-void Partition::end_admission(std::uint64_t question, std::int16_t epoch, bool yes) {
-  const std::lock_guard guard(mutex_);
-  admitted_.answer(question, epoch, yes);
-}
-
 /// The batch stands at `begin`, and readers do not know of it yet.
-void Partition::note_producer(const BatchView& placed, const Appender::End& begin) {
+void ProducerState::appended(const BatchView& placed, const Appender::End& begin) {
   if (!producers_) return;  // read from the log when it is needed
   const BatchHeader& h = placed.header;
   producers_->recent.note(h);
   const Offset before = open_since(producers_->replay, h.producer_id);
   const auto aborted = producers_->replay.note(placed);
   const Offset now = open_since(producers_->replay, h.producer_id);
-  if (producers_->replay.producers().size() > producers_max_) forget_producers();
+  if (producers_->replay.producers().size() > producers_max_) expire_producers();
   if (before == now) return;
   if (now >= Offset(0)) {
     open_.emplace(now, begin);
@@ -232,7 +211,7 @@ void Partition::note_producer(const BatchView& placed, const Appender::End& begi
 }
 
 /// For brokers that get the directory one day; we read the markers themselves.
-void Partition::save_aborted(const AbortedEntry& entry) {
+void ProducerState::save_aborted(const AbortedEntry& entry) {
   const auto saved = [&]() -> Result<void> {
     TRY_ASSIGN(const auto file,
                env_.fs.open(segment_path(place_.dir, end_.segment, kTxnIndexSuffix),
@@ -246,37 +225,25 @@ void Partition::save_aborted(const AbortedEntry& entry) {
                           saved.error().message()));
 }
 
-Appended Partition::end_transaction(const TxnMarker& marker) {
-  Appended out;
-  {
-    const std::unique_lock guard = lock_open();
-    if (!appender_ || (replicas_ && !replicas_->leads)) return refused_as_closed();
-    if (!producers_)
-      if (auto done = load_producers(); !done)
-        return refused(kafka::error_code_of(done.error()), done.error().message());
-    const auto known = producers_->replay.producers().find(marker.producer_id);
-    if (known != producers_->replay.producers().end() &&
-        known->second.epoch > marker.producer_epoch)
-      return refused(ErrorCode::kInvalidProducerEpoch,
-                     fmt::format("producer {} has a newer epoch than {}", marker.producer_id,
-                                 marker.producer_epoch));
-    admitted_.end(marker.producer_id);
-    Buffer batch = marker_batch(marker, env_.clock.now());
-    out = place(batch.mutable_bytes());
-  }
-  appended_or_not(out.error);
-  return out;
+std::optional<Appended> ProducerState::accept_marker(const TxnMarker& marker) {
+  if (auto done = ensure_loaded(); !done)
+    return refused(kafka::error_code_of(done.error()), done.error().message());
+  const auto known = producers_->replay.producers().find(marker.producer_id);
+  if (known != producers_->replay.producers().end() && known->second.epoch > marker.producer_epoch)
+    return refused(ErrorCode::kInvalidProducerEpoch,
+                   fmt::format("producer {} has a newer epoch than {}", marker.producer_id,
+                               marker.producer_epoch));
+  admitted_.end(marker.producer_id);
+  return std::nullopt;
 }
 
-Result<std::map<std::int64_t, ProducerEntry>> Partition::producers() {
-  const std::unique_lock guard = lock_open();
-  if (!appender_) return fail(Errc::kIo, place_.name() + " was closed");
-  if (!producers_) TRY(load_producers());
-  return producers_->replay.producers();
+void ProducerState::unload() {
+  producers_.reset();
+  open_.clear();
+  aborted_.clear();
 }
 
-std::vector<AbortedEntry> Partition::aborted(Offset from, Offset to) {
-  const std::lock_guard guard(mutex_);
+std::vector<AbortedEntry> ProducerState::aborted(Offset from, Offset to) const {
   std::vector<AbortedEntry> out;
   const auto first = std::lower_bound(aborted_.begin(), aborted_.end(), from,
                                       [](const AbortedEntry& e, Offset o) { return e.last < o; });

@@ -1,0 +1,80 @@
+#pragma once
+/// Validates produced batches against the record format and the topic's configs.
+
+#include <optional>
+#include <string>
+
+#include "base/clock.h"
+#include "kafka/errors.h"
+#include "record/batch.h"
+#include "record/compress.h"
+#include "store/topic_config.h"
+
+namespace spool::broker {
+
+/// What a client is told of a batch.
+struct Appended {
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;
+  std::string message;  ///< where there is an error
+  Offset base{-1};
+  std::int64_t append_time_ms = -1;  ///< with log append time
+  Offset log_start{-1};
+  Offset upto{0};   ///< what has to be on disk for acks=all
+  Epoch epoch{-1};  ///< the leader epoch that it was appended under
+  /// With INVALID_TXN_STATE: the producer was not admitted to this partition, and may be yet.
+  bool not_admitted = false;
+  /// It gives more than was asked for when it is decompressed, is to be packed in another way, or
+  /// the partition is parked: judge() and append it where nobody waits.
+  bool takes_long = false;
+  std::int64_t unpacked_bytes = 0;  ///< what was decompressed to look at it
+};
+
+/// What a batch has to fit.
+enum class Rules : std::uint8_t {
+  kClients,  ///< all that Kafka's brokers ask of their clients
+  kLocal,    ///< what a local command asks of itself: the topic's own max.message.bytes
+};
+
+/// One that was not stored.
+[[nodiscard]] Appended refused(kafka::ErrorCode code, std::string message);
+[[nodiscard]] Appended refused_as_closed();
+
+/// The checks that need a batch's records. A copy of the configs, so it is usable without a lock.
+struct RecordPolicy {
+  bool fill_max_timestamp = false;
+  bool require_keys = false;
+  std::optional<Codec> recompress;
+  int level = 0;
+
+  /// Returns the rejection, if any. Fills `recompressed` if the topic needs another codec.
+  [[nodiscard]] std::optional<Appended> apply(MutableBytes records, Buffer& recompressed) const;
+};
+
+/// Guarded by the partition's mutex.
+class BatchValidator {
+ public:
+  BatchValidator(Clock& clock, const TopicConfig& config) : clock_(clock), config_(config) {}
+  void configure(const TopicConfig& config) { config_ = config; }
+
+  struct Verdict {
+    BatchHeader header;
+    std::optional<Appended> rejection;
+    std::int64_t decompressed_bytes = 0;
+  };
+  /// Decompresses at most `budget` bytes. Without a budget, policy() must have been applied.
+  [[nodiscard]] Verdict validate(MutableBytes records, Rules rules, bool replicated,
+                                 std::optional<std::int64_t> budget);
+  [[nodiscard]] RecordPolicy policy(const BatchHeader& header, Rules rules) const;
+
+ private:
+  [[nodiscard]] std::optional<Appended> check(const BatchView& batch, Rules rules, bool replicated,
+                                              std::optional<std::int64_t> budget);
+  [[nodiscard]] std::optional<Appended> check_timestamp(const BatchHeader& header) const;
+
+  Clock& clock_;
+  TopicConfig config_;
+  Decompressor decompressor_;
+  Buffer scratch_;
+};
+
+}  // namespace spool::broker

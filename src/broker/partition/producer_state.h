@@ -1,0 +1,73 @@
+#pragma once
+/// A partition's producers: their sequence numbers and their open and aborted transactions.
+
+#include <map>
+#include <vector>
+
+#include "broker/partition/batch_validator.h"
+#include "log/admissions.h"
+#include "log/producer_replay.h"
+#include "log/producers.h"
+#include "log/slices.h"
+#include "record/marker.h"
+
+namespace spool::broker {
+
+/// Loaded from the log on first use. Guarded by the partition's mutex.
+class ProducerState {
+ public:
+  /// Borrows the partition's view of its log.
+  ProducerState(const LogEnv& env, const PartitionPlace& place, const Offset& log_start,
+                const Appender::End& end, std::optional<Slices>& slices)
+      : env_(env), place_(place), log_start_(log_start), end_(end), slices_(slices) {}
+
+  [[nodiscard]] Result<void> ensure_loaded() { return producers_ ? Result<void>() : load(); }
+  void unload();
+
+  /// For a batch with a producer id: the rejection, a duplicate's offsets, or nullopt to append it.
+  [[nodiscard]] std::optional<Appended> check(const BatchHeader& header);
+  /// Rejects the marker of a fenced producer; otherwise ends its transaction's verification.
+  [[nodiscard]] std::optional<Appended> accept_marker(const TxnMarker& marker);
+  void appended(const BatchView& placed, const Appender::End& begin);
+  void save_snapshot(Offset ended_segment);
+  void locate_open_transactions();
+  void drop_aborted_before_start() {
+    std::erase_if(aborted_, [&](const AbortedEntry& e) { return e.last < log_start_; });
+  }
+
+  /// The start of the first open transaction, or `high` if that comes first.
+  [[nodiscard]] const Appender::End& last_stable(const Appender::End& high) const {
+    if (open_.empty() || open_.begin()->second.next_offset >= high.next_offset) return high;
+    return open_.begin()->second;
+  }
+  [[nodiscard]] std::vector<AbortedEntry> aborted(Offset from, Offset to) const;
+  /// Requires ensure_loaded().
+  [[nodiscard]] const auto& entries() const { return producers_->replay.producers(); }
+  [[nodiscard]] Admissions& verifications() { return admitted_; }
+
+ private:
+  struct Known {
+    Producers recent;
+    ProducerReplay replay;
+  };
+  [[nodiscard]] Result<void> load();
+  [[nodiscard]] Result<Offset> load_snapshot(Known& known, const PartitionFiles& files);
+  [[nodiscard]] Result<void> repair_txn_indexes(const PartitionFiles& files, Offset from);
+  [[nodiscard]] std::optional<Appended> check_transaction(const BatchHeader& header);
+  void expire_producers();
+  void save_aborted(const AbortedEntry& entry);
+
+  const LogEnv& env_;
+  const PartitionPlace& place_;
+  const Offset& log_start_;
+  const Appender::End& end_;
+  std::optional<Slices>& slices_;
+  std::optional<Known> producers_;
+  std::size_t producers_max_ = 0;         ///< above this count, idle producers are expired
+  std::map<Offset, Appender::End> open_;  ///< where each open transaction starts
+  std::vector<AbortedEntry> aborted_;     ///< sorted by last offset
+  bool aborted_saved_ = true;             ///< the transaction indexes are complete
+  Admissions admitted_;
+};
+
+}  // namespace spool::broker

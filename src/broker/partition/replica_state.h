@@ -1,0 +1,90 @@
+#pragma once
+/// A replica's role, high watermark and leader epochs. replication.h has the checkpoint's rules.
+
+#include <deque>
+#include <map>
+
+#include "broker/partition/replication.h"
+#include "broker/partition/waiting_requests.h"
+#include "cluster/leader_state.h"
+#include "cluster/replication_window.h"
+#include "net/workers.h"
+
+namespace spool::broker {
+
+/// Callbacks to run once the partition's mutex is released.
+using DeferredCalls = std::vector<std::function<void()>>;
+
+/// Does no I/O. Guarded by the partition's mutex.
+class ReplicaState {
+ public:
+  ReplicaState(NodeId me, net::Workers& workers) : me_(me), workers_(workers) {}
+
+  [[nodiscard]] NodeId me() const { return me_; }
+  [[nodiscard]] const cluster::PartitionState& state() const { return state_; }
+  /// nullptr unless this replica leads.
+  [[nodiscard]] cluster::LeaderState* leader() { return leader_ ? &*leader_ : nullptr; }
+  [[nodiscard]] bool leads_in(std::int32_t epoch) const {
+    return leader_ && leader_->leader_epoch() == epoch;
+  }
+  [[nodiscard]] bool follows() const { return follows_; }
+  [[nodiscard]] bool suspended() const { return suspended_; }
+  [[nodiscard]] bool enough_in_sync() const { return leader_ && leader_->enough(); }
+  [[nodiscard]] bool may_lead(std::int32_t epoch) const { return epoch > lost_epoch_; }
+
+  /// Adopts the controller's decision, and stops following until become_follower().
+  void assign(const cluster::PartitionState& state);
+  void become_follower() { follows_ = true; }
+  void become_leader(const cluster::PartitionState& state, std::int32_t min_isr, Offset end,
+                     Offset synced);
+  /// Stops leading. Pending acks stay, because this replica may lead the next epoch too.
+  void step_down();
+  /// Stops leading after losing records, whose offsets must not be reused in the same epoch.
+  void abandon_epoch() { lost_epoch_ = std::exchange(leader_, std::nullopt)->leader_epoch(); }
+  /// Steps down after a write error, unless the ISR has no other member or it did so recently.
+  [[nodiscard]] bool hand_over();
+  /// Returns whether that changed anything.
+  bool suspend(bool on) { return std::exchange(suspended_, on) != on; }
+
+  [[nodiscard]] const Appender::End& high() const { return high_; }
+  /// Returns whether the high watermark moved. `end` is the log end.
+  bool raise_high(Offset high, const Appender::End& end, DeferredCalls& later);
+  [[nodiscard]] Offset checkpoint() const { return checkpoint_; }
+  void set_checkpoint(Offset high) { checkpoint_ = high; }
+  Offset renew_checkpoint();
+
+  void appended(const Appender::End& end);
+  void truncated(Offset end);
+  /// The log was opened or its files changed. `locate` finds an offset's batch boundary.
+  void reopened(Offset start, const Appender::End& end,
+                const std::function<Appender::End(Offset)>& locate);
+  [[nodiscard]] std::vector<EpochStart>& epochs() { return epochs_; }
+
+  void when_replicated(PendingAcks::Ack ack) { acks_.add(std::move(ack)); }
+  void hold(Offset upto, cluster::ReplicationWindows::Reservation reservation);
+  /// Frees the reservations and fails pending acks, in a worker because they may need the mutex.
+  void fail_pending();
+
+  void follower_starts_at(NodeId follower, Offset start) { starts_[follower] = start; }
+  [[nodiscard]] bool trimmed_everywhere(Offset start) const;
+
+ private:
+  const NodeId me_;
+  net::Workers& workers_;
+  cluster::PartitionState state_;
+  std::optional<cluster::LeaderState> leader_;
+  bool follows_ = false;
+  bool suspended_ = false;  ///< leads, but may have been replaced
+  std::int32_t lost_epoch_ = -1;
+  std::int64_t next_hand_over_ms_ = 0;
+  Appender::End high_;
+  Offset checkpoint_{0};  ///< the high watermark that is on disk, or is written next
+  bool checkpoint_applied_ = false;
+  std::deque<Appender::End> ends_;  ///< of the batches beyond the high watermark
+  std::vector<EpochStart> epochs_;
+  PendingAcks acks_;
+  std::multimap<Offset, cluster::ReplicationWindows::Reservation> reservations_;  ///< by batch end
+  std::map<NodeId, Offset> starts_;  ///< the followers' log start offsets
+};
+
+}  // namespace spool::broker
