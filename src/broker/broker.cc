@@ -80,7 +80,7 @@ Broker::Broker(Store& store, BrokerOptions options)
       workers_(kWorkers),
       topics_(store, workers_),
       offsets_(store),
-      producer_ids_(store.env()),
+      metadata_(standalone_metadata(*this)),
       groups_(std::make_unique<GroupService>(*this, group_config(settings_))),
       transactions_(std::make_unique<TxnService>(*this, txn_config(settings_))),
       fetch_sessions_(std::make_unique<FetchSessions>()),
@@ -198,6 +198,7 @@ Result<void> Broker::begin_cluster() {
 
 void Broker::join_cluster(ClusterOptions options) {
   cluster_ = std::make_unique<ClusterNode>(*this, std::move(options));
+  metadata_ = replicated_metadata(*this, *cluster_);
 }
 
 bool Broker::leads(std::string_view topic) const {
@@ -207,19 +208,8 @@ bool Broker::leads(std::string_view topic) const {
   return partition && partition->standing() != Partition::Standing::kElsewhere;
 }
 
-Result<std::int64_t> Broker::new_producer_id() {
-  return cluster_ ? cluster_->next_producer_id() : producer_ids_.next();
-}
-
-Result<TopicPtr> Broker::create_topic(const std::string& name, std::int32_t partitions,
-                                      const TopicConfig& config) {
-  return cluster_ ? cluster_->create_topic(name, partitions, config)
-                  : topics_.create(name, partitions, config);
-}
-
-void Broker::run_patiently(std::function<void()> job) {
-  if (cluster_) return cluster_->patiently(std::move(job));
-  workers_.run(std::move(job));
+cluster::ReplicationWindows* Broker::replication_windows() const {
+  return cluster_ ? &cluster_->replication_windows() : nullptr;
 }
 
 /// Who asks how it goes is answered until the end.

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "broker/config/settings.h"
+#include "broker/metadata/metadata_store.h"
 #include "broker/metadata/topics.h"
 #include "broker/metrics.h"
 #include "broker/partition/upkeep.h"
@@ -27,7 +28,6 @@
 #include "net/listener.h"
 #include "net/loop.h"
 #include "net/workers.h"
-#include "store/producer_ids.h"
 #include "store/store.h"
 
 namespace spool::broker {
@@ -83,18 +83,16 @@ class Broker {
   [[nodiscard]] net::Workers& workers() { return workers_; }
   /// For what takes long and much memory: one at a time.
   [[nodiscard]] net::Workers& judges() { return judges_; }
-  /// One that was never given before; may wait for the disk, or for other nodes.
-  [[nodiscard]] Result<std::int64_t> new_producer_id();
+  [[nodiscard]] MetadataStore& metadata() { return *metadata_; }
   /// nullptr where this server is alone.
   [[nodiscard]] ClusterNode* cluster() const { return cluster_.get(); }
   /// Whether what the first partition of a coordinator's topic says is this server's to tell: no
   /// other one leads it, nor may do so by now.
   [[nodiscard]] bool leads(std::string_view topic) const;
-  /// As Topics::create(), in the whole cluster. May wait for other nodes.
-  [[nodiscard]] Result<TopicPtr> create_topic(const std::string& name, std::int32_t partitions,
-                                              const TopicConfig& config);
-  /// Runs a job that may wait for other nodes, or for the disk.
-  void run_patiently(std::function<void()> job);
+  /// Whether consumers see only records that are synced to disk.
+  [[nodiscard]] bool reads_are_durable() const { return cluster_ != nullptr; }
+  /// Back-pressure for producers; nullptr if there can be no followers.
+  [[nodiscard]] cluster::ReplicationWindows* replication_windows() const;
   [[nodiscard]] RequestTimes& request_times() { return request_times_; }
   [[nodiscard]] std::size_t connections() const { return connections_; }
   /// Nobody is to wait any more.
@@ -149,7 +147,7 @@ class Broker {
   std::map<std::string, std::int64_t> closed_;  ///< what was said of whom, and when
   std::mutex grew_mutex_;                       ///< guards grew_
   std::set<PartitionId> grew_;  ///< of the topic of offsets: their readers will be told
-  ProducerIds producer_ids_;
+  std::unique_ptr<MetadataStore> metadata_;
   std::unique_ptr<GroupService> groups_;
   std::unique_ptr<TxnService> transactions_;
   std::unique_ptr<FetchSessions> fetch_sessions_;

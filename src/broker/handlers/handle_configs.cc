@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include "broker/handlers/handlers.h"
-#include "broker/replication/cluster_node.h"
 
 namespace spool::broker {
 
@@ -25,18 +24,11 @@ struct Op {
   std::optional<std::string> value;
 };
 
-struct Resource {
+struct Resource : AdminStatus {
   std::int8_t type = 0;
   std::string name;
   std::vector<Op> ops;
   bool whole = false;  ///< what is not named goes back to its default
-  ErrorCode error = ErrorCode::kNone;
-  std::string message;
-
-  void refuse(ErrorCode code, std::string why) {
-    error = code;
-    message = std::move(why);
-  }
 };
 
 std::vector<std::string> split(std::string_view list) {
@@ -87,11 +79,6 @@ void check(Resource& r) {
   }
 }
 
-Result<TopicPtr> alter(Broker& broker, const std::string& name, const TopicChange& change) {
-  if (broker.cluster() != nullptr) return broker.cluster()->alter_topic(name, change);
-  return broker.topics().alter(name, change);
-}
-
 void alter_topic(const Context& context, Resource& r, bool validate_only) {
   const TopicPtr topic = context.broker.topics().find(r.name);
   if (!topic) return r.refuse(ErrorCode::kUnknownTopicOrPartition, "there is no such topic");
@@ -119,7 +106,7 @@ void alter_topic(const Context& context, Resource& r, bool validate_only) {
   if (validate_only) {
     if (auto tried = context.broker.store().alter_topic(r.name, change, true); !tried)
       done = fail(tried.error());
-  } else if (auto changed = alter(context.broker, r.name, change); !changed) {
+  } else if (auto changed = context.broker.metadata().alter_topic(r.name, change, {}); !changed) {
     done = fail(changed.error());
   }
   if (done) return;
@@ -139,9 +126,8 @@ std::optional<bool> all_brokers(const Context& context, std::string_view name) {
 
 /// The value that appending to or subtracting from a list config of `node` starts from.
 std::string current_list(Broker& broker, NodeId node, const std::string& name) {
-  if (broker.cluster() != nullptr)
-    if (const auto value = cluster::broker_configs(*broker.cluster()->image(), node)[name])
-      return *value;
+  if (const auto value = cluster::broker_configs(*broker.metadata().image(), node)[name])
+    return *value;
   for (const ConfigSynonym& synonym : broker.settings().synonyms(name))
     if (synonym.source != ConfigSource::kThisBroker || node == broker.options().node_id)
       return synonym.value;
@@ -181,27 +167,14 @@ void alter_broker(const Context& context, Resource& r, bool validate_only) {
                     fmt::format("'{}' is not a broker id; use a node id, or an empty name for all "
                                 "brokers",
                                 r.name));
-  ClusterNode* const member = context.broker.cluster();
-  if (member == nullptr && !all_brokers(context, r.name).has_value())
+  MetadataStore& metadata = context.broker.metadata();
+  if (metadata.sole_broker() && !all_brokers(context, r.name).has_value())
     return r.refuse(
         ErrorCode::kInvalidRequest,
         fmt::format("this is broker {}, not '{}'", context.broker.options().node_id, r.name));
   const auto updates = broker_updates(context.broker, node, r);
   if (!updates) return r.refuse(ErrorCode::kInvalidConfig, updates.error().message());
-  if (member != nullptr) {
-    const auto outcome = member->alter_broker_configs(node, *updates, validate_only);
-    if (outcome.error != ErrorCode::kNone) r.refuse(outcome.error, outcome.message);
-    return;
-  }
-  Settings& settings = context.broker.settings();
-  const bool all = r.name.empty();
-  ConfigValues values = with_updates(settings.changed(all), *updates);
-  const LogEnv& env = context.broker.store().env();
-  if (const auto done = settings.change(env, all, std::move(values), validate_only); !done)
-    return r.refuse(done.error().code == Errc::kUsage ? ErrorCode::kInvalidConfig
-                                                      : kafka::error_code_of(done.error()),
-                    done.error().message());
-  if (!validate_only) context.broker.topics().set_defaults(settings.topic_defaults());
+  static_cast<AdminStatus&>(r) = metadata.alter_broker_configs(node, *updates, validate_only);
 }
 
 template <class Response>
@@ -242,7 +215,7 @@ void alter(const Context& context, const Request& request, bool whole, Read read
       r.refuse(ErrorCode::kInvalidRequest, "the resource is named twice");
     resources.push_back(std::move(r));
   }
-  context.broker.run_patiently(
+  context.broker.metadata().run(
       [context, resources = std::move(resources), only = request.validate_only] {
         alter_all<Response>(context, resources, only);
       });
@@ -286,7 +259,7 @@ class Description {
         said.insert(said.begin(), {def.name, topic.info.config.values().find(def.name)->second,
                                    ConfigSource::kTopic});
       std::optional<std::string_view> value = now.config.text(def.name);
-      if (broker_.cluster() != nullptr && broker_.cluster()->default_of(def.broker_name) &&
+      if (broker_.metadata().default_of(def.broker_name) &&
           said.front().source == ConfigSource::kDefault)
         value = said.front().value;
       add(def.name, def.type, value, false, said, out);
@@ -317,10 +290,9 @@ class Description {
  private:
   std::vector<ConfigSynonym> synonyms(std::string_view name) const {
     auto out = broker_.settings().synonyms(name);
-    if (const ClusterNode* const cluster = broker_.cluster(); cluster != nullptr)
-      for (ConfigSynonym& s : out)
-        if (s.source == ConfigSource::kDefault)
-          s.value = cluster->default_of(s.name).value_or(s.value);
+    for (ConfigSynonym& s : out)
+      if (s.source == ConfigSource::kDefault)
+        s.value = broker_.metadata().default_of(s.name).value_or(s.value);
     return out;
   }
 

@@ -70,7 +70,7 @@ Result<void> make_topic(Broker& broker, std::string_view name) {
   TopicConfig config;
   TRY(config.set("cleanup.policy", "compact"));
   TRY(config.set("segment.bytes", kCoordinatorSegmentBytes));
-  const auto made = broker.create_topic(std::string(name), 1, config);
+  const auto made = broker.metadata().create_topic(std::string(name), 1, config);
   if (!made && made.error().code != Errc::kExists) return fail(made.error());
   return {};
 }
@@ -80,9 +80,9 @@ Result<void> make_topic(Broker& broker, std::string_view name) {
 void when_made(const Context& context, std::string_view coordinator_topic,
                std::function<void()> then) {
   // A server that is alone makes it with the first record.
-  if (context.broker.cluster() == nullptr || context.broker.topics().find(coordinator_topic))
+  if (context.broker.metadata().sole_broker() || context.broker.topics().find(coordinator_topic))
     return then();
-  context.broker.run_patiently([context, coordinator_topic, then = std::move(then)] {
+  context.broker.metadata().run([context, coordinator_topic, then = std::move(then)] {
     if (const auto made = make_topic(context.broker, coordinator_topic); !made)
       context.broker.log(made.error().message());
     then();

@@ -95,8 +95,7 @@ void sync_then_write(const Context& context, const std::shared_ptr<Commit>& comm
     for (CommitRow& r : t.rows)
       if (r.error == ErrorCode::kNone) rows.push_back(&r);
   if (rows.empty()) return answer_at_once(context, *commit);
-  // Where there are several nodes a reader sees only what is on the disks of all in sync.
-  if (context.broker.cluster() != nullptr) return write(context, commit);
+  if (context.broker.reads_are_durable()) return write(context, commit);
   commit->syncing = rows.size();
   for (CommitRow* row : rows) {
     const auto synced = [context, commit, row](bool ok) {

@@ -134,10 +134,10 @@ void handle(const Context& context, const kafka::MetadataRequest& request) {
   const bool make = request.allow_auto_topic_creation &&
                     context.broker.settings().flag("auto.create.topics.enable");
   if (missing.empty() || !make) return answer(context, wanted, problems);
-  context.broker.run_patiently([context, wanted = std::move(wanted), missing = std::move(missing),
-                                problems = std::move(problems)]() mutable {
+  context.broker.metadata().run([context, wanted = std::move(wanted), missing = std::move(missing),
+                                 problems = std::move(problems)]() mutable {
     for (const std::string& name : missing) {
-      const auto made = context.broker.create_topic(
+      const auto made = context.broker.metadata().create_topic(
           name, static_cast<std::int32_t>(context.broker.settings().number("num.partitions")),
           TopicConfig());
       if (made || made.error().code == Errc::kExists) continue;

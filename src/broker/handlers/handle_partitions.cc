@@ -10,7 +10,6 @@
 
 #include "base/clock.h"
 #include "broker/handlers/handlers.h"
-#include "broker/replication/cluster_node.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
@@ -19,18 +18,11 @@ namespace {
 
 using kafka::ErrorCode;
 
-struct Growth {
+struct Growth : AdminStatus {
   std::string name;
   std::int32_t count = 0;
   /// The brokers of each new partition; none: the broker chooses.
   std::optional<std::vector<std::vector<std::int32_t>>> assignments;
-  ErrorCode error = ErrorCode::kNone;
-  std::string message;
-
-  void refuse(ErrorCode code, std::string why) {
-    error = code;
-    message = std::move(why);
-  }
 };
 
 void check(const Context& context, Growth& g) {
@@ -50,7 +42,7 @@ void check(const Context& context, Growth& g) {
     return g.refuse(ErrorCode::kInvalidReplicaAssignment,
                     fmt::format("{} new partitions need as many assignments, not {}", g.count - now,
                                 g.assignments->size()));
-  if (context.broker.cluster() != nullptr) return;  // the controller knows the others
+  if (!context.broker.metadata().sole_broker()) return;  // the controller knows the others
   for (const auto& brokers : *g.assignments)
     if (brokers != std::vector{context.broker.options().node_id})
       return g.refuse(ErrorCode::kInvalidReplicaAssignment, "each partition needs this one broker");
@@ -63,12 +55,8 @@ void grow_all(const Context& context, std::vector<Growth> topics, bool validate_
     if (g.error == ErrorCode::kNone && !validate_only) {
       TopicChange change;
       change.partitions = g.count;
-      ClusterNode* const all = context.broker.cluster();
-      const auto done =
-          all != nullptr
-              ? all->alter_topic(g.name, change,
-                                 g.assignments.value_or(std::vector<std::vector<std::int32_t>>()))
-              : context.broker.topics().alter(g.name, change);
+      const auto done = context.broker.metadata().alter_topic(
+          g.name, change, g.assignments.value_or(ReplicaAssignment()));
       if (!done) g.refuse(kafka::error_code_of(done.error()), done.error().message());
     }
     kafka::CreatePartitionsResponse::Topic row;
@@ -178,9 +166,10 @@ void handle(const Context& context, const kafka::CreatePartitionsRequest& reques
     if (twice.contains(t.name)) g.refuse(ErrorCode::kInvalidRequest, "the topic is named twice");
     topics.push_back(std::move(g));
   }
-  context.broker.run_patiently([context, topics = std::move(topics), only = request.validate_only] {
-    grow_all(context, topics, only);
-  });
+  context.broker.metadata().run(
+      [context, topics = std::move(topics), only = request.validate_only] {
+        grow_all(context, topics, only);
+      });
 }
 
 void handle(const Context& context, const kafka::DeleteRecordsRequest& request) {
@@ -197,7 +186,7 @@ void handle(const Context& context, const kafka::DeleteRecordsRequest& request) 
   }
   when_shown(context, partitions,
              [context, topics = std::move(topics), timeout_ms = request.timeout_ms] {
-               context.broker.run_patiently(
+               context.broker.metadata().run(
                    [context, topics, timeout_ms] { cut_all(context, topics, timeout_ms); });
              });
 }

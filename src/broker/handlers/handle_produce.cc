@@ -8,7 +8,6 @@
 
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
-#include "broker/replication/cluster_node.h"
 #include "broker/txn/txn_service.h"
 #include "store/internal_topics.h"
 
@@ -335,7 +334,8 @@ void append_reserved(const Context& context, const kafka::ProduceRequest& reques
 /// producer's batches in order and slows it down through TCP flow control, whatever its acks.
 void reserve_then_append(const Context& context, const kafka::ProduceRequest& request,
                          std::vector<TopicRows> topics) {
-  if (context.broker.cluster() == nullptr) return append_all(context, request, std::move(topics));
+  ReplicationWindows* const windows = context.broker.replication_windows();
+  if (windows == nullptr) return append_all(context, request, std::move(topics));
   std::vector<ReplicationWindows::Batch> batches;
   for_each(request, topics, [&](const ProduceRow& row, const auto& data) {
     ReplicationWindows::Batch& batch = batches.emplace_back();
@@ -343,12 +343,11 @@ void reserve_then_append(const Context& context, const kafka::ProduceRequest& re
     if (row.partition && records != nullptr && !records->empty())
       batch = {row.partition->window_isr(), static_cast<std::int64_t>(records->size())};
   });
-  ReplicationWindows& windows = context.broker.cluster()->replication_windows();
-  if (auto reserved = windows.try_reserve(batches))
+  if (auto reserved = windows->try_reserve(batches))
     return append_reserved(context, request, std::move(topics), std::move(*reserved));
   context.connection->hold();
-  windows.reserve(std::move(batches), [context, kept = keep(request), rows = std::move(topics)](
-                                          ReplicationWindows::Reservations granted) mutable {
+  windows->reserve(std::move(batches), [context, kept = keep(request), rows = std::move(topics)](
+                                           ReplicationWindows::Reservations granted) mutable {
     context.connection->loop().post(
         [context, kept, waited = std::move(rows), space = std::move(granted)]() mutable {
           append_reserved(context, kept->request, std::move(waited), std::move(space));

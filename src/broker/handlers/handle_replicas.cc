@@ -1,5 +1,4 @@
-// Where partitions are, with one broker: ElectLeaders, AlterPartitionReassignments,
-// ListPartitionReassignments, DescribeLogDirs, DescribeTopicPartitions.
+// Where partitions are: DescribeLogDirs, DescribeTopicPartitions.
 
 #include <algorithm>
 #include <filesystem>
@@ -8,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/replica_admin.h"
 #include "broker/metadata/whereabouts.h"
 #include "log/lookup.h"
 
@@ -97,64 +95,6 @@ kafka::DescribeTopicPartitionsResponse::Partition describe(const Whereabouts& wh
 constexpr std::int32_t kPartitionsPerReply = 2000;
 
 }  // namespace
-
-void handle(const Context& context, const kafka::ElectLeadersRequest& request) {
-  if (context.broker.cluster() != nullptr) return elect_in_cluster(context, request);
-  kafka::ElectLeadersResponse out;
-  // Who asks for all is told only of those that were elected, and none has to be.
-  if (request.topic_partitions)
-    for (const auto& t : *request.topic_partitions) {
-      const TopicPtr topic = context.broker.topics().find(t.topic);
-      kafka::ElectLeadersResponse::Topic row;
-      row.topic = t.topic;
-      for (const std::int32_t p : t.partitions) {
-        const bool there = look_up(topic, p) == ErrorCode::kNone;
-        row.partition_result.push_back(
-            {p, there ? ErrorCode::kElectionNotNeeded : ErrorCode::kUnknownTopicOrPartition,
-             there ? "this broker leads the partition already" : "there is no such partition"});
-      }
-      out.replica_election_results.push_back(std::move(row));
-    }
-  context.reply(out);
-}
-
-void handle(const Context& context, const kafka::AlterPartitionReassignmentsRequest& request) {
-  if (context.broker.cluster() != nullptr) return reassign_in_cluster(context, request);
-  kafka::AlterPartitionReassignmentsResponse out;
-  out.allow_replication_factor_change = request.allow_replication_factor_change;
-  out.error_message.reset();
-  const std::vector<std::int32_t> here{context.broker.options().node_id};
-  for (const auto& t : request.topics) {
-    const TopicPtr topic = context.broker.topics().find(t.name);
-    kafka::AlterPartitionReassignmentsResponse::Topic row;
-    row.name = t.name;
-    for (const auto& p : t.partitions) {
-      kafka::AlterPartitionReassignmentsResponse::Partition done;
-      done.partition_index = p.partition_index;
-      done.error_code = look_up(topic, p.partition_index);
-      done.error_message.reset();
-      if (done.error_code != ErrorCode::kNone) {
-        done.error_message = "there is no such partition";
-      } else if (!p.replicas) {
-        done.error_code = ErrorCode::kNoReassignmentInProgress;
-        done.error_message = "the partition is not being moved";
-      } else if (*p.replicas != here) {
-        done.error_code = ErrorCode::kInvalidReplicaAssignment;
-        done.error_message = "each partition needs this one broker";
-      }
-      row.partitions.push_back(std::move(done));
-    }
-    out.responses.push_back(std::move(row));
-  }
-  context.reply(out);
-}
-
-void handle(const Context& context, const kafka::ListPartitionReassignmentsRequest& request) {
-  if (context.broker.cluster() != nullptr) return list_moves(context, request);
-  kafka::ListPartitionReassignmentsResponse out;  // nothing ever moves
-  out.error_message.reset();
-  context.reply(out);
-}
 
 void handle(const Context& context, const kafka::DescribeLogDirsRequest& request) {
   std::vector<Asked> asked;

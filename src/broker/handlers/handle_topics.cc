@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "broker/handlers/handlers.h"
-#include "broker/replication/cluster_node.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
@@ -15,35 +14,6 @@ namespace spool::broker {
 namespace {
 
 using kafka::ErrorCode;
-
-struct NewTopic {
-  std::string name;
-  Uuid id;
-  std::int32_t partitions = 0;
-  std::int16_t replicas = 0;                          ///< -1: the default
-  std::vector<std::vector<std::int32_t>> assignment;  ///< by partition; empty: it is left to us
-  TopicConfig config;
-  ErrorCode error = ErrorCode::kNone;
-  std::string message;
-
-  void refuse(ErrorCode code, std::string why) {
-    error = code;
-    message = std::move(why);
-  }
-};
-
-/// No other topic has this very name.
-ErrorCode code_of_create(const Error& error) {
-  switch (error.code) {
-    case Errc::kExists:  // one that differs in '.' and '_'
-    case Errc::kUsage:
-      return ErrorCode::kInvalidTopic;
-    case Errc::kConflict:
-      return ErrorCode::kPolicyViolation;
-    default:
-      return kafka::error_code_of(error);
-  }
-}
 
 /// `alone`: the one broker that there is.
 void check(NewTopic& topic, const kafka::CreateTopicsRequest::Topic& asked,
@@ -128,122 +98,13 @@ void answer_created(const Context& context, const std::vector<NewTopic>& topics)
   context.reply(out);
 }
 
-/// Replicas of which this node leads all: a local command writes to no other ones. Nothing where
-/// there are too few nodes; the controller says so then.
-std::vector<std::vector<std::int32_t>> led_here(ClusterNode& cluster, const NewTopic& topic) {
-  const std::int32_t factor = topic.replicas >= 0
-                                  ? topic.replicas
-                                  : std::stoi(*cluster.default_of("default.replication.factor"));
-  std::vector<std::int32_t> others;
-  const auto image = cluster.image();
-  for (const bool up : {true, false})
-    for (const auto& [id, node] : image->nodes())
-      if (id != cluster.me() && node.may_lead() == up &&
-          (up || static_cast<std::int32_t>(others.size()) + 1 < factor))
-        others.push_back(id);
-  if (factor < 1 || static_cast<std::int32_t>(others.size()) + 1 < factor) return {};
-  std::vector<std::vector<std::int32_t>> out;
-  for (std::int32_t p = 0; p < topic.partitions; ++p) {
-    auto& replicas = out.emplace_back(1, cluster.me());
-    for (std::int32_t i = 1; i < factor; ++i)
-      replicas.push_back(others[static_cast<std::size_t>(p + i) % others.size()]);
-  }
-  return out;
-}
-
-/// Where there are several nodes, the controller makes them.
-void create_in_cluster(const Context& context, std::vector<NewTopic> topics, bool validate_only) {
-  ClusterNode& cluster = *context.broker.cluster();
-  const bool local = context.broker.is_local(*context.connection);
-  std::vector<ControlAsk> asks;
-  std::vector<NewTopic*> asked;
-  for (NewTopic& t : topics) {
-    if (t.error != ErrorCode::kNone) continue;
-    cluster::NewTopic request;
-    request.name = t.name;
-    request.id = t.id = Uuid::random();
-    request.now_ms = context.broker.store().env().clock.now().value();
-    request.partitions = t.partitions;
-    request.replication_factor = t.replicas;
-    request.assignment = local && t.assignment.empty() ? led_here(cluster, t) : t.assignment;
-    request.only_check = validate_only;
-    for (const auto& [name, value] : t.config.values())
-      request.configs[name] = value;
-    asks.push_back({ControlOp::kCreateTopic, cluster::pack(request)});
-    asked.push_back(&t);
-  }
-  if (asks.empty()) return answer_created(context, topics);
-  const auto answers = cluster.agree_all(std::move(asks));
-  const auto image = cluster.image();
-  for (std::size_t i = 0; i < asked.size(); ++i) {
-    NewTopic& t = *asked[i];
-    if (answers[i].error != ErrorCode::kNone) {
-      t.refuse(answers[i].error, answers[i].message);
-    } else if (const auto made = image->topic(t.id)) {
-      t.replicas = static_cast<std::int16_t>(made->partitions.front().replicas.size());
-    }
-    if (validate_only) t.id = Uuid();
-  }
-  answer_created(context, topics);
-}
-
-void create_all(const Context& context, std::vector<NewTopic> topics, bool validate_only) {
-  if (context.broker.cluster() != nullptr)
-    return create_in_cluster(context, std::move(topics), validate_only);
-  for (NewTopic& t : topics) {
-    if (t.error != ErrorCode::kNone) continue;
-    if (context.broker.topics().find(t.name)) {
-      t.refuse(ErrorCode::kTopicAlreadyExists, fmt::format("topic '{}' exists already", t.name));
-      continue;
-    }
-    if (validate_only) {
-      if (const auto may = context.broker.store().may_create(t.name); !may)
-        t.refuse(code_of_create(may.error()), may.error().message());
-      continue;
-    }
-    const auto made = context.broker.topics().create(t.name, t.partitions, t.config);
-    if (!made) {
-      const bool raced = context.broker.topics().find(t.name) != nullptr;
-      t.refuse(raced ? ErrorCode::kTopicAlreadyExists : code_of_create(made.error()),
-               made.error().message());
-      continue;
-    }
-    t.id = (*made)->info.id.value_or(Uuid());
-  }
-  answer_created(context, topics);
-}
-
-struct OldTopic {
+struct OldTopic : AdminStatus {
   std::optional<std::string> name;
   Uuid id;
-  ErrorCode error = ErrorCode::kNone;
-  std::string message;
 };
 
-/// What may be deleted, is.
-void remove(Broker& broker, const std::vector<std::pair<OldTopic*, TopicPtr>>& topics) {
-  if (broker.cluster() == nullptr) {
-    for (const auto& [t, topic] : topics) {
-      const auto gone = broker.topics().remove(*topic);
-      if (gone) continue;
-      t->error = kafka::error_code_of(gone.error());
-      t->message = gone.error().message();
-    }
-    return;
-  }
-  std::vector<ControlAsk> asks;
-  for (const auto& [t, topic] : topics)
-    asks.push_back({ControlOp::kDeleteTopic, cluster::pack(t->id)});
-  if (asks.empty()) return;
-  auto answers = broker.cluster()->agree_all(std::move(asks));
-  for (std::size_t i = 0; i < topics.size(); ++i) {
-    topics[i].first->error = answers[i].error;
-    topics[i].first->message = std::move(answers[i].message);
-  }
-}
-
 void delete_all(const Context& context, std::vector<OldTopic> topics) {
-  std::vector<std::pair<OldTopic*, TopicPtr>> found;
+  TopicDeletions found;
   for (OldTopic& t : topics) {
     TopicPtr topic =
         t.name ? context.broker.topics().find(*t.name) : context.broker.topics().find(t.id);
@@ -262,7 +123,7 @@ void delete_all(const Context& context, std::vector<OldTopic> topics) {
       found.emplace_back(&t, std::move(topic));
     }
   }
-  remove(context.broker, found);
+  context.broker.metadata().delete_topics(found);
   kafka::DeleteTopicsResponse out;
   for (const OldTopic& t : topics) {
     kafka::DeleteTopicsResponse::Topic row;
@@ -291,9 +152,7 @@ void handle(const Context& context, const kafka::CreateTopicsRequest& request) {
         t.num_partitions == -1
             ? static_cast<std::int32_t>(context.broker.settings().number("num.partitions"))
             : t.num_partitions;
-    const auto alone = context.broker.cluster() == nullptr
-                           ? std::optional(context.broker.options().node_id)
-                           : std::nullopt;
+    const auto alone = context.broker.metadata().sole_broker();
     row.replicas = alone && t.replication_factor == -1 ? std::int16_t{1} : t.replication_factor;
     if (twice.contains(t.name)) {
       row.refuse(ErrorCode::kInvalidRequest, "the topic is named twice");
@@ -302,9 +161,12 @@ void handle(const Context& context, const kafka::CreateTopicsRequest& request) {
     }
     topics.push_back(std::move(row));
   }
-  context.broker.run_patiently([context, topics = std::move(topics), only = request.validate_only] {
-    create_all(context, topics, only);
-  });
+  context.broker.metadata().run(
+      [context, topics = std::move(topics), only = request.validate_only]() mutable {
+        const bool local = context.broker.is_local(*context.connection);
+        context.broker.metadata().create_topics(topics, only, local);
+        answer_created(context, topics);
+      });
 }
 
 void handle(const Context& context, const kafka::DeleteTopicsRequest& request) {
@@ -320,7 +182,7 @@ void handle(const Context& context, const kafka::DeleteTopicsRequest& request) {
     row.name = std::string(name);
     topics.push_back(std::move(row));
   }
-  context.broker.run_patiently(
+  context.broker.metadata().run(
       [context, topics = std::move(topics)] { delete_all(context, topics); });
 }
 

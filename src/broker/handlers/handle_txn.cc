@@ -30,9 +30,9 @@ void init_idempotent(const Context& context, const kafka::InitProducerIdRequest&
     out.producer_epoch = static_cast<std::int16_t>(request.producer_epoch + 1);
     return context.reply(out);
   }
-  context.broker.run_patiently([context] {
+  context.broker.metadata().run([context] {
     kafka::InitProducerIdResponse out;
-    const auto id = context.broker.new_producer_id();
+    const auto id = context.broker.metadata().next_producer_id();
     if (id) {
       out.producer_id = *id;
     } else {
@@ -130,7 +130,7 @@ void handle(const Context& context, const kafka::InitProducerIdRequest& request)
   event.timeout_ms = request.transaction_timeout_ms;
   if (request.producer_id >= 0 && request.producer_epoch >= 0)
     event.known = TxnProducer{request.producer_id, request.producer_epoch};
-  context.broker.run_patiently([context, event = std::move(event)]() mutable {
+  context.broker.metadata().run([context, event = std::move(event)]() mutable {
     context.broker.transactions().init(std::move(event), [context](const TxnReply& reply) {
       kafka::InitProducerIdResponse out;
       out.error_code = fenced_before(context, 4, reply.error);

@@ -87,8 +87,7 @@ void sync_then_write_in_transaction(const Context& context, const TxnOffsetsPtr&
   std::vector<TxnOffsetRow*> rows;
   commit->each([&](TxnOffsetRow& row) { rows.push_back(&row); });
   if (rows.empty()) return answer(context, commit, ErrorCode::kNone);
-  // Where there are several nodes a reader sees only what is on the disks of all in sync.
-  if (context.broker.cluster() != nullptr) return write_in_transaction(context, commit);
+  if (context.broker.reads_are_durable()) return write_in_transaction(context, commit);
   commit->syncing = rows.size();
   for (TxnOffsetRow* row : rows) {
     const auto synced = [context, commit, row](bool ok) {

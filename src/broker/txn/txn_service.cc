@@ -115,7 +115,7 @@ Result<void> TxnService::make_log() {
   TopicConfig config;
   TRY(config.set("cleanup.policy", "compact"));
   TRY(config.set("segment.bytes", kCoordinatorSegmentBytes));
-  auto made = broker_.create_topic(std::string(kTransactionTopic), 1, config);
+  auto made = broker_.metadata().create_topic(std::string(kTransactionTopic), 1, config);
   if (!made && made.error().code != Errc::kExists) return fail(made.error());
   return {};
 }
@@ -147,14 +147,14 @@ void TxnService::init(TxnInit event, Answer answer) {
 void TxnService::end(TxnEnd event, Answer answer) {
   if (!event.raises_epoch || event.producer.epoch < kafka::kTxnEpochMax)
     return take(std::move(event), std::move(answer));
-  broker_.run_patiently([this, event = std::move(event), answer = std::move(answer)]() mutable {
+  broker_.metadata().run([this, event = std::move(event), answer = std::move(answer)]() mutable {
     event.fresh_id = fresh_id();
     take(std::move(event), std::move(answer));
   });
 }
 
 std::optional<std::int64_t> TxnService::fresh_id() {
-  const auto id = broker_.new_producer_id();
+  const auto id = broker_.metadata().next_producer_id();
   if (id) return *id;
   broker_.log(id.error().message());
   return std::nullopt;

@@ -1,0 +1,129 @@
+#include "broker/broker.h"
+#include "broker/replication/cluster_node.h"
+
+namespace spool::broker {
+
+namespace {
+
+using kafka::ErrorCode;
+
+/// Replicas of which this node leads all: a local command writes to no other ones. Nothing where
+/// there are too few nodes; the controller says so then.
+std::vector<std::vector<std::int32_t>> led_here(ClusterNode& cluster, const NewTopic& topic) {
+  const std::int32_t factor = topic.replicas >= 0
+                                  ? topic.replicas
+                                  : std::stoi(*cluster.default_of("default.replication.factor"));
+  std::vector<std::int32_t> others;
+  const auto image = cluster.image();
+  for (const bool up : {true, false})
+    for (const auto& [id, node] : image->nodes())
+      if (id != cluster.me() && node.may_lead() == up &&
+          (up || static_cast<std::int32_t>(others.size()) + 1 < factor))
+        others.push_back(id);
+  if (factor < 1 || static_cast<std::int32_t>(others.size()) + 1 < factor) return {};
+  std::vector<std::vector<std::int32_t>> out;
+  for (std::int32_t p = 0; p < topic.partitions; ++p) {
+    auto& replicas = out.emplace_back(1, cluster.me());
+    for (std::int32_t i = 1; i < factor; ++i)
+      replicas.push_back(others[static_cast<std::size_t>(p + i) % others.size()]);
+  }
+  return out;
+}
+
+class ReplicatedMetadata final : public MetadataStore {
+ public:
+  ReplicatedMetadata(Broker& broker, ClusterNode& node) : broker_(broker), node_(node) {}
+
+  void run(std::function<void()> job) override { node_.patiently(std::move(job)); }
+
+  void create_topics(std::vector<NewTopic>& topics, bool validate_only, bool lead_here) override {
+    std::vector<ControlAsk> asks;
+    std::vector<NewTopic*> asked;
+    for (NewTopic& t : topics) {
+      if (t.error != ErrorCode::kNone) continue;
+      cluster::NewTopic request;
+      request.name = t.name;
+      request.id = t.id = Uuid::random();
+      request.now_ms = broker_.store().env().clock.now().value();
+      request.partitions = t.partitions;
+      request.replication_factor = t.replicas;
+      request.assignment = lead_here && t.assignment.empty() ? led_here(node_, t) : t.assignment;
+      request.only_check = validate_only;
+      for (const auto& [name, value] : t.config.values())
+        request.configs[name] = value;
+      asks.push_back({ControlOp::kCreateTopic, cluster::pack(request)});
+      asked.push_back(&t);
+    }
+    if (asks.empty()) return;
+    const auto answers = node_.agree_all(std::move(asks));
+    const auto committed = node_.image();
+    for (std::size_t i = 0; i < asked.size(); ++i) {
+      NewTopic& t = *asked[i];
+      if (answers[i].error != ErrorCode::kNone) {
+        t.refuse(answers[i].error, answers[i].message);
+      } else if (const auto made = committed->topic(t.id)) {
+        t.replicas = static_cast<std::int16_t>(made->partitions.front().replicas.size());
+      }
+      if (validate_only) t.id = Uuid();
+    }
+  }
+
+  Result<TopicPtr> create_topic(const std::string& name, std::int32_t partitions,
+                                const TopicConfig& config) override {
+    return node_.create_topic(name, partitions, config);
+  }
+
+  void delete_topics(const TopicDeletions& topics) override {
+    std::vector<ControlAsk> asks;
+    for (const auto& [result, topic] : topics)
+      asks.push_back({ControlOp::kDeleteTopic, cluster::pack(topic->info.id.value_or(Uuid()))});
+    if (asks.empty()) return;
+    const auto answers = node_.agree_all(std::move(asks));
+    for (std::size_t i = 0; i < topics.size(); ++i)
+      *topics[i].first = status(answers[i]);
+  }
+
+  Result<TopicPtr> alter_topic(const std::string& name, const TopicChange& change,
+                               const ReplicaAssignment& assignment) override {
+    return node_.alter_topic(name, change, assignment);
+  }
+  AdminStatus alter_broker_configs(NodeId node, const cluster::ConfigUpdates& updates,
+                                   bool validate_only) override {
+    return status(node_.alter_broker_configs(node, updates, validate_only));
+  }
+
+  AdminStatus elect_leader(const std::string& name, std::int32_t partition, bool unclean) override {
+    const auto topic = image()->topic(name);
+    if (!topic) return {ErrorCode::kUnknownTopicOrPartition, "there is no such topic"};
+    return status(node_.agree(ControlOp::kElect, ElectAsk{topic->id, partition, unclean}));
+  }
+
+  AdminStatus reassign(const std::string& name, std::int32_t partition,
+                       const std::optional<std::vector<NodeId>>& replicas) override {
+    const auto topic = image()->topic(name);
+    if (!topic) return {ErrorCode::kUnknownTopicOrPartition, "there is no such topic"};
+    const ReassignAsk ask{topic->id, partition, replicas.value_or(std::vector<NodeId>())};
+    return status(node_.agree(ControlOp::kReassign, ask));
+  }
+
+  Result<std::int64_t> next_producer_id() override { return node_.next_producer_id(); }
+  std::optional<NodeId> sole_broker() const override { return std::nullopt; }
+  std::shared_ptr<const cluster::Image> image() const override { return node_.image(); }
+  std::optional<std::string> default_of(std::string_view config) const override {
+    return node_.default_of(config);
+  }
+
+ private:
+  static AdminStatus status(const ClusterNode::Answer& a) { return {a.error, a.message}; }
+
+  Broker& broker_;
+  ClusterNode& node_;
+};
+
+}  // namespace
+
+std::unique_ptr<MetadataStore> replicated_metadata(Broker& broker, ClusterNode& node) {
+  return std::make_unique<ReplicatedMetadata>(broker, node);
+}
+
+}  // namespace spool::broker
