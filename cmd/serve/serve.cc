@@ -122,8 +122,8 @@ int run_serve(const Args& args) {
   if (!store) return report_open_error(store.error(), common->dir);
   if (!serve->cluster && (*store)->env().fs.stat(join_path(common->dir, "spool.quorum")))
     return report_error({Errc::kConflict, 0,
-                         fmt::format("'{}' is of a node of a cluster: start it with --peers; see "
-                                     "spool-cluster(7) for how to go on without the others",
+                         fmt::format("'{}' belongs to a cluster node: start it with --peers, or "
+                                     "see spool-cluster(7) to continue without the other nodes",
                                      common->dir)});
   broker::Broker broker(**store, std::move(serve->broker));
   Refusal refusal;

@@ -95,7 +95,7 @@ void log_line(broker::LogLevel level, std::string_view text) {
   const std::int64_t now_ms = steady_ms();
   if (const std::int64_t s = now_ms / 1000; s != second) {
     if (left_out > 0)
-      write(broker::LogLevel::kWarn, fmt::format("{} messages were left out", left_out));
+      write(broker::LogLevel::kWarn, fmt::format("{} log messages were dropped", left_out));
     second = s;
     lines = left_out = 0;
   }

@@ -38,7 +38,7 @@ Result<Number> parse_number(std::string_view name, std::string_view text, Number
   const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), out);
   if (problem != std::errc() || end != text.data() + text.size() || out < min || out > max)
     return fail(Errc::kUsage,
-                fmt::format("{} is a number from {} to {}, not '{}'", name, min, max, text));
+                fmt::format("{} must be a number from {} to {}, not '{}'", name, min, max, text));
   return out;
 }
 
@@ -74,7 +74,7 @@ Result<std::vector<Said>> read_properties(const std::string& path) {
     const std::size_t sign = joined.find_first_of("=:");
     const std::string where = fmt::format("{}:{}: ", path, began);
     if (sign == std::string::npos)
-      return fail(Errc::kUsage, fmt::format("{}'{}' is no NAME=VALUE", where, joined));
+      return fail(Errc::kUsage, fmt::format("{}'{}' is not in the form NAME=VALUE", where, joined));
     out.push_back({std::string(trim(std::string_view(joined).substr(0, sign))),
                    std::string(trim(std::string_view(joined).substr(sign + 1))), where});
     joined.clear();
@@ -113,7 +113,7 @@ class Reader {
     std::string names;
     for (const std::string& name : idle_)
       names += (names.empty() ? "" : ", ") + name;
-    out_.notes.push_back("these configs do nothing here: " + names);
+    out_.notes.push_back("these configs have no effect in spool: " + names);
   }
 
  private:
@@ -132,7 +132,7 @@ class Reader {
     for (const std::string_view entry : split(list)) {
       const std::size_t sign = entry.find("://");
       if (sign == std::string_view::npos)
-        return fail(Errc::kUsage, fmt::format("'{}' is no NAME://HOST:PORT", entry));
+        return fail(Errc::kUsage, fmt::format("'{}' is not in the form NAME://HOST:PORT", entry));
       const std::string name(entry.substr(0, sign));
       const auto controllers = split(controllers_);
       if (std::ranges::find(controllers, name) != controllers.end()) continue;
@@ -140,7 +140,8 @@ class Reader {
       const std::string protocol = known == protocols_.end() ? name : known->second;
       if (protocol != "PLAINTEXT")
         return fail(Errc::kUsage,
-                    fmt::format("listener '{}' is {}: there is PLAINTEXT only", name, protocol));
+                    fmt::format("listener '{}' uses {}, but spool supports PLAINTEXT only", name,
+                                protocol));
       std::string address(entry.substr(sign + 3));
       if (address.starts_with(':')) address.insert(0, "0.0.0.0");
       TRY_ASSIGN(const net::Address parsed, net::parse_address(address));
@@ -165,9 +166,11 @@ class Reader {
     }
     if (s.name == "log.dirs" || s.name == "log.dir") {
       if (real_folder(s.value) == real_folder(dir_)) return {};
-      return fail(Errc::kUsage, fmt::format("{} is '{}', and the directory that is served is "
-                                            "'{}': say it with -d",
-                                            s.name, s.value, dir_));
+      return fail(
+          Errc::kUsage,
+          fmt::format(
+              "{} is '{}', but the directory being served is '{}'; choose the directory with -d",
+              s.name, s.value, dir_));
     }
     if (s.name == "listener.security.protocol.map") return {};
     if (out_.cluster && s.name == "default.replication.factor") {
@@ -187,7 +190,8 @@ class Reader {
     }
     if (!broker::is_idle_broker_config(s.name))
       return fail(Errc::kUsage,
-                  fmt::format("broker config '{}' is unknown, or cannot be had here", s.name));
+                  fmt::format("broker config '{}' is unknown or not supported; see spool-serve(1)",
+                              s.name));
     idle_.push_back(s.name);
     return {};
   }
@@ -223,13 +227,13 @@ Result<std::vector<quorum::Member>> read_peers(std::string_view list) {
   for (const std::string_view entry : split(list)) {
     const std::size_t at = entry.find('@');
     if (at == std::string_view::npos)
-      return fail(Errc::kUsage, fmt::format("--peers: '{}' is no N@HOST:PORT", entry));
+      return fail(Errc::kUsage, fmt::format("--peers: '{}' is not in the form N@HOST:PORT", entry));
     quorum::Member member;
-    TRY_ASSIGN(member.id, parse_number<std::int32_t>("--peers: a node's id", entry.substr(0, at), 0,
-                                                     INT32_MAX));
+    TRY_ASSIGN(member.id,
+               parse_number<std::int32_t>("--peers: a node id", entry.substr(0, at), 0, INT32_MAX));
     TRY_ASSIGN(member.address, net::parse_address(std::string(entry.substr(at + 1))));
     if (member.address.local)
-      return fail(Errc::kUsage, fmt::format("--peers: '{}' is no N@HOST:PORT", entry));
+      return fail(Errc::kUsage, fmt::format("--peers: '{}' is not in the form N@HOST:PORT", entry));
     if (std::ranges::find(out, member.id, &quorum::Member::id) != out.end())
       return fail(Errc::kUsage, fmt::format("--peers names node {} twice", member.id));
     out.push_back(member);
@@ -240,7 +244,7 @@ Result<std::vector<quorum::Member>> read_peers(std::string_view list) {
 Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& args) {
   const auto peers = args.value("peers");
   const auto join = args.value("join");
-  if (peers && join) return fail(Errc::kUsage, "--peers and --join exclude each other");
+  if (peers && join) return fail(Errc::kUsage, "--peers and --join cannot be used together");
   if (!peers && !join) {
     for (const char* name : {"peer-listen", "peer-cert", "peer-key", "peer-ca", "peer-plaintext",
                              "new-cluster", "rack", "remove-node", "transfer-leader"})
@@ -258,7 +262,7 @@ Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& a
       if (!args.has(name)) return fail(Errc::kUsage, fmt::format("--join needs --{}", name));
     for (const char* name : {"new-cluster", "remove-node", "transfer-leader"})
       if (args.has(name))
-        return fail(Errc::kUsage, fmt::format("--join and --{} exclude each other", name));
+        return fail(Errc::kUsage, fmt::format("--join and --{} cannot be used together", name));
   }
   if (const auto text = args.value("peer-listen")) {
     TRY_ASSIGN(out.listen, net::parse_address(*text));
@@ -268,14 +272,16 @@ Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& a
   const auto authority = args.value("peer-ca");
   if (certificate || key || authority) {
     if (!certificate || !key || !authority)
-      return fail(Errc::kUsage, "--peer-cert, --peer-key and --peer-ca go together");
+      return fail(Errc::kUsage, "--peer-cert, --peer-key and --peer-ca must be used together");
     out.certificates = peer::Certificates{*certificate, *key, *authority};
   }
   out.plaintext = args.has("peer-plaintext");
   out.rack = args.value("rack").value_or("");
   out.new_cluster = args.has("new-cluster");
   if (out.new_cluster && out.peers.size() != 1)
-    return fail(Errc::kUsage, "--new-cluster needs --peers with this node only: others join later");
+    return fail(
+        Errc::kUsage,
+        "--new-cluster needs --peers to list only this node; add the others later with --join");
   return std::optional(std::move(out));
 }
 
@@ -287,7 +293,7 @@ Result<void> read_orders(const Args& args, ServeOptions& out) {
     TRY_ASSIGN(*to, parse_number<std::int32_t>(fmt::format("--{}", name), *text, 0, INT32_MAX));
   }
   if (out.remove_node && out.transfer_leader)
-    return fail(Errc::kUsage, "--remove-node and --transfer-leader exclude each other");
+    return fail(Errc::kUsage, "--remove-node and --transfer-leader cannot be used together");
   return {};
 }
 
@@ -298,7 +304,9 @@ Result<void> check_member(const ServeOptions& options) {
   if (std::ranges::find(options.cluster->peers, me, &quorum::Member::id) !=
       options.cluster->peers.end())
     return {};
-  return fail(Errc::kUsage, fmt::format("--peers does not name this node, which is {}", me));
+  return fail(
+      Errc::kUsage,
+      fmt::format("--peers does not list this node (id {}); add it, or correct --node-id", me));
 }
 
 }  // namespace
@@ -337,7 +345,8 @@ Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir
   if (const auto text = args.value("ready-fd")) {
     TRY_ASSIGN(out.ready_fd, parse_number<int>("--ready-fd", *text, 0, 1 << 20));
     if (::fcntl(*out.ready_fd, F_GETFD) < 0)
-      return fail(Errc::kUsage, fmt::format("--ready-fd {}: there is no such descriptor", *text));
+      return fail(Errc::kUsage,
+                  fmt::format("--ready-fd {}: the file descriptor is not open", *text));
   }
   out.print_address = args.has("print-address");
   out.stdin_eof_exits = args.has("stdin-eof-exits");

@@ -160,20 +160,22 @@ Result<void> Broker::begin_cluster() {
   offsets_.append_by([this](PartitionId partition, MutableBytes batch) -> Result<void> {
     const TopicPtr topic = topics_.find(kOffsetsTopic);
     const auto to = topic ? topic->partition(partition.value()) : nullptr;
-    if (!to) return fail(Errc::kNotFound, fmt::format("there is no topic '{}' yet", kOffsetsTopic));
+    if (!to)
+      return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist yet", kOffsetsTopic));
     if (!to->takes_appends()) TRY(to->open());
     if (!to->enough_in_sync())
-      return fail(Errc::kUnreachable, to->place().name() + " has too few replicas in sync");
+      return fail(Errc::kUnreachable,
+                  to->place().name() + " has fewer in-sync replicas than min.insync.replicas");
     const Appended appended = to->append_own(batch);
     // Not a conflict, which would be the client's.
     if (appended.error == kafka::ErrorCode::kNotLeaderOrFollower)
-      return fail(Errc::kUnreachable, to->place().name() + " has another leader now");
+      return fail(Errc::kUnreachable, to->place().name() + " is no longer led by this broker");
     if (appended.error != kafka::ErrorCode::kNone)
       return fail(kafka::error_of(appended.error, to->place().name(), appended.message));
     std::promise<bool> safe;
     to->when_on_disk(appended.upto, [&safe](bool ok) { safe.set_value(ok); });
     if (safe.get_future().get()) return {};
-    return fail(Errc::kUnreachable, to->place().name() + " has another leader now");
+    return fail(Errc::kUnreachable, to->place().name() + " is no longer led by this broker");
   });
   cluster_->watch(std::string(kOffsetsTopic), [this](bool here) { return groups_->serve(here); });
   cluster_->watch(std::string(kTransactionTopic),
@@ -191,8 +193,9 @@ Result<void> Broker::begin_cluster() {
     break;
   }
   if (any_host(address.host) || address.host.empty())
-    return fail(Errc::kUsage,
-                "the other nodes have to know where clients reach this one: say --advertise");
+    return fail(
+        Errc::kUsage,
+        "cannot determine the address at which clients reach this node; set it with --advertise");
   return cluster_->start(address);
 }
 
@@ -315,7 +318,7 @@ void Broker::accept(int fd, const std::string& peer, std::size_t listener) {
       listener != own_listener_) {
     --connections_;
     ::close(fd);
-    log("refused " + peer + ": there are as many connections as may be");
+    log("refused " + peer + ": too many connections; raise max.connections or the open file limit");
     return;
   }
   Reactor& reactor = *reactors_[next_reactor_++ % reactors_.size()];

@@ -131,7 +131,8 @@ void dispatch(Broker& broker, const std::shared_ptr<net::Connection>& connection
                       done.error().message()));
     return;
   }
-  end(fmt::format("{} version {} is not served", request->api->name, context.header.api_version));
+  end(fmt::format("{} version {} is not supported", request->api->name,
+                  context.header.api_version));
 }
 
 void when_open(const Context& context, Use use, std::vector<std::shared_ptr<Partition>> partitions,

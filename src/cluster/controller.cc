@@ -251,7 +251,8 @@ Decision Controller::choose_leaders() {
 Decision Controller::tell_logs(const LogsTold& told) {
   const Node* const node = draft_.node(told.node);
   if (node == nullptr || node->life != told.life)
-    return refuse(ErrorCode::kStaleBrokerEpoch, "the node has registered again since");
+    return refuse(ErrorCode::kStaleBrokerEpoch,
+                  "the broker epoch is stale: the node has registered again");
   for (const LogTold& log : told.logs) {
     const PartitionState* const now = draft_.partition(log.topic, log.partition);
     if (now == nullptr || now->leader != kNobody || now->leader_epoch != log.leader_epoch) continue;
@@ -307,8 +308,9 @@ Decision Controller::register_node(const RegisterNode& request, std::int64_t now
   const Node* const before = draft_.node(request.node.id);
   const bool same = before != nullptr && before->directory == request.node.directory;
   if (before != nullptr && !before->fenced && !same)
-    return refuse(ErrorCode::kDuplicateBrokerRegistration,
-                  fmt::format("node {} is there already, with another directory", request.node.id));
+    return refuse(
+        ErrorCode::kDuplicateBrokerRegistration,
+        fmt::format("node {} is already registered with a different directory", request.node.id));
   Node node = request.node;
   node.life = draft_.version() + 1;
   node.fenced = true;
@@ -320,9 +322,11 @@ Decision Controller::register_node(const RegisterNode& request, std::int64_t now
 
 Decision Controller::heartbeat(const Heartbeat& request, std::int64_t now_ms) {
   const Node* const known = draft_.node(request.node);
-  if (known == nullptr) return refuse(ErrorCode::kBrokerIdNotRegistered, "register first");
+  if (known == nullptr)
+    return refuse(ErrorCode::kBrokerIdNotRegistered, "the node is not registered");
   if (known->life != request.life)
-    return refuse(ErrorCode::kStaleBrokerEpoch, "the node has registered again since");
+    return refuse(ErrorCode::kStaleBrokerEpoch,
+                  "the broker epoch is stale: the node has registered again");
   heard_ms_[request.node] = now_ms;
   Node node = *known;
   // One that knows less would lead or follow by what was true before it came.
@@ -450,14 +454,15 @@ Decision Controller::change_isr(NodeId leader, std::int64_t life, const Uuid& id
                                 std::int32_t partition, const IsrProposal& proposal) {
   const Node* const node = draft_.node(leader);
   if (node == nullptr || node->life != life)
-    return refuse(ErrorCode::kStaleBrokerEpoch, "the node has registered again since");
+    return refuse(ErrorCode::kStaleBrokerEpoch,
+                  "the broker epoch is stale: the node has registered again");
   const Image::TopicPtr topic = draft_.topic(id);
   const PartitionState* const before = draft_.partition(id, partition);
-  if (before == nullptr) return refuse(ErrorCode::kUnknownTopicId, "the topic is gone");
+  if (before == nullptr) return refuse(ErrorCode::kUnknownTopicId, "the topic no longer exists");
   if (before->leader != leader || before->leader_epoch != proposal.leader_epoch)
-    return refuse(ErrorCode::kFencedLeaderEpoch, "another node leads");
+    return refuse(ErrorCode::kFencedLeaderEpoch, "another node is the leader");
   if (before->partition_epoch != proposal.partition_epoch)
-    return refuse(ErrorCode::kInvalidUpdateVersion, "the partition has changed since");
+    return refuse(ErrorCode::kInvalidUpdateVersion, "the partition epoch is stale");
   PartitionState state = *before;
   state.isr.clear();
   for (const IsrProposal::Member& m : proposal.isr) {
@@ -467,13 +472,15 @@ Decision Controller::change_isr(NodeId leader, std::int64_t life, const Uuid& id
                       (m.life == member->life || (was_in && m.life < 0)) &&
                       (was_in || !member->leaving);
     if (!fits)
-      return refuse(ErrorCode::kIneligibleReplica, fmt::format("node {} cannot be in sync", m.id));
+      return refuse(ErrorCode::kIneligibleReplica,
+                    fmt::format("node {} is not eligible for the ISR", m.id));
     add(state.isr, m.id);
   }
   if (!contains(state.isr, leader)) {
     if (std::none_of(state.isr.begin(), state.isr.end(),
                      [&](NodeId n) { return may_lead(draft_, n); }))
-      return refuse(ErrorCode::kEligibleLeadersNotAvailable, "no other node can lead");
+      return refuse(ErrorCode::kEligibleLeadersNotAvailable,
+                    "no other replica is eligible to lead");
     spared_ms_[leader] = looked_ms_;
   }
   for (const NodeId was : before->isr)
@@ -530,11 +537,12 @@ std::vector<std::vector<NodeId>> Controller::place(std::int32_t partitions,
 std::string Controller::check_assignment(const std::vector<std::vector<NodeId>>& all) const {
   for (const auto& replicas : all) {
     if (replicas.empty() || replicas.size() != all.front().size())
-      return "each partition needs as many replicas as the others, and one at least";
+      return "all partitions must have the same number of replicas, and at least one";
     const std::set<NodeId> once(replicas.begin(), replicas.end());
-    if (once.size() != replicas.size()) return "a partition has one replica on a node";
+    if (once.size() != replicas.size()) return "a replica assignment may not list a node twice";
     for (const NodeId id : replicas)
-      if (draft_.node(id) == nullptr) return fmt::format("there is no node {}", id);
+      if (draft_.node(id) == nullptr)
+        return fmt::format("node {} is not registered in the cluster", id);
   }
   return {};
 }
@@ -554,7 +562,7 @@ PartitionState Controller::begin(std::vector<NodeId> replicas, std::int32_t min_
 Decision Controller::create_topic(const NewTopic& request) {
   if (draft_.topic(request.name))
     return refuse(ErrorCode::kTopicAlreadyExists,
-                  fmt::format("topic '{}' exists already", request.name));
+                  fmt::format("topic '{}' already exists", request.name));
   if (const auto* other = twin_of(draft_, request.name))
     return refuse(
         ErrorCode::kInvalidTopic,
@@ -566,9 +574,10 @@ Decision Controller::create_topic(const NewTopic& request) {
         request.replication_factor == -1 ? replication_factor() : request.replication_factor;
     if (factor >= 1) assignment = place(request.partitions, factor);
     if (assignment.empty())
-      return refuse(ErrorCode::kInvalidReplicationFactor,
-                    fmt::format("replication factor {}, and there are {} nodes", factor,
-                                draft_.nodes().size()));
+      return refuse(
+          ErrorCode::kInvalidReplicationFactor,
+          fmt::format("replication factor {} is not between 1 and the number of nodes, {}", factor,
+                      draft_.nodes().size()));
   } else if (auto flaw = check_assignment(assignment); !flaw.empty()) {
     return refuse(ErrorCode::kInvalidReplicaAssignment, std::move(flaw));
   }
@@ -583,7 +592,7 @@ Decision Controller::create_topic(const NewTopic& request) {
 }
 
 Decision Controller::delete_topic(const Uuid& id) {
-  if (!draft_.topic(id)) return refuse(ErrorCode::kUnknownTopicId, "there is no such topic");
+  if (!draft_.topic(id)) return refuse(ErrorCode::kUnknownTopicId, "the topic does not exist");
   Change change;
   change.topics_gone.push_back(id);
   return commit(std::move(change));
@@ -591,7 +600,7 @@ Decision Controller::delete_topic(const Uuid& id) {
 
 Decision Controller::alter_topic(const AlterTopic& request) {
   const Image::TopicPtr now = draft_.topic(request.id);
-  if (!now) return refuse(ErrorCode::kUnknownTopicId, "there is no such topic");
+  if (!now) return refuse(ErrorCode::kUnknownTopicId, "the topic does not exist");
   TopicState topic = *now;
   for (const auto& [name, value] : request.configs) {
     if (value) {
@@ -604,14 +613,15 @@ Decision Controller::alter_topic(const AlterTopic& request) {
   if (request.partitions != 0 && request.partitions <= count)
     return refuse(
         ErrorCode::kInvalidPartitions,
-        fmt::format("the topic has {} partitions, and {} are not more", count, request.partitions));
+        fmt::format("the topic has {} partitions; the count can only grow, so {} is invalid", count,
+                    request.partitions));
   if (request.partitions > count) {
     auto assignment = request.assignment;
     const auto factor = static_cast<std::int32_t>(topic.partitions.front().replicas.size());
     if (assignment.empty()) assignment = place(request.partitions - count, factor);
     if (static_cast<std::int32_t>(assignment.size()) != request.partitions - count)
       return refuse(ErrorCode::kInvalidReplicaAssignment,
-                    fmt::format("there are no assignments for {} new partitions",
+                    fmt::format("each of the {} new partitions needs one replica assignment",
                                 request.partitions - count));
     if (auto flaw = check_assignment(assignment); !flaw.empty())
       return refuse(ErrorCode::kInvalidReplicaAssignment, std::move(flaw));
@@ -653,11 +663,11 @@ Decision Controller::elect(const Uuid& id, std::int32_t partition, bool any) {
   const Image::TopicPtr topic = draft_.topic(id);
   const PartitionState* const before = draft_.partition(id, partition);
   if (before == nullptr)
-    return refuse(ErrorCode::kUnknownTopicOrPartition, "there is no such partition");
+    return refuse(ErrorCode::kUnknownTopicOrPartition, "the partition does not exist");
   PartitionState state = *before;
   if (any) {
     if (state.leader != kNobody)
-      return refuse(ErrorCode::kElectionNotNeeded, "the partition has a leader");
+      return refuse(ErrorCode::kElectionNotNeeded, "the partition already has a leader");
     const auto told = leaderless_.find({id, partition});
     if (told == leaderless_.end() || told->second.epoch != state.leader_epoch ||
         !choose(told->second, *topic, state, true, true)) {
@@ -669,13 +679,15 @@ Decision Controller::elect(const Uuid& id, std::int32_t partition, bool any) {
       settle(*topic, state, draft_, true);
     }
     if (state.leader == kNobody)
-      return refuse(ErrorCode::kEligibleLeadersNotAvailable, "none of its replicas is alive");
+      return refuse(ErrorCode::kEligibleLeadersNotAvailable,
+                    "no replica of the partition is online");
   } else {
     const NodeId first = state.replicas.front();
     if (state.leader == first)
-      return refuse(ErrorCode::kElectionNotNeeded, "the first replica leads already");
+      return refuse(ErrorCode::kElectionNotNeeded, "the preferred replica is already the leader");
     if (!contains(state.isr, first) || !may_lead(draft_, first))
-      return refuse(ErrorCode::kPreferredLeaderNotAvailable, "the first replica is not in sync");
+      return refuse(ErrorCode::kPreferredLeaderNotAvailable,
+                    "the preferred replica is not in the ISR");
     state.leader = first;
   }
   number(*before, state);
@@ -689,9 +701,10 @@ Decision Controller::reassign(const Uuid& id, std::int32_t partition,
   const Image::TopicPtr topic = draft_.topic(id);
   const PartitionState* const before = draft_.partition(id, partition);
   if (before == nullptr)
-    return refuse(ErrorCode::kUnknownTopicOrPartition, "there is no such partition");
+    return refuse(ErrorCode::kUnknownTopicOrPartition, "the partition does not exist");
   if (replicas.empty() && before->adding.empty() && before->removing.empty())
-    return refuse(ErrorCode::kNoReassignmentInProgress, "the partition is not being moved");
+    return refuse(ErrorCode::kNoReassignmentInProgress,
+                  "no reassignment is in progress for the partition");
   if (!replicas.empty())
     if (auto flaw = check_assignment({replicas}); !flaw.empty())
       return refuse(ErrorCode::kInvalidReplicaAssignment, std::move(flaw));
@@ -718,7 +731,7 @@ Decision Controller::reassign(const Uuid& id, std::int32_t partition,
   settle(*topic, state, draft_, !led && unclean(*topic));
   if (state.leader == kNobody && (led || (state.eligible.empty() && !before->eligible.empty())))
     return refuse(ErrorCode::kInvalidReplicaAssignment,
-                  "none of those that would stay has all records, and can lead");
+                  "none of the remaining replicas is in sync and able to lead");
   if (!number(*before, state)) return {};
   Change change;
   change.partitions.push_back({id, partition, std::move(state)});

@@ -40,11 +40,11 @@ bool is_hello_of_node(Bytes in) {
 /// Whoever has mistaken the port speaks TLS or HTTP, or is a node of a cluster.
 std::string describe_nonsense(const std::byte* at, std::int32_t length) {
   const std::string_view head(reinterpret_cast<const char*>(at), kLengthBytes);
-  if (head.starts_with("\x16\x03")) return "it speaks TLS, and this port does not";
+  if (head.starts_with("\x16\x03")) return "the client uses TLS, but this listener is PLAINTEXT";
   if (head == "GET " || head == "POST" || head == "HEAD" || head == "PUT ")
-    return "it speaks HTTP, and this port does not";
-  if (length < 0) return "what it sends is no request";
-  return "a request of " + std::to_string(length) + " bytes is more than socket.request.max.bytes";
+    return "the client sent HTTP to a Kafka listener";
+  if (length < 0) return "the client sent data that is not a Kafka request";
+  return "a request of " + std::to_string(length) + " bytes exceeds socket.request.max.bytes";
 }
 
 }  // namespace
@@ -181,7 +181,8 @@ bool Connection::take_frames() {
     const auto length = load_be<std::int32_t>(in_.data() + at);
     const bool node = is_hello_of_node({in_.data() + at, in_used_ - at});
     if (length < 0 || length > limits_.frame_bytes_max || node) {
-      nonsense_ = node ? "it is a node that looks for others, and this port is for clients"
+      nonsense_ = node ? "a cluster node connected to the client listener; use the peer port in "
+                         "--peers and --join"
                        : describe_nonsense(in_.data() + at, length);
       in_frames_ = false;
       return false;

@@ -107,8 +107,8 @@ void HttpServer::ask(Id id, Client& client) {
   const std::string_view rest = line.substr(std::min(method + 1, line.size()));
   const std::string path(rest.substr(0, rest.find_first_of(" ?")));
   if (line.substr(0, method) != "GET" && line.substr(0, method) != "HEAD")
-    return answer(id, {405, {}, "only GET is answered\n"});
-  if (!path.starts_with('/')) return answer(id, {400, {}, "this is no path\n"});
+    return answer(id, {405, {}, "only GET is supported\n"});
+  if (!path.starts_with('/')) return answer(id, {400, {}, "invalid request path\n"});
   handler_(path, [self = self_, &loop = loop_, id](HttpAnswer a) {
     if (loop.here()) {
       if (*self != nullptr) (*self)->answer(id, a);

@@ -69,14 +69,14 @@ Result<Address> parse_address(std::string_view text) {
   const std::size_t colon = text.rfind(':');
   const bool six = text.starts_with('[');
   if (colon == std::string_view::npos || (six && text[colon - 1] != ']'))
-    return fail(Errc::kUsage, fmt::format("'{}' is no HOST:PORT", text));
+    return fail(Errc::kUsage, fmt::format("'{}' is not in the form HOST:PORT", text));
   out.host = six ? text.substr(1, colon - 2) : text.substr(0, colon);
   const std::string_view port = text.substr(colon + 1);
   const auto [end, problem] = std::from_chars(port.data(), port.data() + port.size(), out.port);
   if (problem == std::errc::result_out_of_range)
     return fail(Errc::kUsage, fmt::format("'{}' has a port above 65535", text));
   if (problem != std::errc() || end != port.data() + port.size() || out.host.empty())
-    return fail(Errc::kUsage, fmt::format("'{}' is no HOST:PORT", text));
+    return fail(Errc::kUsage, fmt::format("'{}' is not in the form HOST:PORT", text));
   return out;
 }
 

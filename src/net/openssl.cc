@@ -21,10 +21,11 @@ Result<OpenSsl> load() {
   void* const library = ::dlopen(kLibrary, RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr) {
     const char* const why = ::dlerror();  // NOLINT(concurrency-mt-unsafe): glibc's is per thread
-    return fail(Errc::kUnsupported,
-                fmt::format("TLS and logins need OpenSSL, which does not load (Debian's package is "
-                            "libssl3): {}",
-                            why == nullptr ? kLibrary : why));
+    return fail(
+        Errc::kUnsupported,
+        fmt::format(
+            "cannot load OpenSSL, which TLS and SASL need; install it (libssl3 on Debian): {}",
+            why == nullptr ? kLibrary : why));
   }
   OpenSsl out;
   const char* missing = nullptr;
@@ -33,7 +34,7 @@ Result<OpenSsl> load() {
   SPOOL_OPENSSL_FUNCTIONS(SPOOL_OPENSSL_FIND)
 #undef SPOOL_OPENSSL_FIND
   if (missing != nullptr)
-    return fail(Errc::kUnsupported, fmt::format("{} has no {}", kLibrary, missing));
+    return fail(Errc::kUnsupported, fmt::format("{} lacks the symbol {}", kLibrary, missing));
   return out;
 }
 

@@ -68,14 +68,14 @@ Result<std::shared_ptr<TlsClient>> TlsClient::load(const TlsClientOptions& optio
     CHECK(o.SSL_CTX_set_default_verify_paths(c) == 1);
   else if ((is_folder(authorities) ? o.SSL_CTX_load_verify_dir(c, authorities.c_str())
                                    : o.SSL_CTX_load_verify_file(c, authorities.c_str())) != 1)
-    return flaw(authorities, "holds no certificate of an authority");
+    return flaw(authorities, "contains no CA certificate");
   if (!options.certificate.empty()) {
     const std::string& key = options.key.empty() ? options.certificate : options.key;
     if (o.SSL_CTX_use_certificate_chain_file(c, options.certificate.c_str()) != 1)
-      return flaw(options.certificate, "holds no certificate");
+      return flaw(options.certificate, "contains no certificate");
     if (o.SSL_CTX_use_PrivateKey_file(c, key.c_str(), SSL_FILETYPE_PEM) != 1 ||
         o.SSL_CTX_check_private_key(c) != 1)
-      return flaw(key, "is not the key of the certificate, or has another password");
+      return flaw(key, "is not the certificate's private key, or the key password is wrong");
   }
   o.SSL_CTX_set_default_passwd_cb_userdata(c, nullptr);
   o.SSL_CTX_set_default_passwd_cb(c, nullptr);

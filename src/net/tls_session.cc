@@ -69,7 +69,7 @@ Result<void> TlsSession::receive(Bytes bytes, Buffer& plain) {
   o_.ERR_clear_error();
   const int size = static_cast<int>(bytes.size());
   if (size > 0 && o_.BIO_write(in_, bytes.data(), size) != size)
-    return fail(Errc::kIo, "no memory for what was received");
+    return fail(Errc::kIo, "out of memory for received data");
   while (true) {
     plain.make_room(kTlsReadBytes);
     const int n = o_.SSL_read(ssl_.get(), plain.end(), static_cast<int>(kTlsReadBytes));
@@ -80,10 +80,10 @@ Result<void> TlsSession::receive(Bytes bytes, Buffer& plain) {
     const int why = o_.SSL_get_error(ssl_.get(), n);
     if (why == SSL_ERROR_WANT_READ) return {};
     if (why == SSL_ERROR_ZERO_RETURN)
-      return fail(Errc::kUnreachable, "the other side closed the connection");
+      return fail(Errc::kUnreachable, "the peer closed the connection");
     const long verdict = o_.SSL_get_verify_result(ssl_.get());
     if (verdict != X509_V_OK)
-      return fail(Errc::kDenied, fmt::format("its certificate is refused: {}",
+      return fail(Errc::kDenied, fmt::format("certificate verification failed: {}",
                                              o_.X509_verify_cert_error_string(verdict)));
     return fail(Errc::kDenied, "TLS: " + tls_problem(o_));
   }

@@ -73,7 +73,7 @@ void tune(int fd) {
 
 Result<int> dial(const SocketAddress& address) {
   const int fd = ::socket(address.raw.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (fd < 0) return fail(system_error(errno, "cannot make a socket"));
+  if (fd < 0) return fail(system_error(errno, "cannot create a socket"));
   tune(fd);
   if (::connect(fd, reinterpret_cast<const sockaddr*>(&address.raw), address.size) == 0 ||
       errno == EINPROGRESS)

@@ -86,15 +86,14 @@ Result<void> Inbox::take(Buffer& in, const std::function<bool(Frame)>& on_frame)
     const auto call = load_be<std::uint64_t>(head + 8);
     if (size > kChunkBytesMax || type >= kTypes || kind >= kKinds || last > 1 ||
         head[7] != std::byte{0})
-      return fail(Errc::kInvalid, "sends what is no chunk of a message");
+      return fail(Errc::kInvalid, "sent an invalid message chunk");
     const bool goes_on = partial_ && partial_->type == static_cast<Type>(type) &&
                          partial_->call == call && partial_->kind == static_cast<Kind>(kind);
     if (last == 0 && partial_ && !goes_on)
-      return fail(Errc::kInvalid, "mixes the chunks of two long messages");
-    if (last == 0 && size == 0) return fail(Errc::kInvalid, "sends an empty chunk");
+      return fail(Errc::kInvalid, "interleaved the chunks of two messages");
+    if (last == 0 && size == 0) return fail(Errc::kInvalid, "sent an empty chunk");
     if ((goes_on ? partial_->body.size() : 0) + size > bytes_max_)
-      return fail(Errc::kTooLarge,
-                  fmt::format("sends a message of more than {} bytes", bytes_max_));
+      return fail(Errc::kTooLarge, fmt::format("sent a message of more than {} bytes", bytes_max_));
     if (in.size() - at - kHeadBytes < size) break;
     const std::string_view body = as_text({head + kHeadBytes, size});
     at += kHeadBytes + size;

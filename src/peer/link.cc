@@ -102,15 +102,17 @@ void Link::read_some() {
     into.make_room(kReadBytes);
     const ssize_t n = ::recv(fd_, into.end(), kReadBytes, 0);
     if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
-    if (n < 0) return fail_with(system_error(errno, "the connection broke"));
-    if (n == 0) return fail_with({Errc::kUnreachable, 0, "the other side closed the connection"});
+    if (n < 0) return fail_with(system_error(errno, "the connection failed"));
+    if (n == 0) return fail_with({Errc::kUnreachable, 0, "the peer closed the connection"});
     into.set_end(into.end() + n);
     // The length in front of a frame begins with a zero, and no record of TLS does.
     const bool tls = *(into.end() - n) != std::byte{0};
     if (!std::exchange(heard_, true) && tls != (session_ != nullptr))
       return fail_with({Errc::kInvalid, 0,
-                        tls ? "it speaks TLS, and this node has no certificates"
-                            : "it speaks no TLS, as this node does: it lacks certificates"});
+                        tls ? "the peer uses TLS, but this node does not; set --peer-cert, "
+                              "--peer-key and --peer-ca here"
+                            : "the peer uses plaintext, but this node requires TLS; set "
+                              "--peer-cert, --peer-key and --peer-ca on the peer"});
     if (session_) {
       const Result<void> taken = session_->receive(raw_.bytes(), plain_);
       raw_.clear();
@@ -162,7 +164,7 @@ void Link::pump() {
     const ssize_t n = ::send(fd_, out_.data() + out_sent_, out_.size() - out_sent_, MSG_NOSIGNAL);
     if (n < 0 && errno == EINTR) continue;
     if (n < 0 && errno == EAGAIN) break;
-    if (n < 0) return fail_with(system_error(errno, "the connection broke"));
+    if (n < 0) return fail_with(system_error(errno, "the connection failed"));
     out_sent_ += static_cast<std::size_t>(n);
   }
   const bool more = out_sent_ < out_.size() || round == kRoundsPerTurn;

@@ -152,10 +152,9 @@ Result<void> Tcp::start() {
   if (!tls_ && !options_.plaintext) {
     TRY_ASSIGN(const auto found, resolve(options_.listen, false));
     if (!std::all_of(found.begin(), found.end(), is_loopback))
-      return fail(Errc::kUsage,
-                  fmt::format("{} can be reached from other machines: give the nodes certificates, "
-                              "or allow plaintext",
-                              net::format_address(options_.listen)));
+      return fail(Errc::kUsage, fmt::format("{} is reachable from other machines; configure TLS "
+                                            "with --peer-cert, or use --peer-plaintext",
+                                            net::format_address(options_.listen)));
   }
   TRY_ASSIGN(listener_,
              net::Listener::open(*loop_, options_.listen,
@@ -181,7 +180,7 @@ Tcp::~Tcp() {
   loop_->post([this] {
     closing_ = true;
     while (!calls_.empty())
-      finish_call(calls_.begin()->first, fail(Errc::kCancelled, "this node ends"));
+      finish_call(calls_.begin()->first, fail(Errc::kCancelled, "this node is shutting down"));
     incoming_.clear();
     peers_.clear();
     listener_.reset();
@@ -193,9 +192,11 @@ Tcp::~Tcp() {
 void Tcp::call(NodeId to, Kind kind, std::string request, std::int64_t timeout_ms, Done done) {
   loop_->post(
       [this, to, kind, timeout_ms, request = std::move(request), done = std::move(done)]() mutable {
-        if (closing_) return done(fail(Errc::kCancelled, "this node ends"));
+        if (closing_) return done(fail(Errc::kCancelled, "this node is shutting down"));
         if (request.size() > kMessageBytesMax)
-          return done(fail(Errc::kTooLarge, fmt::format("a request of {} bytes", request.size())));
+          return done(fail(Errc::kTooLarge,
+                           fmt::format("a request of {} bytes is too large to send to another node",
+                                       request.size())));
         const std::uint64_t number = ++numbers_;
         const auto timer = loop_->after(timeout_ms, [this, number] { late(number); });
         calls_.emplace(number, Call{to, kind, timeout_ms, std::move(done), timer});
@@ -214,12 +215,13 @@ void Tcp::push(NodeId to, Frame frame) {
   const std::uint64_t number = frame.call;
   const auto found = peers_.find(to);
   if (found == peers_.end())
-    return finish_call(number, fail(Errc::kUnreachable, fmt::format("node {} is not known", to)));
+    return finish_call(
+        number, fail(Errc::kUnreachable, fmt::format("the address of node {} is unknown", to)));
   Peer& peer = found->second;
   const std::size_t waiting = peer.link ? peer.link->waiting_bytes() : 0;
   if (waiting + peer.waiting.bytes() + frame.body.size() > kWaitingBytesMax)
     return finish_call(
-        number, fail(Errc::kUnreachable, fmt::format("too much waits to be sent to node {}", to)));
+        number, fail(Errc::kUnreachable, fmt::format("the send queue for node {} is full", to)));
   if (peer.state == Peer::State::kUp) return peer.link->push(std::move(frame));
   peer.waiting.push(std::move(frame));
 }
@@ -302,7 +304,9 @@ void Tcp::dial_to(Peer& peer, const Result<std::vector<SocketAddress>>& found) {
   if (!found) return down(peer, found.error(), kRetryMsMax);
   const SocketAddress& address = found->front();
   if (!tls_ && !options_.plaintext && !is_loopback(address))
-    return down(peer, {Errc::kUsage, 0, "it is another machine, and there are no certificates"},
+    return down(peer,
+                {Errc::kUsage, 0,
+                 "it is on another machine, which requires --peer-cert or --peer-plaintext"},
                 kRetryMsMax);
   const Result<int> fd = dial(address);
   if (!fd) return down(peer, fd.error());
@@ -314,7 +318,7 @@ void Tcp::dial_to(Peer& peer, const Result<std::vector<SocketAddress>>& found) {
            [this, here] {
              Peer& self = here();
              if (self.id != kAnybody && !self.link->is_node(self.id))
-               return down(self, {Errc::kDenied, 0, "its certificate is not that node's"},
+               return down(self, {Errc::kDenied, 0, "its certificate does not match its node id"},
                            kRefusedRetryMs);
              self.link->push({Type::kHello, Kind::kRaft, 0, encode(hello(self.id))});
            },
@@ -324,8 +328,8 @@ void Tcp::dial_to(Peer& peer, const Result<std::vector<SocketAddress>>& found) {
              if (why.code != Errc::kUnreachable || here().state == Peer::State::kUp)
                return down(here(), why);
              down(here(), {Errc::kUnreachable, 0,
-                           fmt::format("it hangs up: is that its port for other nodes, and has it "
-                                       "{}certificates?",
+                           fmt::format("it closed the connection; check that this is its peer port "
+                                       "and that it has {}TLS certificates",
                                        tls_ ? "" : "no ")});
            }});
   if (!peer.link) {
@@ -334,7 +338,7 @@ void Tcp::dial_to(Peer& peer, const Result<std::vector<SocketAddress>>& found) {
   }
   peer.timer = loop_->after(kConnectMs, [this, here] {
     here().timer.reset();
-    down(here(), {Errc::kTimeout, 0, "no answer"});
+    down(here(), {Errc::kTimeout, 0, "no response"});
   });
 }
 
@@ -343,16 +347,17 @@ void Tcp::on_peer_frame(Peer& peer, Frame frame) {
     if (frame.type == Type::kAnswer) return finish_call(frame.call, std::move(frame.body));
     if (frame.type == Type::kRefusal)
       return finish_call(frame.call, fail(Errc::kUnsupported, std::move(frame.body)));
-    return down(peer, {Errc::kInvalid, 0, "it sends what is no answer"}, kRefusedRetryMs);
+    return down(peer, {Errc::kInvalid, 0, "it sent an invalid response"}, kRefusedRetryMs);
   }
   if (frame.type == Type::kRefusal)
-    return down(peer, {Errc::kDenied, 0, "it says: " + frame.body}, kRefusedRetryMs);
+    return down(peer, {Errc::kDenied, 0, "it refused the connection: " + frame.body},
+                kRefusedRetryMs);
   const auto hello = frame.type == Type::kHello ? decode_hello(frame.body) : std::nullopt;
-  if (!hello) return down(peer, {Errc::kInvalid, 0, "it is no node of spool"}, kRefusedRetryMs);
+  if (!hello) return down(peer, {Errc::kInvalid, 0, "it is not a spool node"}, kRefusedRetryMs);
   if (peer.id == kAnybody) return meet_answer(peer, *hello);
   const std::string problem = hello->from == peer.id
                                   ? flaw(*hello)
-                                  : fmt::format("node {} answers at its address", hello->from);
+                                  : fmt::format("its address is in use by node {}", hello->from);
   if (!problem.empty()) return down(peer, {Errc::kDenied, 0, problem}, kRefusedRetryMs);
   up(peer);
 }
@@ -373,7 +378,7 @@ Result<NodeId> Tcp::meet(const net::Address& address, std::int64_t timeout_ms) {
   loop_->post([this, &problem] {
     met_ = nullptr;
     const auto peer = peers_.find(kAnybody);
-    if (peer == peers_.end()) return problem.set_value("too late");
+    if (peer == peers_.end()) return problem.set_value("the connection attempt was cancelled");
     problem.set_value(peer->second.problem);
     if (peer->second.timer) loop_->cancel(*peer->second.timer);
     peers_.erase(peer);
@@ -387,7 +392,7 @@ Result<NodeId> Tcp::meet(const net::Address& address, std::int64_t timeout_ms) {
 void Tcp::meet_answer(Peer& peer, const Hello& hello) {
   std::string problem = flaw(hello);
   if (problem.empty() && !peer.link->is_node(hello.from))
-    problem = fmt::format("its certificate is not that of node {}", hello.from);
+    problem = fmt::format("its certificate was not issued for node {}", hello.from);
   if (!problem.empty()) return down(peer, {Errc::kDenied, 0, problem}, kRefusedRetryMs);
   const auto link = peer.link;  // in whose call this is
   link->end();
@@ -512,12 +517,12 @@ Hello Tcp::hello(NodeId to) const {
 /// What does not fit in another node's hello; empty when all does.
 std::string Tcp::flaw(const Hello& hello) const {
   if (hello.version != Hello::kVersion)
-    return fmt::format("node {} speaks version {} of this protocol, node {} version {}", hello.from,
-                       hello.version, options_.self, Hello::kVersion);
+    return fmt::format("node {} uses peer protocol version {}, but node {} uses version {}",
+                       hello.from, hello.version, options_.self, Hello::kVersion);
   if (hello.to != options_.self && hello.to != kAnybody)
     return fmt::format("this is node {}, not node {}", options_.self, hello.to);
   if (hello.from == options_.self)
-    return fmt::format("there are two nodes with the id {}", options_.self);
+    return fmt::format("two nodes have the id {}; give each its own --node-id", options_.self);
   if (!hello.cluster_id.empty() && !cluster_id_.empty() && hello.cluster_id != cluster_id_)
     return fmt::format("node {} is a member of cluster {}, node {} of cluster {}", hello.from,
                        hello.cluster_id, options_.self, cluster_id_);
@@ -529,7 +534,7 @@ void Tcp::greet(std::uint64_t key, Incoming& incoming, const Frame& frame) {
   if (!said) return forget(key);
   std::string problem = flaw(*said);
   if (problem.empty() && said->from != kAnybody && !incoming.link->is_node(said->from))
-    problem = fmt::format("the certificate is not that of node {}", said->from);
+    problem = fmt::format("the certificate was not issued for node {}", said->from);
   if (!problem.empty()) {
     notice_refusal(fmt::format("a connection was refused: {}", problem));
     incoming.link->push({Type::kRefusal, Kind::kRaft, 0, problem});
@@ -576,7 +581,7 @@ void Tcp::on_incoming_frame(std::uint64_t key, Frame frame) {
       if (answered->test_and_set()) return;
       Frame out{Type::kAnswer, kind, number, std::move(answer)};
       if (out.body.size() > kMessageBytesMax)
-        out = {Type::kRefusal, kind, number, "the answer is too long"};
+        out = {Type::kRefusal, kind, number, "the response is too large"};
       loop->post([weak, out = std::move(out)]() mutable {
         if (const auto link = weak.lock()) link->push(std::move(out));
       });
@@ -587,7 +592,7 @@ void Tcp::on_incoming_frame(std::uint64_t key, Frame frame) {
   if (handler) return handler(from, std::move(frame.body), std::move(reply));
   if (frame.type == Type::kRequest)
     incoming.link->push({Type::kRefusal, frame.kind, frame.call,
-                         fmt::format("node {} does not serve that yet", options_.self)});
+                         fmt::format("node {} is not ready for this request yet", options_.self)});
 }
 
 }  // namespace

@@ -85,17 +85,18 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load(const Certificates& files, 
     return fail(net::tls_file_problem(o, file, what));
   };
   if (o.SSL_CTX_load_verify_file(c, files.authority.c_str()) != 1)
-    return flaw(files.authority, "holds no certificate of an authority");
+    return flaw(files.authority, "contains no CA certificate");
   if (o.SSL_CTX_use_certificate_chain_file(c, files.certificate.c_str()) != 1)
-    return flaw(files.certificate, "holds no certificate");
+    return flaw(files.certificate, "contains no certificate");
   if (o.SSL_CTX_use_PrivateKey_file(c, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
       o.SSL_CTX_check_private_key(c) != 1)
-    return flaw(files.key, "is not the key of the certificate");
+    return flaw(files.key, "is not the certificate's private key");
   if (self != kAnybody && !names_node(o, o.SSL_CTX_get0_certificate(c), self))
-    return fail(Errc::kUsage,
-                fmt::format("'{}' is no certificate for node {}: URI:{}{} is not among its "
-                            "alternative names",
-                            files.certificate, self, kUriPrefix, self));
+    return fail(
+        Errc::kUsage,
+        fmt::format(
+            "'{}' is not a certificate for node {}: its subject alternative names lack URI:{}{}",
+            files.certificate, self, kUriPrefix, self));
   return std::shared_ptr<TlsContext>(std::make_shared<Certified>(o, std::move(context)));
 }
 

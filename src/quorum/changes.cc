@@ -59,7 +59,8 @@ Changes::Outcome Changes::assign_vote(Change& change, const consensus_member& me
   if (member.role == CONSENSUS_VOTER) return done();
   if (change.asked++ > 0)
     return Result<void>(
-        fail(Errc::kTimeout, fmt::format("node {} does not catch up", change.node)));
+        fail(Errc::kTimeout,
+             fmt::format("node {} did not catch up with the metadata log", change.node)));
   return ask([&member](consensus* c) { return consensus_assign(c, member.id, CONSENSUS_VOTER); });
 }
 
@@ -82,18 +83,19 @@ Changes::Outcome Changes::admit(Change& change) {
 
 Changes::Outcome Changes::transfer(Change& change) {
   if (change.asked++ > 0)
-    return Result<void>(fail(Errc::kUnreachable, "no other node took over the lead"));
+    return Result<void>(fail(Errc::kUnreachable, "no other node took over as quorum leader"));
   if (change.node == engine_.promise().node) return done();
   const auto to = change.node == kNobody ? std::nullopt : find(change.node);
   if (change.node != kNobody && (!to || to->role != CONSENSUS_VOTER))
-    return Result<void>(fail(Errc::kNotFound, fmt::format("node {} is no voter", change.node)));
+    return Result<void>(fail(Errc::kNotFound, fmt::format("node {} is not a voter", change.node)));
   return ask([&to](consensus* c) { return consensus_transfer(c, to ? to->id : 0); });
 }
 
 Changes::Outcome Changes::remove(Change& change) {
   const auto member = find(change.node);
   if (!member && change.asked == 0)
-    return Result<void>(fail(Errc::kNotFound, fmt::format("node {} is no member", change.node)));
+    return Result<void>(
+        fail(Errc::kNotFound, fmt::format("node {} is not a member of the cluster", change.node)));
   if (!member) {
     fill_up_votes();
     return done();
@@ -126,7 +128,8 @@ Changes::Outcome Changes::go_on(Change& change) {
   }
   const auto member = find(change.node);
   if (!member)
-    return Result<void>(fail(Errc::kNotFound, fmt::format("node {} is no member", change.node)));
+    return Result<void>(
+        fail(Errc::kNotFound, fmt::format("node {} is not a member of the cluster", change.node)));
   return assign_vote(change, *member);
 }
 
@@ -150,8 +153,9 @@ void Changes::fail_all(const consensus_status& status) {
     if (handed_over || removed) {
       change.done(status.members_index);
     } else {
-      change.done(
-          fail(Errc::kCancelled, "this node no longer leads: the change may be made or not"));
+      change.done(fail(
+          Errc::kCancelled,
+          "this node lost the quorum leadership; the change may or may not have been committed"));
     }
   }
 }

@@ -36,7 +36,7 @@ std::string text(const void* data, std::size_t size) {
 
 void end_process(const Error& why) {
   (void)std::fprintf(stderr,
-                     "spool: %s: this node ends, since it must not forget what it agreed to\n",
+                     "spool: %s: exiting, because this node cannot persist its quorum state\n",
                      why.message().c_str());
   std::_Exit(EXIT_FAILURE);
 }
@@ -98,8 +98,8 @@ Result<void> Engine::start(std::unique_ptr<VoteFile> vote, const std::string& ad
   stepping_ = false;
   if (consensus_ == nullptr)
     return fail(Errc::kCorrupt,
-                fmt::format("the quorum's files in '{}' do not fit together; remove all "
-                            "spool.quorum* files there, and this node joins its cluster anew",
+                fmt::format("the quorum files in '{}' are inconsistent; remove all spool.quorum* "
+                            "files there and restart this node to rejoin the cluster",
                             options_.dir));
   step([](consensus*) {});
   return {};
@@ -249,7 +249,7 @@ void Engine::receive(NodeId from, std::string bytes) {
   if (consensus_ == nullptr || stopped_) return;
   const auto message = decode(bytes);
   if (!message || from == peer::kAnybody || node_of(message->envelope.from) != from) {
-    handlers_.notice(fmt::format("node {} sent the quorum what is no message of it", from));
+    handlers_.notice(fmt::format("node {} sent a malformed quorum message", from));
     return;
   }
   if (message->envelope.to != self()) return;  // meant for a former life of this node
@@ -260,11 +260,13 @@ void Engine::receive(NodeId from, std::string bytes) {
   });
   if (received == CONSENSUS_LATER) held_ = {from, std::move(bytes)};
   if (received == CONSENSUS_INVALID)
-    handlers_.notice(fmt::format("node {} sent the quorum a message that breaks its rules", from));
+    handlers_.notice(fmt::format("node {} sent a message that violates the quorum protocol", from));
   if (received == CONSENSUS_CONFLICT)
     end_process(
         {Errc::kCorrupt, 0,
-         fmt::format("node {} leads with a log that contradicts what was agreed on here", from)});
+         fmt::format(
+             "the metadata log of quorum leader {} conflicts with entries committed on this node",
+             from)});
 }
 
 // --- files

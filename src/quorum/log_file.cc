@@ -68,7 +68,7 @@ Result<std::unique_ptr<LogFile>> LogFile::open(Fs& fs, const std::string& dir, s
   TRY(log->load(bytes));
   if (log->before_ > index)
     return log->damage(
-        fmt::format("begins behind entry {}, and the snapshot ends at {}", log->before_, index));
+        fmt::format("starts after entry {}, but the snapshot ends at {}", log->before_, index));
   if (log->next() <= index || log->term_of(index) != term) return create(fs, dir, index, term);
   TRY_ASSIGN(log->file_, fs.open(log->path_, OpenMode::kReadWrite, kMode));
   log->room_ = static_cast<std::int64_t>(bytes.size());
@@ -89,15 +89,15 @@ Result<std::unique_ptr<LogFile>> LogFile::open(Fs& fs, const std::string& dir, s
 }
 
 tl::unexpected<Error> LogFile::damage(const std::string& what) const {
-  return fail(Errc::kCorrupt, fmt::format("'{}' {}; remove all spool.quorum* files there, and this "
-                                          "node joins its cluster anew",
+  return fail(Errc::kCorrupt, fmt::format("'{}' {}; remove all spool.quorum* files there and "
+                                          "restart this node to rejoin the cluster",
                                           path_, what));
 }
 
 Result<void> LogFile::load(Bytes content) {
   if (content.size() < kHeadBytes ||
       load_be<std::uint32_t>(content.data()) != crc32c(content.subspan(4, kHeadBytes - 4)))
-    return damage("is damaged at its beginning");
+    return damage("has a damaged header");
   if (load_be<std::uint32_t>(content.data() + 4) != kVersion)
     return fail(Errc::kUnsupported, "'" + path_ + "' was written by a newer version");
   before_ = load_be<std::uint64_t>(content.data() + 8);
@@ -123,10 +123,9 @@ Result<void> LogFile::check_tail(Bytes tail) const {
     if (load_be<std::uint64_t>(tail.data() + at + 8) > next() + tail.size()) continue;
     const auto parsed = parse(tail.subspan(at));
     if (parsed && parsed->on_disk > end_)
-      return damage(
-          fmt::format("is damaged at byte {}: what stands there is broken, and entry {} "
-                      "behind it is whole",
-                      end_, parsed->index));
+      return damage(fmt::format(
+          "is damaged at byte {}: the entry there is corrupt, but entry {} after it is intact",
+          end_, parsed->index));
   }
   return {};
 }
@@ -203,8 +202,7 @@ Result<void> LogFile::drop_before(std::uint64_t keep) {
   std::string entries(static_cast<std::size_t>(end_ - from), '\0');
   const MutableBytes into{reinterpret_cast<std::byte*>(entries.data()), entries.size()};
   TRY_ASSIGN(const std::size_t got, file_->read_at(into, from));
-  if (got != entries.size())
-    return fail(Errc::kIo, "'" + path_ + "' is shorter than it was written");
+  if (got != entries.size()) return fail(Errc::kIo, "'" + path_ + "' was truncated unexpectedly");
   const auto replaced = replace(keep - 1, term, as_bytes(entries));
   if (!replaced)  // with a file it is the one of before
     return file_ && replaced.error().code == Errc::kNoSpace ? Result<void>() : replaced;

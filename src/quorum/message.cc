@@ -243,7 +243,7 @@ Result<std::uint64_t> decode_outcome(std::string_view text) {
   const std::uint64_t index = code < 0 ? in.get<std::uint64_t>() : 0;
   std::string why = code < 0 ? std::string() : in.text();
   if (!in.done() || code > static_cast<int>(Errc::kUsage))
-    return fail(Errc::kInvalid, "the leader's answer is none");
+    return fail(Errc::kInvalid, "the quorum leader sent an invalid response");
   if (code < 0) return index;
   return fail(static_cast<Errc>(code), std::move(why));
 }

@@ -72,9 +72,11 @@ Result<void> Node::recover() {
     return {};
   }
   if (vote->promise().node != channel_.self())
-    return fail(Errc::kConflict,
-                fmt::format("'{}' belongs to node {} of its cluster, and this is node {}",
-                            options_.dir, vote->promise().node, channel_.self()));
+    return fail(
+        Errc::kConflict,
+        fmt::format(
+            "'{}' belongs to node {} of its cluster, but this is node {}; correct --node-id or -d",
+            options_.dir, vote->promise().node, channel_.self()));
   const bool settled = vote->promise().settled;
   member_of(vote->promise().cluster_id);
   TRY(engine_.start(std::move(vote), own_address()));
@@ -104,10 +106,11 @@ void Node::refuse(Error why) {
 
 void Node::propose(std::string command, Done done) {
   loop_->post([this, command = std::move(command), done = std::move(done)]() mutable {
-    if (closing_) return done(fail(Errc::kCancelled, "this node ends"));
+    if (closing_) return done(fail(Errc::kCancelled, "this node is shutting down"));
     if (command.size() > kCommandBytesMax)
-      return done(fail(Errc::kTooLarge, fmt::format("a command of {} bytes", command.size())));
-    const char* problem = "this node does not lead";
+      return done(fail(Errc::kTooLarge,
+                       fmt::format("a metadata change of {} bytes is too large", command.size())));
+    const char* problem = "this node is not the quorum leader";
     Proposal proposal{0, engine_.status().term, std::move(done)};
     engine_.step([&](consensus* c) {
       problem = consensus_propose(c, command.data(), command.size(), &proposal.index);
@@ -131,8 +134,9 @@ void Node::apply(std::uint64_t index, std::string_view command) {
 
 void Node::fail_proposals() {
   for (const Proposal& proposal : std::exchange(proposals_, {}))
-    proposal.done(
-        fail(Errc::kCancelled, "this node no longer leads: the command may be applied or not"));
+    proposal.done(fail(
+        Errc::kCancelled,
+        "this node lost the quorum leadership; the change may or may not have been committed"));
 }
 
 void Node::stepped() {
@@ -197,7 +201,7 @@ void Node::look_at_members(const consensus_status& status) {
 
 void Node::want(const Order& order, Done done) {
   loop_->post([this, order, done = std::move(done)]() mutable {
-    if (closing_) return done(fail(Errc::kCancelled, "this node ends"));
+    if (closing_) return done(fail(Errc::kCancelled, "this node is shutting down"));
     if (told_.ready || told_.leader == kNobody || told_.leader == channel_.self())
       return carry_out(order, std::move(done));
     channel_.call(told_.leader, peer::Kind::kRaft, encode(order), kOrderMs,
@@ -211,7 +215,9 @@ void Node::want(const Order& order, Done done) {
 }
 
 void Node::carry_out(const Order& order, Done done) {
-  if (!told_.ready) return done(fail(Errc::kUnreachable, "no node leads the cluster now"));
+  if (!told_.ready)
+    return done(fail(Errc::kUnreachable,
+                     "the quorum has no leader; check that a majority of the nodes is running"));
   changes_.carry_out(order, std::move(done));
   engine_.step([](consensus*) {});
 }

@@ -105,11 +105,10 @@ void Node::on_answers() {
     own_peers.push_back(id);
     if (answer && answer->state == State::kMember) {
       if (options_.first_snapshot && answer->cluster_id != options_.former_cluster)
-        return refuse(
-            {Errc::kConflict, 0,
-             fmt::format("'{}' has topics of its own, and node {} is a member of cluster {} "
-                         "already: give this node an empty directory",
-                         options_.dir, id, answer->cluster_id)});
+        return refuse({Errc::kConflict, 0,
+                       fmt::format("cannot join: '{}' has topics of its own, and node {} already "
+                                   "belongs to cluster {}; start this node with an empty directory",
+                                   options_.dir, id, answer->cluster_id)});
       ask_next_ = id;  // which knows the leader, and its address
       if (const auto done = become_applicant(answer->cluster_id); !done) end_process(done.error());
       return;
@@ -119,18 +118,18 @@ void Node::on_answers() {
   }
   if (!silent.empty())
     return again(
-        fmt::format("a new cluster begins when all its nodes are there: waiting for {}", silent));
+        fmt::format("a new cluster needs all of its nodes to start; waiting for {}", silent));
   std::sort(own_peers.begin(), own_peers.end());
   for (const auto& [id, answer] : answers_)
     if (answer->peers != own_peers)
-      return again(
-          fmt::format("node {} was told other nodes than this one: give all the same --peers", id));
+      return again(fmt::format(
+          "node {} has a different list of peers; start all nodes with the same --peers", id));
   if (founders.size() > 1)
     return refuse(
         {Errc::kConflict, 0,
-         fmt::format("nodes {} and {} both have topics of their own: a cluster begins with "
-                     "those of one",
-                     founders[0], founders[1])});
+         fmt::format(
+             "nodes {} and {} both have topics; only one node of a new cluster may start with data",
+             founders[0], founders[1])});
   const NodeId founder = founders.empty() ? own_peers.front() : founders.front();
   if (founder != channel_.self()) return ask_peers();
   if (const auto done = found(); !done) end_process(done.error());
@@ -215,9 +214,10 @@ std::optional<Verdict> Node::judge_beside(const Application& application,
                                           const consensus_member& member) {
   if (member.id == application.from || application.address == member.address) return std::nullopt;
   const NodeId node = node_of(member.id);
-  const Verdict lives{.refusal = fmt::format("node {} runs already, at {}: this one needs another "
-                                             "--node-id, or that one has to be stopped first",
-                                             node, member.address)};
+  const Verdict lives{
+      .refusal = fmt::format(
+          "node {} is already running at {}; stop it first, or give this node another --node-id",
+          node, member.address)};
   if (node == channel_.self()) return lives;
   Asked& asked = asked_[member.id];
   if (asked.at_ms == 0 || loop_->now_ms() - asked.at_ms > kAskedMs) {
@@ -243,10 +243,10 @@ Verdict Node::judge(const Application& application) {
   }
   const NodeId node = node_of(application.from);
   if (!net::parse_address(application.address))
-    return {.refusal = fmt::format("'{}' is no address", application.address)};
+    return {.refusal = fmt::format("'{}' is not a valid address", application.address)};
   for (const consensus_member& m : engine_.members())
     if (application.address == m.address && node_of(m.id) != node)
-      return {.refusal = fmt::format("node {} has the address {} already", node_of(m.id),
+      return {.refusal = fmt::format("node {} already has the address {}", node_of(m.id),
                                      application.address)};
   for (const consensus_member& m : engine_.members())
     if (node_of(m.id) == node)

@@ -25,7 +25,7 @@ Result<void> give(const peer::Options& nodes, const Order& order, std::int64_t t
   options.listen = {"127.0.0.1", 0, false};
   options.notice = {};
   TRY_ASSIGN(const auto channel, peer::TcpChannel::open(options));
-  Error last{Errc::kUnreachable, 0, "no node of the cluster answers"};
+  Error last{Errc::kUnreachable, 0, "cannot reach any node of the cluster"};
   bool perhaps_done = false;
   while (true) {
     for (const auto& entry : options.peers) {

@@ -86,8 +86,8 @@ Result<std::unique_ptr<VoteFile>> VoteFile::open(Fs& fs, const std::string& dir)
   if (!slot)
     return fail(Errc::kCorrupt,
                 "'" + path +
-                    "' is damaged: this node cannot know what it has promised; remove all "
-                    "spool.quorum* files there, and it joins its cluster anew");
+                    "' is damaged, so this node's vote is unknown; remove all spool.quorum* files "
+                    "there and restart it to rejoin the cluster");
   out->promise_ = std::move(slot->promise);
   out->number_ = slot->number;
   // A killed process may have left it in the page cache only.

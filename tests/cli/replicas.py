@@ -233,7 +233,8 @@ def test_removes_node(cluster, node):
         return subprocess.run([serve.SPOOL, "serve", "--peers", at, "--remove-node", str(number)],
                               capture_output=True, text=True, timeout=60)
     unknown = remove(7)
-    equal((unknown.returncode, unknown.stderr), (3, "spool: node 7 is no member\n"))
+    equal((unknown.returncode, unknown.stderr),
+          (3, "spool: node 7 is not a member of the cluster\n"))
     cluster.kill(node)
     equal(remove(node).returncode, 0)
     some = cluster.servers[NODES[0]]
@@ -474,7 +475,8 @@ def test_one_process_a_node(cluster):
         [serve.SPOOL, "serve", "-d", os.path.join(cluster.root, "second"), "--node-id", "3",
          "--listen", "127.0.0.1:0", "--join", f"127.0.0.1:{port}", "--peer-listen",
          f"127.0.0.1:{free_ports(1)[0]}"], capture_output=True, text=True, timeout=60 * SLOW)
-    equal((second.returncode, "node 3 runs already" in second.stderr or second.stderr), (4, True))
+    equal((second.returncode, "node 3 is already running" in second.stderr or second.stderr),
+          (4, True))
     cluster.all_in_sync()
 
 

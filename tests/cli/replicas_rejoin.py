@@ -38,7 +38,7 @@ def test_begins_no_second_cluster(cluster):
         [serve.SPOOL, "serve", "-d", cluster.directory(1), "--listen", "127.0.0.1:0", "--node-id",
          "1", "--peers", f"1@127.0.0.1:{cluster.ports[1]}"], stderr=subprocess.PIPE, text=True,
         timeout=60 * SLOW)
-    equal((done.returncode, "no other node of it calls" in done.stderr or done.stderr), (4, True))
+    equal((done.returncode, "no other node has made" in done.stderr or done.stderr), (4, True))
     for node in (2, 3, 1):
         cluster.start(node, peers=(1, node) if node > 1 else (1,))
     cluster.all_in_sync()

@@ -456,8 +456,8 @@ def test_versions(root):
         equal(other.socket.recv(1), b"")
     equal(c.metadata("t")[1], 0)
     status, _, log = server.end()
-    equal((status, [log.count(b": it " + what) for what in
-                    (b"speaks HTTP, ", b"speaks TLS, ", b"is a node that looks for others, ")]),
+    equal((status, [log.count(what) for what in
+                    (b"client sent HTTP", b"client uses TLS", b"a cluster node connected")]),
           (0, [1, 1, 1]))
 
 

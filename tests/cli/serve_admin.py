@@ -180,7 +180,7 @@ def test_properties(root):
     refused("# a comment\n\nssl.keystore.location=/etc/k\n", f"{path}:3: ")
     refused("num.partitions=0\n", f"{path}:1: ")
     refused("listeners=SSL://:9093\n", "PLAINTEXT only")
-    refused("log.dirs=/elsewhere\n", "say it with -d")
+    refused("log.dirs=/elsewhere\n", "choose the directory with -d")
     refused("log.dirs=\n", "log.dirs is ''")
     with open(path, "w", encoding="ascii") as f:
         f.write(f"node.id=5\nnum.io.threads = 8\nlog.dirs={root}/log\nnum.partitions: 4\n"
@@ -191,7 +191,7 @@ def test_properties(root):
     equal(c.configs(BROKER, "5")["num.partitions"], ("4", FROM_START))
     equal(c.produce("t", batch([b"a"]), partition=3), (0, 0))
     _, _, err = server.end()
-    assert re.fullmatch(rb'time=\S+Z level=warn msg="these configs do nothing here: .*'
+    assert re.fullmatch(rb'time=\S+Z level=warn msg="these configs have no effect in spool: .*'
                         rb'num\.io\.threads.*"\n', err), err
 
 
@@ -237,7 +237,7 @@ def test_retention_of_a_brokers_topics(root):
     error, first = c.produce("made-2", old)
     equal(error, 0)
     line = server.process.stderr.readline()
-    assert b"topic 'made-2' and its like keep all records" in line, line
+    assert b"topic 'made-2' and other topics that Kafka created" in line, line
     time.sleep(1)
     equal(c.fetch("made-2", first)[1], first + 3)
     equal(c.first_offset("made-2"), 0)

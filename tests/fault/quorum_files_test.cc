@@ -233,7 +233,7 @@ TEST_F(QuorumLog, ATornEndIsCutAtEverySize) {
     if (::testing::Test::HasFailure()) return;
   }
   cut(10);
-  EXPECT_NE(load().find("is damaged at its beginning"), std::string::npos);
+  EXPECT_NE(load().find("has a damaged header"), std::string::npos);
 }
 
 TEST_F(QuorumLog, ZerosBehindTheEndAreRoom) {
@@ -250,7 +250,7 @@ TEST_F(QuorumLog, ZerosBehindTheEndAreRoom) {
 TEST_F(QuorumLog, DamageBeforeWhatWasOnDiskIsRefused) {
   const std::size_t size = disk.content(kLog)->size();
   write("#", place(6) + 45);
-  EXPECT_NE(load().find("and entry 10 behind it is whole"), std::string::npos) << load();
+  EXPECT_NE(load().find("but entry 10 after it is intact"), std::string::npos) << load();
   EXPECT_EQ(disk.content(kLog)->size(), size);
 }
 
@@ -270,10 +270,8 @@ TEST_F(QuorumLog, ALogThatEndsBeforeTheSnapshotBeginsAnew) {
 }
 
 TEST_F(QuorumLog, MissingEntriesAreRefused) {
-  EXPECT_NE(load(3, 2).find("begins behind entry 4, and the snapshot ends at 3"),
-            std::string::npos);
-  EXPECT_NE(load(0, 0).find("begins behind entry 4, and the snapshot ends at 0"),
-            std::string::npos);
+  EXPECT_NE(load(3, 2).find("starts after entry 4, but the snapshot ends at 3"), std::string::npos);
+  EXPECT_NE(load(0, 0).find("starts after entry 4, but the snapshot ends at 0"), std::string::npos);
   EXPECT_TRUE(disk.unlink(kLog));
   EXPECT_NE(load().find("is missing"), std::string::npos);
 }

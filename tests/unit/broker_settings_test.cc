@@ -31,14 +31,14 @@ TEST(BrokerConfig, RefusesWhatCannotBe) {
     return valid ? "valid" : valid.error().message();
   };
   EXPECT_EQ(refusal("num.partitions", "0"),
-            "broker config 'num.partitions': '0' is not from 1 to 100000");
+            "broker config 'num.partitions': '0' is not between 1 and 100000");
   EXPECT_EQ(refusal("num.partitions", "1k"),
-            "broker config 'num.partitions': '1k' is no whole number");
+            "broker config 'num.partitions': '1k' is not an integer");
   EXPECT_EQ(refusal("log.cleaner.enable", "yes"),
             "broker config 'log.cleaner.enable': 'yes' is neither true nor false");
   EXPECT_EQ(refusal("default.replication.factor", "3"),
-            "broker config 'default.replication.factor': '3' cannot be had: there is one broker, "
-            "and it is 1");
+            "broker config 'default.replication.factor': '3' is not supported; "
+            "the value is fixed at 1");
   EXPECT_EQ(refusal("log.segment.bytes", "1"),
             "broker config 'log.segment.bytes': topic config 'segment.bytes': '1' is less than "
             "1048576");

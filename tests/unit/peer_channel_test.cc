@@ -296,7 +296,7 @@ TEST_F(PeerThreads, GarbageClosesItsConnectionAndNothingElse) {
   EXPECT_EQ(says(wire({Type::kHello, Kind::kRaft, 1, std::string(2000, 'x')})), "");
   EXPECT_NE(
       says(wire({Type::kHello, Kind::kRaft, 0, encode(Hello{.version = 9, .from = 2, .to = 1})}))
-          .find("node 2 speaks version 9 of this protocol, node 1 version 1"),
+          .find("node 2 uses peer protocol version 9, but node 1 uses version 1"),
       std::string::npos);
   EXPECT_EQ(ask(*two, 1, "still there?"), "still there? yes");
 }
@@ -307,8 +307,8 @@ TEST_F(PeerThreads, OtherMachinesNeedCertificatesOrAWord) {
   ASSERT_FALSE(channel);
   EXPECT_EQ(channel.error().code, Errc::kUsage);
   EXPECT_EQ(channel.error().context,
-            "0.0.0.0:0 can be reached from other machines: give the nodes certificates, or allow "
-            "plaintext");
+            "0.0.0.0:0 is reachable from other machines; configure TLS with --peer-cert, or use "
+            "--peer-plaintext");
   options.plaintext = true;
   EXPECT_TRUE(TcpChannel::open(options));
 }
@@ -334,21 +334,22 @@ TEST_F(PeerTlsThreads, OthersAreRefused) {
   answer_yes(*one);
   {
     const auto two = open(2, {.certificates = stranger.node(2)});
-    EXPECT_TRUE(log.mentions("its certificate is refused"));
+    EXPECT_TRUE(log.mentions("certificate verification failed"));
     EXPECT_EQ(ask(*two, 1, "x", Kind::kController, 300), error(Errc::kUnreachable));
   }
   {
     const auto two = open(2);  // in plain text
-    EXPECT_TRUE(log.mentions("127.0.0.1 was refused: it speaks no TLS"));
-    EXPECT_TRUE(log.mentions("127.0.0.1 was refused: it speaks TLS"));
-    EXPECT_TRUE(log.mentions("has it no certificates"));
+    EXPECT_TRUE(log.mentions("127.0.0.1 was refused: the peer uses plaintext"));
+    EXPECT_TRUE(log.mentions("127.0.0.1 was refused: the peer uses TLS"));
+    EXPECT_TRUE(log.mentions("it has no TLS certificates"));
     EXPECT_NE(ask(*two, 1, "x", Kind::kController, 1000), "x yes");
     // Both have tried several times by now.
     const auto lines = log.lines();
-    EXPECT_EQ(
-        std::ranges::count_if(
-            lines, [](const std::string& l) { return l.find("it speaks") != std::string::npos; }),
-        2)
+    EXPECT_EQ(std::ranges::count_if(lines,
+                                    [](const std::string& l) {
+                                      return l.find("the peer uses") != std::string::npos;
+                                    }),
+              2)
         << fmt::format("{}", fmt::join(lines, "\n"));
   }
 }
@@ -360,7 +361,7 @@ TEST_F(PeerTlsThreads, ACertificateIsGoodForItsNodeOnly) {
   const auto two = TcpChannel::open(options);
   ASSERT_FALSE(two);
   EXPECT_EQ(two.error().code, Errc::kUsage);
-  EXPECT_NE(two.error().context.find("is no certificate for node 2"), std::string::npos);
+  EXPECT_NE(two.error().context.find("is not a certificate for node 2"), std::string::npos);
   // Somebody who does not check that himself: node 3 claims to be node 2.
   const auto three = open(3, {.certificates = authority.node(3)});
   EXPECT_TRUE(reaches(*three, 1));

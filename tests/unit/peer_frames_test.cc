@@ -111,21 +111,20 @@ TEST(PeerFrames, WhatIsNoChunkIsRefusedBeforeMemoryIsTaken) {
     const Result<void> taken = inbox.take(wire, [](const Frame&) { return true; });
     return taken ? std::string() : taken.error().context;
   };
-  EXPECT_EQ(refused(head(0xffffffff, 1, 0, 1)), "sends what is no chunk of a message");
-  EXPECT_EQ(refused(head(10, 5, 0, 1)), "sends what is no chunk of a message");
-  EXPECT_EQ(refused(head(10, 1, static_cast<int>(kKinds), 1)),
-            "sends what is no chunk of a message");
-  EXPECT_EQ(refused(head(10, 1, 0, 2)), "sends what is no chunk of a message");
-  EXPECT_EQ(refused(head(10, 1, 0, 1, 1)), "sends what is no chunk of a message");
-  EXPECT_EQ(refused(head(0, 1, 0, 0)), "sends an empty chunk");
-  EXPECT_EQ(refused(head(1001, 1, 0, 1)), "sends a message of more than 1000 bytes");
+  EXPECT_EQ(refused(head(0xffffffff, 1, 0, 1)), "sent an invalid message chunk");
+  EXPECT_EQ(refused(head(10, 5, 0, 1)), "sent an invalid message chunk");
+  EXPECT_EQ(refused(head(10, 1, static_cast<int>(kKinds), 1)), "sent an invalid message chunk");
+  EXPECT_EQ(refused(head(10, 1, 0, 2)), "sent an invalid message chunk");
+  EXPECT_EQ(refused(head(10, 1, 0, 1, 1)), "sent an invalid message chunk");
+  EXPECT_EQ(refused(head(0, 1, 0, 0)), "sent an empty chunk");
+  EXPECT_EQ(refused(head(1001, 1, 0, 1)), "sent a message of more than 1000 bytes");
   EXPECT_EQ(refused(head(1000, 1, 0, 1)), "");
 
   Buffer two = head(1, 1, 0, 0);
   two.append(as_bytes("x"));
   Buffer other = head(1, 2, 0, 0);
   two.append(other.bytes());
-  EXPECT_EQ(refused(std::move(two)), "mixes the chunks of two long messages");
+  EXPECT_EQ(refused(std::move(two)), "interleaved the chunks of two messages");
 }
 
 TEST(PeerFrames, HelloComesBackAndTruncatedOnesDoNot) {

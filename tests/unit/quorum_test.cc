@@ -209,7 +209,7 @@ TEST(QuorumDeathTest, AFailedSyncEndsTheProcess) {
     fs.plan({.call = test::Call::kSync, .only = "spool.quorum-log"});
     (void)node.propose("b");
   };
-  EXPECT_EXIT(go_on(), ::testing::ExitedWithCode(1), "must not forget what it agreed to");
+  EXPECT_EXIT(go_on(), ::testing::ExitedWithCode(1), "cannot persist its quorum state");
   ::unsetenv(kFolder);
 }
 
@@ -263,7 +263,7 @@ TEST_F(QuorumThreads, AnyNodePassesOnWhatAnOperatorWants) {
       nodes[other]->wait([](Quorum& q, Quorum::Done done) { q.promote(7, std::move(done)); });
   ASSERT_FALSE(unknown);
   EXPECT_EQ(unknown.error().code, Errc::kNotFound);
-  EXPECT_EQ(unknown.error().context, "node 7 is no member");
+  EXPECT_EQ(unknown.error().context, "node 7 is not a member of the cluster");
 }
 
 TEST_F(QuorumThreads, AnOperatorAsksOverTlsWithoutBeingANode) {

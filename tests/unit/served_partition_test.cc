@@ -208,7 +208,7 @@ TEST_F(ServedPartitionThreads, HasNoTimeForWhatIsMuchWhenDecompressed) {
   partition->configure(p->place("t"), compacted);
   const auto refused = partition->judge(large, broker::Rules::kClients, repacked);
   ASSERT_TRUE(refused);
-  EXPECT_EQ(refused->message, "a record without a key, and the topic is compacted");
+  EXPECT_EQ(refused->message, "a compacted topic cannot accept a record without a key");
   EXPECT_FALSE(partition->judge(large, broker::Rules::kLocal, repacked));
   EXPECT_EQ(repacked.size(), 0U);
 }
@@ -495,7 +495,8 @@ TEST_F(ServedPartitionThreads, AFollowerBeginsWhereItsLeadersLogStarts) {
   hears(follow(4), shorter);
   EXPECT_EQ(bounds(), std::pair(10L, 10L));
   EXPECT_EQ(p->notices.back(),
-            "t-0 begins anew at offset 10: of 150 to 150 its leader has nothing; they are kept in "
+            "t-0: truncating fully and restarting at offset 10: the leader does not have offsets "
+            "150 to 150; they are kept in "
             "'" +
                 folder() + "/spool.cut-*'");
   EXPECT_TRUE(exists(file("spool.cut-150")));

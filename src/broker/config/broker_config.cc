@@ -254,16 +254,16 @@ std::optional<Number> parse(std::string_view text) {
 Result<void> validate_number(const BrokerConfigDef& def, std::string_view value) {
   if (def.type == ConfigType::kDouble) {
     const auto n = parse<double>(value);
-    if (!n || !std::isfinite(*n)) return refuse(def, value, "is no number");
-    if (*n < static_cast<double>(def.min)) return refuse(def, value, "is too little");
+    if (!n || !std::isfinite(*n)) return refuse(def, value, "is not a number");
+    if (*n < static_cast<double>(def.min)) return refuse(def, value, "is too small");
     return {};
   }
   const auto n = parse<std::int64_t>(value);
-  if (!n) return refuse(def, value, "is no whole number");
+  if (!n) return refuse(def, value, "is not an integer");
   if (*n >= def.min && *n <= def.max) return {};
   if (def.max == std::numeric_limits<std::int64_t>::max())
     return refuse(def, value, fmt::format("is less than {}", def.min));
-  return refuse(def, value, fmt::format("is not from {} to {}", def.min, def.max));
+  return refuse(def, value, fmt::format("is not between {} and {}", def.min, def.max));
 }
 
 }  // namespace
@@ -289,7 +289,7 @@ Result<void> validate_broker_config(const BrokerConfigDef& def, std::string_view
   if (def.use == ConfigUse::kFixed) {
     if (value == def.preset) return {};
     return refuse(def, value,
-                  fmt::format("cannot be had: there is one broker, and it is {}", def.preset));
+                  fmt::format("is not supported; the value is fixed at {}", def.preset));
   }
   if (!def.topic.empty() && def.unit == 1) {
     if (const auto valid = validate_topic_config(def.topic, value); !valid)

@@ -33,15 +33,17 @@ bool fits_a_line(std::string_view value) {
 Result<void> validate_dynamic_config(std::string_view name, std::string_view value) {
   const BrokerConfigDef* def = find_broker_config(name);
   if (def == nullptr)
-    return fail(Errc::kUsage,
-                fmt::format("broker config '{}' is unknown, or has no use here", name));
+    return fail(Errc::kUsage, fmt::format("broker config '{}' is unknown or not supported", name));
   if (!def->dynamic)
     return fail(Errc::kUsage, fmt::format("broker config '{}' cannot be changed while the broker "
                                           "runs; set it with -c when the broker is started",
                                           name));
   TRY(validate_broker_config(*def, value));
   if (!fits_a_line(value))
-    return fail(Errc::kUsage, fmt::format("broker config '{}' has a line break in it", name));
+    return fail(
+        Errc::kUsage,
+        fmt::format("broker config '{}' must not contain a line break or other control character",
+                    name));
   return {};
 }
 
@@ -63,7 +65,9 @@ Result<void> Settings::load(const LogEnv& env) {
   if (!text) return fail(text.error());
   TRY_ASSIGN(std::string_view body, without_checksum(*text, path));
   const auto bad = [&](std::string_view what) {
-    return fail(Errc::kCorrupt, fmt::format("'{}' is no list of configs: '{}'", path, what));
+    return fail(
+        Errc::kCorrupt,
+        fmt::format("'{}' is not a valid broker config file: unexpected line '{}'", path, what));
   };
   if (!body.starts_with(kHead)) return bad(body.substr(0, body.find('\n')));
   body.remove_prefix(kHead.size());

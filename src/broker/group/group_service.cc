@@ -78,7 +78,7 @@ bool GroupService::serve(bool here) {
   if (!here) return true;
   auto stored = broker_.offsets().groups();
   if (!stored) {
-    broker_.log("groups could not be loaded: " + stored.error().message());
+    broker_.log("cannot load consumer groups: " + stored.error().message());
     return false;
   }
   run([this, stored = std::move(*stored)](Groups& groups, GroupTime at, GroupActions& out) {
@@ -138,7 +138,7 @@ void GroupService::store(const StoreGroup& action) {
   writer_.run([this, action] {
     const auto stored = broker_.offsets().put_group(action.group_id, action.value);
     if (!stored)
-      broker_.log(fmt::format("group '{}' could not be stored: {}", action.group_id,
+      broker_.log(fmt::format("cannot store the metadata of group '{}': {}", action.group_id,
                               stored.error().message()));
     run([ticket = action.ticket, ok = stored.has_value()](Groups& groups, GroupTime at,
                                                           GroupActions& out) {

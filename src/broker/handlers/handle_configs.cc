@@ -69,19 +69,20 @@ void check(Resource& r) {
   std::set<std::string_view> seen;
   for (const Op& op : r.ops) {
     if (!seen.insert(op.name).second)
-      return r.refuse(ErrorCode::kInvalidRequest, fmt::format("'{}' is named twice", op.name));
+      return r.refuse(ErrorCode::kInvalidRequest,
+                      fmt::format("config '{}' appears twice in the request", op.name));
     if (op.operation < Operation::kSet || op.operation > Operation::kSubtract)
-      return r.refuse(
-          ErrorCode::kInvalidRequest,
-          fmt::format("'{}': there is no operation {}", op.name, static_cast<int>(op.operation)));
+      return r.refuse(ErrorCode::kInvalidRequest,
+                      fmt::format("config '{}': unknown operation {}", op.name,
+                                  static_cast<int>(op.operation)));
     if (!op.value && op.operation != Operation::kDelete)
-      return r.refuse(ErrorCode::kInvalidRequest, fmt::format("'{}' has no value", op.name));
+      return r.refuse(ErrorCode::kInvalidRequest, fmt::format("config '{}' has no value", op.name));
   }
 }
 
 void alter_topic(const Context& context, Resource& r, bool validate_only) {
   const TopicPtr topic = context.broker.topics().find(r.name);
-  if (!topic) return r.refuse(ErrorCode::kUnknownTopicOrPartition, "there is no such topic");
+  if (!topic) return r.refuse(ErrorCode::kUnknownTopicOrPartition, "the topic does not exist");
   const TopicInfo now = context.broker.topics().effective(topic->info);
   TopicChange change;
   std::set<std::string_view> named;
@@ -94,7 +95,10 @@ void alter_topic(const Context& context, Resource& r, bool validate_only) {
     } else {
       const TopicConfigDef* def = find_topic_config(op.name);
       if (def != nullptr && def->type != ConfigType::kList)
-        return r.refuse(ErrorCode::kInvalidConfig, fmt::format("'{}' is no list", op.name));
+        return r.refuse(
+            ErrorCode::kInvalidConfig,
+            fmt::format("cannot append to or subtract from config '{}': it is not a list",
+                        op.name));
       change.set.emplace_back(
           op.name, change_list(now.config.text(op.name).value_or(""), *op.value, op.operation));
     }
@@ -150,7 +154,9 @@ Result<cluster::ConfigUpdates> broker_updates(Broker& broker, NodeId node, const
     std::string value = *op.value;
     if (op.operation != Operation::kSet) {
       if (def != nullptr && def->type != ConfigType::kList)
-        return fail(Errc::kUsage, fmt::format("'{}' is no list", op.name));
+        return fail(Errc::kUsage,
+                    fmt::format("cannot append to or subtract from config '{}': it is not a list",
+                                op.name));
       value = change_list(current_list(broker, node, op.name), value, op.operation);
     }
     TRY(validate_dynamic_config(op.name, value));
@@ -187,7 +193,7 @@ void alter_all(const Context& context, std::vector<Resource> resources, bool val
     } else if (r.error == ErrorCode::kNone && r.type == kafka::kBrokerResource) {
       alter_broker(context, r, validate_only);
     } else if (r.error == ErrorCode::kNone) {
-      r.refuse(ErrorCode::kInvalidRequest, "only topics and brokers have configs here");
+      r.refuse(ErrorCode::kInvalidRequest, "only topic and broker configs can be altered");
     }
     typename Response::Resource row;
     row.error_code = r.error;
@@ -212,7 +218,7 @@ void alter(const Context& context, const Request& request, bool whole, Read read
     for (const auto& c : asked.configs)
       r.ops.push_back(read(c));
     if (!seen.insert({asked.resource_type, asked.resource_name}).second)
-      r.refuse(ErrorCode::kInvalidRequest, "the resource is named twice");
+      r.refuse(ErrorCode::kInvalidRequest, "the resource appears twice in the request");
     resources.push_back(std::move(r));
   }
   context.broker.metadata().run(
@@ -358,11 +364,11 @@ void handle(const Context& context, const kafka::DescribeConfigsRequest& request
     const auto all = all_brokers(context, r.resource_name);
     if (r.resource_type == kafka::kTopicResource) {
       if (!check_topic_name(r.resource_name)) {
-        refuse(ErrorCode::kInvalidTopic, "this is no name of a topic");
+        refuse(ErrorCode::kInvalidTopic, "the topic name is invalid");
       } else if (const TopicPtr topic = context.broker.topics().find(r.resource_name)) {
         description.topic(*topic, wanted, row.configs);
       } else {
-        refuse(ErrorCode::kUnknownTopicOrPartition, "there is no such topic");
+        refuse(ErrorCode::kUnknownTopicOrPartition, "the topic does not exist");
       }
     } else if (r.resource_type == kafka::kBrokerResource && all) {
       *all ? description.all_brokers(wanted, row.configs) : description.broker(wanted, row.configs);
@@ -373,7 +379,7 @@ void handle(const Context& context, const kafka::DescribeConfigsRequest& request
                r.resource_type != kafka::kClientMetricsResource &&
                r.resource_type != kafka::kGroupResource) {
       // Of these there are none, which is what the client is told.
-      refuse(ErrorCode::kInvalidRequest, "there is no such type of resource");
+      refuse(ErrorCode::kInvalidRequest, "unknown resource type");
     }
     out.results.push_back(std::move(row));
   }

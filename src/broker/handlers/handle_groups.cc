@@ -137,7 +137,7 @@ void handle(const Context& context, const kafka::DescribeGroupsRequest& request)
           row.group_state = group_state_name(found ? found->state : GroupState::kDead);
           if (!found && context.header.api_version >= 6) {
             row.error_code = ErrorCode::kGroupIdNotFound;
-            row.error_message = "there is no such group";
+            row.error_message = "the group does not exist";
           }
           if (found) {
             row.protocol_type = found->protocol_type;

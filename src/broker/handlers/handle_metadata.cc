@@ -157,7 +157,7 @@ void handle(const Context& context, const kafka::DescribeClusterRequest& request
   out.controller_id = where.controller();
   if (request.endpoint_type != 1) {
     out.error_code = ErrorCode::kMismatchedEndpointType;
-    out.error_message = "this is a broker";
+    out.error_message = "this endpoint is a broker, not a controller";
     return context.reply(out);
   }
   for (const Whereabouts::Node& n : where.nodes())

@@ -27,25 +27,30 @@ struct Growth : AdminStatus {
 
 void check(const Context& context, Growth& g) {
   const TopicPtr topic = context.broker.topics().find(g.name);
-  if (!topic) return g.refuse(ErrorCode::kUnknownTopicOrPartition, "there is no such topic");
+  if (!topic) return g.refuse(ErrorCode::kUnknownTopicOrPartition, "the topic does not exist");
   if (const auto state = check_not_state(g.name); !state)
     return g.refuse(ErrorCode::kInvalidTopic, state.error().message());
   const auto now = static_cast<std::int32_t>(topic->info.partitions.size());
   if (g.count <= now)
-    return g.refuse(ErrorCode::kInvalidPartitions,
-                    fmt::format("the topic has {} partitions, and {} are not more", now, g.count));
+    return g.refuse(
+        ErrorCode::kInvalidPartitions,
+        fmt::format("the topic has {} partitions; the count can only grow, so {} is invalid", now,
+                    g.count));
   if (g.count > kPartitionsMax)
-    return g.refuse(ErrorCode::kInvalidPartitions,
-                    fmt::format("a topic has 1 to {} partitions", kPartitionsMax));
+    return g.refuse(
+        ErrorCode::kInvalidPartitions,
+        fmt::format("the number of partitions must be between 1 and {}", kPartitionsMax));
   if (!g.assignments) return;
   if (static_cast<std::int32_t>(g.assignments->size()) != g.count - now)
-    return g.refuse(ErrorCode::kInvalidReplicaAssignment,
-                    fmt::format("{} new partitions need as many assignments, not {}", g.count - now,
-                                g.assignments->size()));
+    return g.refuse(
+        ErrorCode::kInvalidReplicaAssignment,
+        fmt::format("{} new partitions need one replica assignment each, but the request has {}",
+                    g.count - now, g.assignments->size()));
   if (!context.broker.metadata().sole_broker()) return;  // the controller knows the others
   for (const auto& brokers : *g.assignments)
     if (brokers != std::vector{context.broker.options().node_id})
-      return g.refuse(ErrorCode::kInvalidReplicaAssignment, "each partition needs this one broker");
+      return g.refuse(ErrorCode::kInvalidReplicaAssignment,
+                      "a standalone broker must be the only replica of each partition");
 }
 
 void grow_all(const Context& context, std::vector<Growth> topics, bool validate_only) {
@@ -163,7 +168,8 @@ void handle(const Context& context, const kafka::CreatePartitionsRequest& reques
       for (const auto& a : *t.assignments)
         g.assignments->push_back(a.broker_ids);
     }
-    if (twice.contains(t.name)) g.refuse(ErrorCode::kInvalidRequest, "the topic is named twice");
+    if (twice.contains(t.name))
+      g.refuse(ErrorCode::kInvalidRequest, "the topic appears twice in the request");
     topics.push_back(std::move(g));
   }
   context.broker.metadata().run(

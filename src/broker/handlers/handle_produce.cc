@@ -97,10 +97,10 @@ void answer_from_disk(const Context& context, std::vector<TopicRows> topics) {
         row->appended.error = moved ? ErrorCode::kNotLeaderOrFollower
                               : few ? ErrorCode::kNotEnoughReplicasAfterAppend
                                     : ErrorCode::kKafkaStorageError;
-        row->appended.message = moved ? "another node leads now"
-                                : few
-                                    ? "fewer replicas are in sync now than min.insync.replicas says"
-                                    : "the disk did not take it";
+        row->appended.message =
+            moved ? "the leader changed before the batch was replicated"
+            : few ? "the ISR shrank below min.insync.replicas after the batch was appended"
+                  : "the broker could not sync the batch to disk";
         row->appended.base = Offset(-1);
       } else if (row->appended.base < Offset(0)) {
         row->appended.epoch = row->partition->bounds().epoch;
@@ -121,21 +121,22 @@ MutableBytes ours(Bytes records) {
 /// when all that is there is on disk: it shares syncs as it does without a server.
 Appended append_one(const ProduceRow& row, const kafka::ProduceRequest::Partition& data,
                     std::int16_t acks, Rules rules, std::optional<std::int64_t> look_bytes_max) {
-  if (acks < -1 || acks > 1) return refused(ErrorCode::kInvalidRequiredAcks, "acks is 0, 1 or -1");
-  if (!row.partition) return refused(row.missing, "there is no such topic or partition");
+  if (acks < -1 || acks > 1)
+    return refused(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or -1");
+  if (!row.partition) return refused(row.missing, "the topic or partition does not exist");
   if (const auto own = check_not_state(row.partition->place().topic); !own)
     return refused(ErrorCode::kInvalidTopic, own.error().message());
   if (row.partition->standing() == Partition::Standing::kElsewhere)
     return refused(ErrorCode::kNotLeaderOrFollower,
-                   "another node leads the partition: write with -b to the cluster");
+                   "another node leads the partition; use -b to produce to the cluster");
   if (acks == -1 && !row.partition->enough_in_sync())
     return refused(ErrorCode::kNotEnoughReplicas,
-                   "fewer replicas are in sync than min.insync.replicas says");
+                   "the partition has fewer in-sync replicas than min.insync.replicas");
   const Bytes* records = std::get_if<Bytes>(&data.records);
   if ((records == nullptr || records->empty()) && rules == Rules::kLocal)
     return row.partition->appended();
   if (records == nullptr || records->empty())
-    return refused(ErrorCode::kInvalidRecord, "there are no records");
+    return refused(ErrorCode::kInvalidRecord, "the request has no records for the partition");
   Appended out = row.partition->append(ours(*records), rules, look_bytes_max);
   if (out.error != ErrorCode::kNone) return out;
   if (row.reservation) row.partition->hold_until_replicated(out.upto, row.reservation);

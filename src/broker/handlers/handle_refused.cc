@@ -12,11 +12,11 @@ namespace {
 using kafka::ErrorCode;
 
 constexpr std::string_view kNoAcls = "this broker has no authorizer";
-constexpr std::string_view kNoQuotas = "this broker has no quotas";
-constexpr std::string_view kNoUsers = "this broker keeps no users";
+constexpr std::string_view kNoQuotas = "this broker does not support quotas";
+constexpr std::string_view kNoUsers = "this broker does not store user credentials";
 constexpr std::string_view kClassicOnly =
-    "this broker has groups of the classic protocol only: set group.protocol=classic";
-constexpr std::string_view kNoShareGroups = "this broker has no share groups";
+    "this broker supports only the classic group protocol; set group.protocol=classic";
+constexpr std::string_view kNoShareGroups = "this broker does not support share groups";
 
 }  // namespace
 

@@ -24,8 +24,9 @@ void check(NewTopic& topic, const kafka::CreateTopicsRequest::Topic& asked,
     return topic.refuse(ErrorCode::kInvalidTopic, name.error().message());
   if (!asked.assignments.empty()) {
     if (asked.num_partitions != -1 || asked.replication_factor != -1)
-      return topic.refuse(ErrorCode::kInvalidRequest,
-                          "with an assignment, partitions and replication factor are -1");
+      return topic.refuse(
+          ErrorCode::kInvalidRequest,
+          "with a replica assignment, the partition count and replication factor must be -1");
     topic.partitions = static_cast<std::int32_t>(asked.assignments.size());
     topic.replicas = 1;
     topic.assignment.resize(asked.assignments.size());
@@ -34,21 +35,25 @@ void check(NewTopic& topic, const kafka::CreateTopicsRequest::Topic& asked,
       if ((alone && a.broker_ids != std::vector{*alone}) || a.partition_index < 0 ||
           a.partition_index >= topic.partitions || !seen.insert(a.partition_index).second)
         return topic.refuse(ErrorCode::kInvalidReplicaAssignment,
-                            alone ? "each partition from 0 on needs this one broker"
-                                  : "each partition from 0 on needs its brokers");
+                            alone ? "the assignment must list each partition once, starting at 0, "
+                                    "with this broker as its only replica"
+                                  : "the assignment must list each partition once, starting at 0");
       topic.assignment[static_cast<std::size_t>(a.partition_index)] = a.broker_ids;
     }
   }
   if (topic.partitions <= 0 || topic.partitions > kPartitionsMax)
-    return topic.refuse(ErrorCode::kInvalidPartitions,
-                        fmt::format("a topic has 1 to {} partitions", kPartitionsMax));
+    return topic.refuse(
+        ErrorCode::kInvalidPartitions,
+        fmt::format("the number of partitions must be between 1 and {}", kPartitionsMax));
   if (alone && topic.replicas != 1)
     return topic.refuse(
         ErrorCode::kInvalidReplicationFactor,
-        fmt::format("replication factor {}, and there is one broker", topic.replicas));
+        fmt::format("replication factor {} is invalid: a standalone broker supports only 1",
+                    topic.replicas));
   for (const auto& c : asked.configs) {
     if (!c.value) {
-      return topic.refuse(ErrorCode::kInvalidConfig, fmt::format("'{}' has no value", c.name));
+      return topic.refuse(ErrorCode::kInvalidConfig,
+                          fmt::format("config '{}' has no value", c.name));
     }
     if (const auto set = topic.config.set(c.name, *c.value); !set)
       return topic.refuse(ErrorCode::kInvalidConfig, set.error().message());
@@ -155,7 +160,7 @@ void handle(const Context& context, const kafka::CreateTopicsRequest& request) {
     const auto alone = context.broker.metadata().sole_broker();
     row.replicas = alone && t.replication_factor == -1 ? std::int16_t{1} : t.replication_factor;
     if (twice.contains(t.name)) {
-      row.refuse(ErrorCode::kInvalidRequest, "the topic is named twice");
+      row.refuse(ErrorCode::kInvalidRequest, "the topic appears twice in the request");
     } else {
       check(row, t, alone);
     }

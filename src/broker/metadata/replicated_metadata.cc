@@ -94,14 +94,14 @@ class ReplicatedMetadata final : public MetadataStore {
 
   AdminStatus elect_leader(const std::string& name, std::int32_t partition, bool unclean) override {
     const auto topic = image()->topic(name);
-    if (!topic) return {ErrorCode::kUnknownTopicOrPartition, "there is no such topic"};
+    if (!topic) return {ErrorCode::kUnknownTopicOrPartition, "the topic does not exist"};
     return status(node_.agree(ControlOp::kElect, ElectAsk{topic->id, partition, unclean}));
   }
 
   AdminStatus reassign(const std::string& name, std::int32_t partition,
                        const std::optional<std::vector<NodeId>>& replicas) override {
     const auto topic = image()->topic(name);
-    if (!topic) return {ErrorCode::kUnknownTopicOrPartition, "there is no such topic"};
+    if (!topic) return {ErrorCode::kUnknownTopicOrPartition, "the topic does not exist"};
     const ReassignAsk ask{topic->id, partition, replicas.value_or(std::vector<NodeId>())};
     return status(node_.agree(ControlOp::kReassign, ask));
   }

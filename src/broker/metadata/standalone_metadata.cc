@@ -32,7 +32,7 @@ class StandaloneMetadata final : public MetadataStore {
     for (NewTopic& t : topics) {
       if (t.error != ErrorCode::kNone) continue;
       if (broker_.topics().find(t.name)) {
-        t.refuse(ErrorCode::kTopicAlreadyExists, fmt::format("topic '{}' exists already", t.name));
+        t.refuse(ErrorCode::kTopicAlreadyExists, fmt::format("topic '{}' already exists", t.name));
         continue;
       }
       if (validate_only) {
@@ -83,18 +83,20 @@ class StandaloneMetadata final : public MetadataStore {
 
   AdminStatus elect_leader(const std::string& name, std::int32_t partition, bool) override {
     if (!exists(name, partition))
-      return {ErrorCode::kUnknownTopicOrPartition, "there is no such partition"};
-    return {ErrorCode::kElectionNotNeeded, "this broker leads the partition already"};
+      return {ErrorCode::kUnknownTopicOrPartition, "the partition does not exist"};
+    return {ErrorCode::kElectionNotNeeded, "this broker is already the leader"};
   }
 
   AdminStatus reassign(const std::string& name, std::int32_t partition,
                        const std::optional<std::vector<NodeId>>& replicas) override {
     if (!exists(name, partition))
-      return {ErrorCode::kUnknownTopicOrPartition, "there is no such partition"};
+      return {ErrorCode::kUnknownTopicOrPartition, "the partition does not exist"};
     if (!replicas)
-      return {ErrorCode::kNoReassignmentInProgress, "the partition is not being moved"};
+      return {ErrorCode::kNoReassignmentInProgress,
+              "no reassignment is in progress for the partition"};
     if (*replicas == std::vector{broker_.options().node_id}) return {};
-    return {ErrorCode::kInvalidReplicaAssignment, "each partition needs this one broker"};
+    return {ErrorCode::kInvalidReplicaAssignment,
+            "a standalone broker must be the only replica of each partition"};
   }
 
   Result<std::int64_t> next_producer_id() override { return ids_.next(); }

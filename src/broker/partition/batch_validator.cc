@@ -37,7 +37,7 @@ std::optional<Appended> refuse_records(const BatchView& batch, bool keys,
   while (const RecordView* r = records->next())
     if (!r->key)
       return refused(ErrorCode::kInvalidRecord,
-                     "a record without a key, and the topic is compacted");
+                     "a compacted topic cannot accept a record without a key");
   return std::nullopt;
 }
 
@@ -74,10 +74,11 @@ BatchValidator::Verdict BatchValidator::validate(MutableBytes records, Rules rul
                                                  std::optional<std::int64_t> budget) {
   Verdict out;
   if (check_batch(records, out.header) != BatchState::kWhole) {
-    out.rejection =
-        refused(ErrorCode::kCorruptMessage, "the records are no whole batch of version 2");
+    out.rejection = refused(ErrorCode::kCorruptMessage,
+                            "the record batch is corrupt, incomplete or not in format version 2");
   } else if (out.header.size() != static_cast<std::int64_t>(records.size())) {
-    out.rejection = refused(ErrorCode::kInvalidRecord, "more than one batch for a partition");
+    out.rejection = refused(ErrorCode::kInvalidRecord,
+                            "a produce request may have only one batch per partition");
   } else {
     scratch_.clear();
     if (rules == Rules::kClients && budget)
@@ -96,27 +97,31 @@ std::optional<Appended> BatchValidator::check(const BatchView& batch, Rules rule
   const std::int64_t bytes_max =
       config_.max_message_bytes().value_or(rules == Rules::kLocal ? h.size() : kMessageBytesMax);
   if (h.size() > bytes_max)
-    return refused(
-        ErrorCode::kMessageTooLarge,
-        fmt::format("a batch of {} bytes, and max.message.bytes is {}", h.size(), bytes_max));
+    return refused(ErrorCode::kMessageTooLarge,
+                   fmt::format("the batch has {} bytes, but max.message.bytes is {}; send smaller "
+                               "batches or raise the limit",
+                               h.size(), bytes_max));
   if (replicated && h.size() > kReplicaBatchBytesMax)
     return refused(ErrorCode::kMessageTooLarge,
-                   fmt::format("a batch of {} bytes, and the nodes of a cluster give each other {} "
-                               "at most",
+                   fmt::format("the batch has {} bytes, but a cluster replicates batches of at "
+                               "most {}; send smaller batches",
                                h.size(), kReplicaBatchBytesMax));
-  if (h.control()) return refused(ErrorCode::kInvalidRecord, "clients write no control batches");
+  if (h.control())
+    return refused(ErrorCode::kInvalidRecord, "clients may not write control batches");
   if (h.transactional() && h.producer_id < 0)
-    return refused(ErrorCode::kInvalidRecord, "a transaction without a producer id");
+    return refused(ErrorCode::kInvalidRecord, "a transactional batch must have a producer id");
   if (h.producer_id >= 0 && (h.producer_epoch < 0 || h.base_sequence < 0))
-    return refused(ErrorCode::kInvalidRecord, "a producer id without epoch and sequence");
+    return refused(ErrorCode::kInvalidRecord,
+                   "a batch with a producer id must have an epoch and a sequence number");
   if (h.count == 0 || h.count != h.last_offset_delta + 1)
-    return refused(ErrorCode::kInvalidRecord, "a batch whose offsets have gaps");
+    return refused(ErrorCode::kInvalidRecord,
+                   "the batch is empty or its offsets are not consecutive");
   if (rules == Rules::kClients)
     if (auto no = check_timestamp(h)) return no;
   if (!budget) return std::nullopt;
   const RecordPolicy wanted = policy(h, rules);
   if (wanted.recompress) {
-    Appended out = refused(ErrorCode::kInvalidRecord, "its records are to be packed anew");
+    Appended out = refused(ErrorCode::kInvalidRecord, "the batch must be recompressed");
     out.takes_long = true;
     return out;
   }
@@ -132,10 +137,10 @@ std::optional<Appended> BatchValidator::check_timestamp(const BatchHeader& heade
   const std::int64_t newest = header.max_timestamp.value();
   if (newest < 0 || (newest - now <= after && (now <= before || newest >= now - before)))
     return std::nullopt;
-  return refused(ErrorCode::kInvalidTimestamp,
-                 fmt::format("timestamp {} is outside of what "
-                             "message.timestamp.{}.max.ms allows",
-                             newest, newest > now ? "after" : "before"));
+  return refused(
+      ErrorCode::kInvalidTimestamp,
+      fmt::format("timestamp {} is outside the range that message.timestamp.{}.max.ms allows",
+                  newest, newest > now ? "after" : "before"));
 }
 
 RecordPolicy BatchValidator::policy(const BatchHeader& header, Rules rules) const {

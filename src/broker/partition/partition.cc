@@ -363,15 +363,16 @@ Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_
   const std::lock_guard guard(mutex_);
   if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
   if (offset < log_start_ || offset > end_.next_offset)
-    return fail(Errc::kOutOfRange, fmt::format("offset {} is outside of {} to {}", offset.value(),
-                                               log_start_.value(), end_.next_offset.value()));
+    return fail(Errc::kOutOfRange,
+                fmt::format("offset {} is out of range ({} to {})", offset.value(),
+                            log_start_.value(), end_.next_offset.value()));
   const Appender::End& end = committed ? stable() : shown();
   if (offset < end.next_offset) used_ms_ = steady_ms();
   auto slice = slices_->find(offset, bytes_max, whole_first, end, /*strict=*/true);
   if (!slice && slice.error().code == Errc::kNotFound) {
     slices_->forget();
     TRY(look_at_start());
-    if (offset < log_start_) return fail(Errc::kOutOfRange, "the segment has expired");
+    if (offset < log_start_) return fail(Errc::kOutOfRange, "the segment was deleted by retention");
     slice = slices_->find(offset, bytes_max, whole_first, end, /*strict=*/true);
   }
   if (slices_->has_files() && descriptors_.few()) slices_->forget();
@@ -397,7 +398,7 @@ Result<Offset> Partition::trim(std::optional<Offset> target) {
     if (!target) target = limit;
     if (*target < Offset(0) || *target > limit)
       return fail(Errc::kOutOfRange,
-                  fmt::format("offset {} is outside of {} to {}", target->value(),
+                  fmt::format("offset {} is out of range ({} to {})", target->value(),
                               log_start_.value(), limit.value()));
     place = place_;
   }

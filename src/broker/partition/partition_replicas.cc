@@ -115,7 +115,7 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
   {
     const std::lock_guard guard(mutex_);
     if (!replicas_->may_lead(state.leader_epoch))
-      return fail(Errc::kIo, place_.name() + " has lost records, and begins a new leader epoch");
+      return fail(Errc::kIo, place_.name() + " has lost records and needs a new leader epoch");
   }
   TRY(open_if_written());
   {
@@ -305,8 +305,8 @@ bool Partition::follows() {
 Result<void> Partition::cut(Offset end) {
   if (end <= log_start_) return begin_anew(end, false);
   env_.notice(
-      fmt::format("{} is cut from offset {} to {}, where it parts from its leader's; what "
-                  "is cut is kept in '{}'",
+      fmt::format("{}: truncating from offset {} to {}, where the log diverges from the leader's; "
+                  "the removed records are kept in '{}'",
                   place_.name(), end_.next_offset.value(), end.value(), cut_path(place_, end)));
   TRY(appender_->cut_back(end));
   return look_at_cut();
@@ -318,7 +318,8 @@ Result<void> Partition::cut(Offset end) {
 Result<void> Partition::begin_anew(Offset start, bool expired) {
   if (end_.next_offset > log_start_)
     env_.notice(
-        fmt::format("{} begins anew at offset {}: of {} to {} its leader has nothing{}",
+        fmt::format("{}: truncating fully and restarting at offset {}: the leader does not have "
+                    "offsets {} to {}{}",
                     place_.name(), start.value(), log_start_.value(), end_.next_offset.value() - 1,
                     expired ? "" : fmt::format("; they are kept in '{}/spool.cut-*'", place_.dir)));
   TRY(appender_->begin_anew(start, !expired));
@@ -436,9 +437,9 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     ReplicaState& r = *replicas_;
     // One that may lead as well knows better: what was acknowledged is gone here without a trace.
     if (asked.high > end_.next_offset && cluster::contains(r.state().eligible, follower)) {
-      env_.notice(
-          fmt::format("{} ends at offset {}, and node {} has what was acknowledged up to {}",
-                      place_.name(), end_.next_offset.value(), follower, asked.high.value()));
+      env_.notice(fmt::format(
+          "{}: resigning as leader: the log ends at offset {}, but node {} has high watermark {}",
+          place_.name(), end_.next_offset.value(), follower, asked.high.value()));
       r.abandon_epoch();
       workers_.run(lost_);
       out.error = ErrorCode::kNotLeaderOrFollower;

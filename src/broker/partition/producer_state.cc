@@ -78,7 +78,7 @@ Result<Offset> ProducerState::load_snapshot(Known& known, const PartitionFiles& 
     if (!text) return fail(text.error());
     const auto entries = decode_aborted(*text, path);
     if (!entries) {
-      env_.notice(entries.error().message() + ": the whole log is read instead");
+      env_.notice(entries.error().message() + "; rebuilding the producer state from the whole log");
       aborted_.clear();
       return from_start();
     }
@@ -124,7 +124,7 @@ void ProducerState::save_snapshot(Offset ended_segment) {
   }();
   // It saves time at the next start.
   if (!saved)
-    env_.notice(fmt::format("{}: no snapshot of its producers: {}", place_.name(),
+    env_.notice(fmt::format("{}: cannot write the producer snapshot: {}", place_.name(),
                             saved.error().message()));
 }
 
@@ -164,24 +164,26 @@ std::optional<Appended> ProducerState::check(const BatchHeader& header) {
     }
     case Producers::Verdict::kFenced:
       return refused(ErrorCode::kInvalidProducerEpoch,
-                     fmt::format("producer {} has a newer epoch than {}", header.producer_id,
+                     fmt::format("producer {} is fenced: epoch {} is outdated", header.producer_id,
                                  header.producer_epoch));
     case Producers::Verdict::kOutOfOrder:
       if (header.producer_id >= kMarkingIds) return check_transaction(header);
       break;
   }
   return refused(ErrorCode::kOutOfOrderSequenceNumber,
-                 fmt::format("sequence {} of producer {} is not the next one", header.base_sequence,
-                             header.producer_id));
+                 fmt::format("sequence number {} of producer {} is out of order",
+                             header.base_sequence, header.producer_id));
 }
 
 /// Whether the batch may belong to the transaction that it says.
 std::optional<Appended> ProducerState::check_transaction(const BatchHeader& header) {
   if (!header.transactional()) {
     if (open_since(producers_->replay, header.producer_id) < Offset(0)) return std::nullopt;
-    return refused(ErrorCode::kInvalidTxnState,
-                   fmt::format("producer {} has a transaction here, and the batch is not of it",
-                               header.producer_id));
+    return refused(
+        ErrorCode::kInvalidTxnState,
+        fmt::format(
+            "producer {} cannot write a non-transactional batch during its open transaction",
+            header.producer_id));
   }
   if (admitted_.has(header.producer_id, header.producer_epoch)) return std::nullopt;
   Appended out = refused(ErrorCode::kInvalidTxnState,
@@ -221,8 +223,8 @@ void ProducerState::save_aborted(const AbortedEntry& entry) {
   }();
   if (saved) return;
   aborted_saved_ = false;
-  env_.notice(fmt::format("{}: an aborted transaction is missing in the index: {}", place_.name(),
-                          saved.error().message()));
+  env_.notice(fmt::format("{}: cannot add an aborted transaction to the transaction index: {}",
+                          place_.name(), saved.error().message()));
 }
 
 std::optional<Appended> ProducerState::accept_marker(const TxnMarker& marker) {
@@ -231,7 +233,7 @@ std::optional<Appended> ProducerState::accept_marker(const TxnMarker& marker) {
   const auto known = producers_->replay.producers().find(marker.producer_id);
   if (known != producers_->replay.producers().end() && known->second.epoch > marker.producer_epoch)
     return refused(ErrorCode::kInvalidProducerEpoch,
-                   fmt::format("producer {} has a newer epoch than {}", marker.producer_id,
+                   fmt::format("producer {} is fenced: epoch {} is outdated", marker.producer_id,
                                marker.producer_epoch));
   admitted_.end(marker.producer_id);
   return std::nullopt;

@@ -133,17 +133,17 @@ void Upkeep::look_at(const Topic& topic, std::int32_t number) {
     return code == Errc::kDeleted || code == Errc::kCancelled;
   };
   if (!done && !harmless(done.error().code))
-    broker_.log(fmt::format("{}-{}: what it does not keep could not be removed: {}",
-                            topic.info.name, number, done.error().message()));
+    broker_.log(fmt::format("{}-{}: cannot delete expired segments: {}", topic.info.name, number,
+                            done.error().message()));
 }
 
 Result<void> Upkeep::expire(const TopicInfo& kept, Partition& partition, PartitionId number) {
   if (!told_unknown_ && retention_unknown(kept)) {
     told_unknown_ = true;
     broker_.log(
-        fmt::format("topic '{}' and its like keep all records: Kafka's broker made them without a "
-                    "retention.ms, and what it goes by is not known; -c log.retention.hours=168 "
-                    "would be its default",
+        fmt::format("topic '{}' and other topics that Kafka created without retention.ms keep all "
+                    "records, because that broker's retention is unknown; use -c "
+                    "log.retention.hours=168 for Kafka's default",
                     kept.name));
   }
   const LogEnv& env = broker_.store().env();
@@ -174,8 +174,7 @@ void Upkeep::compact(const std::string& name, std::int32_t number) {
   if (!partition || !partition->may_be_cleaned()) return;
   const auto done = compact(*topic, *partition, PartitionId(number));
   if (!done && done.error().code != Errc::kCancelled)
-    broker_.log(
-        fmt::format("{}-{} could not be compacted: {}", name, number, done.error().message()));
+    broker_.log(fmt::format("cannot compact {}-{}: {}", name, number, done.error().message()));
 }
 
 Result<void> Upkeep::compact(const Topic& topic, Partition& partition, PartitionId number) {
@@ -231,7 +230,7 @@ void Upkeep::forget_offsets() {
         if (gone.size() == (*now)->offsets.size()) return forget_group(name, cutoff);
         if (gone.empty()) return;
         if (const auto done = broker_.offsets().change(name, gone, false); !done)
-          broker_.log(fmt::format("old offsets of group '{}' could not be removed: {}", name,
+          broker_.log(fmt::format("cannot delete the expired offsets of group '{}': {}", name,
                                   done.error().message()));
       });
     });
@@ -250,7 +249,7 @@ void Upkeep::forget_group(const std::string& name, TimestampMs cutoff) {
       // Somebody may have committed in between.
       if (!now || !*now || forgotten(**now, cutoff).size() == (*now)->offsets.size())
         if (const auto done = broker_.offsets().remove(name); !done)
-          broker_.log(fmt::format("the old group '{}' could not be removed: {}", name,
+          broker_.log(fmt::format("cannot delete the expired group '{}': {}", name,
                                   done.error().message()));
       broker_.groups().take_up(name);
     });

@@ -30,7 +30,8 @@ void ClusterNode::load_watermarks() {
   const auto known = read_checkpoint(env.fs, watermarks_path(env));
   if (!known) return broker_.log(known.error().message());
   if (known->damaged)
-    broker_.log(watermarks_path(env) + " is damaged: not all that it said is known");
+    broker_.log(watermarks_path(env) +
+                " is damaged; some checkpointed high watermarks are unknown");
   for (const CheckpointEntry& e : known->entries) {
     const TopicPtr topic = broker_.topics().find(e.topic);
     if (const auto p = topic ? topic->partition(e.partition.value()) : nullptr)

@@ -54,8 +54,9 @@ void ClusterNode::prepare() {
 
 void ClusterNode::join(Partition& partition) {
   partition.replicate(me_, [this] {
-    broker_.log("a disk failed under partitions that this node leads: others take over",
-                LogLevel::kError);
+    broker_.log(
+        "a storage failure affected partitions that this node leads; giving up their leadership",
+        LogLevel::kError);
     control_->register_again();
   });
 }
@@ -83,7 +84,7 @@ Result<void> ClusterNode::read_node_file() {
   const auto id = known ? line(kDirectoryHead) : std::nullopt;
   const auto directory = id ? Uuid::parse(*id) : std::nullopt;
   if (!directory)
-    return fail(Errc::kCorrupt, fmt::format("'{}' does not say which directory this is", path));
+    return fail(Errc::kCorrupt, fmt::format("'{}' does not contain a valid directory id", path));
   directory_ = *directory;
   former_cluster_ = line(kClusterHead).value_or("");
   return {};
@@ -156,7 +157,10 @@ Result<void> ClusterNode::start(const net::Address& address) {
   };
   hooks.sure = [this](bool sure) {
     sure_ = sure;
-    if (!sure) broker_.log("no controller hears this node: it stops answering for partitions");
+    if (!sure)
+      broker_.log(
+          "lost contact with the controller; this node stops serving its partitions until it "
+          "reconnects");
     replicas_.run([this] { suspend_all(); });
   };
   hooks.gone = [this](NodeId node) {
@@ -190,14 +194,15 @@ Result<void> ClusterNode::start(const net::Address& address) {
   if (options.peers.size() == 1 && !member && !brings_topics && !options_.new_cluster) {
     const auto caller = channel_->caller(kCalledMs);
     if (caller) {
-      broker_.log(fmt::format(
-          "node {} takes this node for one of its cluster, which it joins again", caller->first));
+      broker_.log(
+          fmt::format("node {} lists this node as a member of its cluster; rejoining that cluster",
+                      caller->first));
       options.peers.push_back({caller->first, caller->second, {}});
     } else if (!options.former_cluster.empty()) {
       return fail(Errc::kConflict,
-                  fmt::format("'{}' is of cluster {}, has lost what that agreed on, and no other "
-                              "node of it calls: start this one when they run, or with "
-                              "--new-cluster to go on without them",
+                  fmt::format("'{}' belongs to cluster {} but has lost its metadata log, and no "
+                              "other node has made contact; start the other nodes first, or use "
+                              "--new-cluster to continue without them",
                               options.dir, options.former_cluster));
     }
   }
@@ -247,8 +252,8 @@ Result<void> ClusterNode::leave_lost_cluster() {
   if (env.fs.stat(quorum) && env.fs.stat(quorum + ".lost")) {
     // The option was left in a service's command line: others may have joined since.
     broker_.log(
-        fmt::format("--new-cluster was done before, and is passed over: leave it out. Where "
-                    "the cluster is lost once more, remove '{}.lost' first",
+        fmt::format("ignoring --new-cluster because it was already applied; remove the option. To "
+                    "recover the cluster a second time, delete '{}.lost' first",
                     quorum));
     return {};
   }
@@ -271,8 +276,8 @@ Result<std::optional<std::string>> ClusterNode::first_image() {
   for (const TopicPtr& t : broker_.topics().all()) {
     if (!t->info.ours || !t->info.id)
       return fail(Errc::kConflict,
-                  fmt::format("topic '{}' is not of this directory's own catalogue: copy it to one "
-                              "that is, then the directory can begin a cluster",
+                  fmt::format("cannot start a cluster from this directory: topic '{}' was not "
+                              "created by spool; copy it to a new topic with 'spool replay' first",
                               t->info.name));
     cluster::TopicState& topic = all.topics.emplace_back();
     topic.id = *t->info.id;
@@ -439,7 +444,10 @@ std::vector<ClusterNode::Answer> ClusterNode::agree_all(std::vector<ControlAsk> 
   std::int64_t version = -1;
   for (ControlTold& told : all) {
     if (!told.decided) {
-      out.push_back({ErrorCode::kRequestTimedOut, "no controller has answered in time", 0});
+      out.push_back(
+          {ErrorCode::kRequestTimedOut,
+           "timed out waiting for the controller; check that a majority of the nodes is running",
+           0});
       continue;
     }
     if (told.error == ErrorCode::kNone) version = std::max(version, told.version);
@@ -507,7 +515,9 @@ Result<TopicPtr> ClusterNode::create_topic(const std::string& name, std::int32_t
   if (answer.error != ErrorCode::kNone)
     return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
   TopicPtr topic = broker_.topics().find(name);
-  if (!topic) return fail(Errc::kNotFound, fmt::format("topic '{}' is not here yet", name));
+  if (!topic)
+    return fail(Errc::kNotFound,
+                fmt::format("topic '{}' is not available on this broker yet; retry", name));
   return topic;
 }
 
@@ -540,7 +550,7 @@ Result<std::int64_t> ClusterNode::next_producer_id() {
   }
   const Answer answer = agree(ControlOp::kProducerIds, kIdsAtOnce);
   if (answer.error != ErrorCode::kNone)
-    return fail(kafka::error_of(answer.error, "a producer id", answer.message));
+    return fail(kafka::error_of(answer.error, "cannot allocate a producer id", answer.message));
   const std::lock_guard guard(mutex_);
   next_id_ = answer.value;
   end_id_ = answer.value + kIdsAtOnce;

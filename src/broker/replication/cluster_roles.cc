@@ -167,7 +167,7 @@ void ClusterNode::take_role(const cluster::Image& image, const cluster::TopicSta
         partition->suspend(!sure_);
       }
       TRY(partition->lead(state, topic.min_isr));
-      broker_.log(fmt::format("{}-{}: leads in epoch {}, {} in sync", topic.name, number,
+      broker_.log(fmt::format("{}-{}: leader in epoch {}, ISR size {}", topic.name, number,
                               state.leader_epoch, state.isr.size()),
                   LogLevel::kInfo);
       return {};

@@ -50,7 +50,7 @@ void Control::begin(quorum::Quorum& quorum) {
       const cluster::Node* const was = image->node(node);
       if (was == nullptr) return;
       gone_[node] = was->life;
-      hooks_.log(fmt::format("the process of node {} is gone", node));
+      hooks_.log(fmt::format("node {} is no longer running", node));
       if (controller_) agree(controller_->gone(node), {}, [](const ControlTold&) {});
     });
   });
@@ -204,7 +204,9 @@ Decision Control::run(const ControlAsk& ask, ControlTold& told) {
       return c.reassign(b.topic, b.partition, b.replicas);
     }
   }
-  return {ErrorCode::kInvalidRequest, "the controller does not know what is asked", {}};
+  return {ErrorCode::kInvalidRequest,
+          "the controller does not support this request; check that all nodes run the same version",
+          {}};
 }
 
 void Control::ask(ControlAsk ask, std::int64_t for_ms, bool again, Done done) {
@@ -240,7 +242,7 @@ void Control::register_now() {
     registering_ = false;
     if (!told.decided) return;
     if (told.error != ErrorCode::kNone) {
-      hooks_.log("the cluster does not take this node yet: " + told.message);
+      hooks_.log("this node cannot register with the controller yet: " + told.message);
       return;
     }
     life_ = told.value;
@@ -284,7 +286,7 @@ void Control::beat() {
     beating_ = false;
     if (!told.decided) return;
     if (told.error != ErrorCode::kNone) {
-      hooks_.log("this node registers again: " + told.message);
+      hooks_.log("registering with the controller again: " + told.message);
       life_ = -1;
       hooks_.lives(-1);
       return;

@@ -72,8 +72,7 @@ class ReplicaServer::Waiting : public std::enable_shared_from_this<Waiting> {
     const auto size = static_cast<std::int64_t>(news.records.size());
     if (size <= kReplicaBatchBytesMax) return;
     server_.log_(fmt::format(
-        "{}: other nodes cannot get it: a batch at offset {} has {} bytes, "
-        "and {} is the most",
+        "{}: cannot replicate the batch at offset {}: it has {} bytes, and the limit is {}",
         partitions_[part]->place().name(), news.asked.value(), size, kReplicaBatchBytesMax));
     news.records.clear();
     news.error = kafka::ErrorCode::kMessageTooLarge;

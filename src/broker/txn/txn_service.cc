@@ -55,7 +55,7 @@ bool TxnService::serve(bool here) {
   const TopicPtr topic = broker_.topics().find(kTransactionTopic);
   if (!topic) return false;
   if (const auto loaded = load(*topic, PartitionId(0)); !loaded) {
-    broker_.log("transactions could not be loaded: " + loaded.error().message());
+    broker_.log("cannot load the transaction state: " + loaded.error().message());
     return false;
   }
   here_ = ErrorCode::kNone;
@@ -83,7 +83,7 @@ Result<void> TxnService::load(const Topic& topic, PartitionId number) {
   for (;;) {
     const auto step = stream.next();
     if (!step && step.error().code == Errc::kCorrupt) {
-      broker_.log(step.error().message() + "; transactions may be unknown");
+      broker_.log(step.error().message() + "; the state of some transactions may be lost");
       stream.skip_damage();
       continue;
     }
@@ -218,7 +218,8 @@ void TxnService::store(const StoreTxn& action) {
   };
   const auto partition = log_of(action.id);
   const auto appended = [&]() -> Appended {
-    if (!partition) return refused(ErrorCode::kUnknownTopicOrPartition, "the topic is gone");
+    if (!partition)
+      return refused(ErrorCode::kUnknownTopicOrPartition, "the topic no longer exists");
     const auto encoded =
         kafka::encode_transaction(action.id, action.value ? &*action.value : nullptr);
     if (!encoded) return refused(ErrorCode::kUnknownServerError, encoded.error().message());
@@ -236,8 +237,8 @@ void TxnService::store(const StoreTxn& action) {
     if (action.ticket != 0) partition->when_on_disk(appended.upto, tell);
     return;
   }
-  broker_.log(
-      fmt::format("transactional id '{}' could not be stored: {}", action.id, appended.message));
+  broker_.log(fmt::format("cannot store the state of transactional id '{}': {}", action.id,
+                          appended.message));
   broker_.workers().run([tell] { tell(false); });
 }
 
