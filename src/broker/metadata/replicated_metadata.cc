@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
 
@@ -6,6 +8,8 @@ namespace spool::broker {
 namespace {
 
 using kafka::ErrorCode;
+
+constexpr std::int64_t kIdsAtOnce = 1000;
 
 /// Replicas of which this node leads all: a local command writes to no other ones. Nothing where
 /// there are too few nodes; the controller says so then.
@@ -70,7 +74,22 @@ class ReplicatedMetadata final : public MetadataStore {
 
   Result<TopicPtr> create_topic(const std::string& name, std::int32_t partitions,
                                 const TopicConfig& config) override {
-    return node_.create_topic(name, partitions, config);
+    cluster::NewTopic request;
+    request.name = name;
+    request.id = Uuid::random();
+    request.now_ms = broker_.store().env().clock.now().value();
+    request.partitions = partitions;
+    for (const auto& [key, value] : config.values())
+      request.configs[key] = value;
+    const auto answer = node_.agree(ControlOp::kCreateTopic, request);
+    if (answer.error == ErrorCode::kTopicAlreadyExists) return fail(Errc::kExists, answer.message);
+    if (answer.error != ErrorCode::kNone)
+      return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
+    TopicPtr topic = broker_.topics().find(name);
+    if (!topic)
+      return fail(Errc::kNotFound,
+                  fmt::format("topic '{}' is not available on this broker yet; retry", name));
+    return topic;
   }
 
   void delete_topics(const TopicDeletions& topics) override {
@@ -85,8 +104,25 @@ class ReplicatedMetadata final : public MetadataStore {
 
   Result<TopicPtr> alter_topic(const std::string& name, const TopicChange& change,
                                const ReplicaAssignment& assignment) override {
-    return node_.alter_topic(name, change, assignment);
+    const TopicPtr topic = broker_.topics().find(name);
+    if (!topic || !topic->info.id)
+      return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
+    // What a directory would refuse, before all of them have to.
+    TRY(broker_.store().alter_topic(name, change, true));
+    cluster::AlterTopic request;
+    request.id = *topic->info.id;
+    for (const std::string& key : change.erase)
+      request.configs[key] = std::nullopt;
+    for (const auto& [key, value] : change.set)
+      request.configs[key] = value;
+    request.partitions = change.partitions.value_or(0);
+    request.assignment = assignment;
+    const auto answer = node_.agree(ControlOp::kAlterTopic, request);
+    if (answer.error != ErrorCode::kNone)
+      return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
+    return broker_.topics().find(name);
   }
+
   AdminStatus alter_broker_configs(NodeId node, const cluster::ConfigUpdates& updates,
                                    bool validate_only) override {
     return status(node_.alter_broker_configs(node, updates, validate_only));
@@ -106,7 +142,20 @@ class ReplicatedMetadata final : public MetadataStore {
     return status(node_.agree(ControlOp::kReassign, ask));
   }
 
-  Result<std::int64_t> next_producer_id() override { return node_.next_producer_id(); }
+  Result<std::int64_t> next_producer_id() override {
+    {
+      const std::lock_guard guard(mutex_);
+      if (next_id_ < end_id_) return next_id_++;
+    }
+    const auto answer = node_.agree(ControlOp::kProducerIds, kIdsAtOnce);
+    if (answer.error != ErrorCode::kNone)
+      return fail(kafka::error_of(answer.error, "cannot allocate a producer id", answer.message));
+    const std::lock_guard guard(mutex_);
+    next_id_ = answer.value;
+    end_id_ = answer.value + kIdsAtOnce;
+    return next_id_++;
+  }
+
   std::optional<NodeId> sole_broker() const override { return std::nullopt; }
   std::shared_ptr<const cluster::Image> image() const override { return node_.image(); }
   std::optional<std::string> default_of(std::string_view config) const override {
@@ -118,6 +167,9 @@ class ReplicatedMetadata final : public MetadataStore {
 
   Broker& broker_;
   ClusterNode& node_;
+  std::mutex mutex_;  ///< guards the block of producer ids
+  std::int64_t next_id_ = 0;
+  std::int64_t end_id_ = 0;
 };
 
 }  // namespace

@@ -18,7 +18,6 @@ using kafka::ErrorCode;
 
 constexpr std::int64_t kAgreeMs = 30'000;
 constexpr std::int64_t kOthersMs = 1000;
-constexpr std::int64_t kIdsAtOnce = 1000;
 constexpr std::int64_t kStopMs = 100;
 constexpr std::int64_t kMeetMs = 10'000;
 constexpr std::int64_t kMeetAgainMs = 500;
@@ -499,62 +498,6 @@ void ClusterNode::tell_when_known(const std::string& request, peer::Channel::Rep
     }
   }
   reply({});
-}
-
-Result<TopicPtr> ClusterNode::create_topic(const std::string& name, std::int32_t partitions,
-                                           const TopicConfig& config) {
-  cluster::NewTopic request;
-  request.name = name;
-  request.id = Uuid::random();
-  request.now_ms = broker_.store().env().clock.now().value();
-  request.partitions = partitions;
-  for (const auto& [key, value] : config.values())
-    request.configs[key] = value;
-  const Answer answer = agree(ControlOp::kCreateTopic, request);
-  if (answer.error == ErrorCode::kTopicAlreadyExists) return fail(Errc::kExists, answer.message);
-  if (answer.error != ErrorCode::kNone)
-    return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
-  TopicPtr topic = broker_.topics().find(name);
-  if (!topic)
-    return fail(Errc::kNotFound,
-                fmt::format("topic '{}' is not available on this broker yet; retry", name));
-  return topic;
-}
-
-Result<TopicPtr> ClusterNode::alter_topic(
-    const std::string& name, const TopicChange& change,
-    const std::vector<std::vector<std::int32_t>>& assignment) {
-  const TopicPtr topic = broker_.topics().find(name);
-  if (!topic || !topic->info.id)
-    return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
-  // What a directory would refuse, before all of them have to.
-  TRY(broker_.store().alter_topic(name, change, true));
-  cluster::AlterTopic request;
-  request.id = *topic->info.id;
-  for (const std::string& key : change.erase)
-    request.configs[key] = std::nullopt;
-  for (const auto& [key, value] : change.set)
-    request.configs[key] = value;
-  request.partitions = change.partitions.value_or(0);
-  request.assignment = assignment;
-  const Answer answer = agree(ControlOp::kAlterTopic, request);
-  if (answer.error != ErrorCode::kNone)
-    return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
-  return broker_.topics().find(name);
-}
-
-Result<std::int64_t> ClusterNode::next_producer_id() {
-  {
-    const std::lock_guard guard(mutex_);
-    if (next_id_ < end_id_) return next_id_++;
-  }
-  const Answer answer = agree(ControlOp::kProducerIds, kIdsAtOnce);
-  if (answer.error != ErrorCode::kNone)
-    return fail(kafka::error_of(answer.error, "cannot allocate a producer id", answer.message));
-  const std::lock_guard guard(mutex_);
-  next_id_ = answer.value;
-  end_id_ = answer.value + kIdsAtOnce;
-  return next_id_++;
 }
 
 // --- who is in sync

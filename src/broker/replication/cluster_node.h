@@ -83,14 +83,6 @@ class ClusterNode : private quorum::StateMachine {
   [[nodiscard]] Answer agree(ControlAsk ask) { return agree_all({std::move(ask)}).front(); }
   /// The same for many at once, which takes hardly longer.
   [[nodiscard]] std::vector<Answer> agree_all(std::vector<ControlAsk> asks);
-  /// As above; gives the topic as it is here then.
-  [[nodiscard]] Result<TopicPtr> create_topic(const std::string& name, std::int32_t partitions,
-                                              const TopicConfig& config);
-  /// As Topics::alter(). `assignment`: of new partitions; may be empty.
-  [[nodiscard]] Result<TopicPtr> alter_topic(
-      const std::string& name, const TopicChange& change,
-      const std::vector<std::vector<std::int32_t>>& assignment = {});
-  [[nodiscard]] Result<std::int64_t> next_producer_id();
   /// Commits validated configs of `node`, or cluster-wide defaults for kNobody. Waits like agree().
   [[nodiscard]] Answer alter_broker_configs(NodeId node, const cluster::ConfigUpdates& updates,
                                             bool validate_only);
@@ -187,8 +179,6 @@ class ClusterNode : private quorum::StateMachine {
   bool due_ = false;
   std::map<NodeId, std::int64_t> gone_;        ///< with the lives that ended
   std::map<NodeId, std::int64_t> left_at_ms_;  ///< for left_lately()
-  std::int64_t next_id_ = 0;
-  std::int64_t end_id_ = 0;
 
   // In the thread that changes roles.
   struct Role {
