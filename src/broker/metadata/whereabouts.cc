@@ -9,16 +9,16 @@ namespace {
 /// A client whose connection to a leader ends asks where the leader is, and is quicker than we are
 /// to agree on another one: it would be told the old one, and ask again after more than a second.
 constexpr std::int64_t kHearMs = 5;
-constexpr std::int64_t kAgreeMs = 1000;
+constexpr std::int64_t kMetadataWaitMs = 1000;
 /// A node that has just begun knows topics, and how many partitions they have, from the time before
 /// it was away. Clients would keep to that for minutes.
 constexpr std::int64_t kCatchUpMs = 5000;
 
 bool may_know_better_soon(const ClusterNode& cluster, std::int64_t waited_ms) {
-  if (cluster.mourns() && waited_ms < kAgreeMs) return true;
+  if (cluster.mourns() && waited_ms < kMetadataWaitMs) return true;
   // Where nobody leads the quorum it can take for ever.
   const bool led = cluster.controller() != cluster::kNobody;
-  return !cluster.up_to_date() && waited_ms < (led ? kCatchUpMs : kAgreeMs);
+  return !cluster.up_to_date() && waited_ms < (led ? kCatchUpMs : kMetadataWaitMs);
 }
 
 void wait_until_agreed(const Context& context, const std::function<void()>& then,

@@ -14,7 +14,7 @@ namespace spool::broker {
 
 using kafka::ErrorCode;
 
-constexpr std::int64_t kTellAgainMs = 10'000;
+constexpr std::int64_t kAppendErrorLogMs = 10'000;
 
 Partition::Partition(const LogEnv& env, PartitionPlace place, const TopicConfig& config,
                      net::Workers& workers, Descriptors& descriptors)
@@ -209,7 +209,7 @@ Appended Partition::place(MutableBytes batch) {
     const ErrorCode code = kafka::error_code_of(done.error());
     // Clients try again and again, and what their users see is a timeout.
     if (const std::int64_t now = steady_ms(); now >= tell_again_ms_) {
-      tell_again_ms_ = now + kTellAgainMs;
+      tell_again_ms_ = now + kAppendErrorLogMs;
       env_.notice(place_.name() + ": cannot append: " + done.error().message());
     }
     return refused(code == ErrorCode::kUnknownServerError ? ErrorCode::kKafkaStorageError : code,
