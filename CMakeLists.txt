@@ -185,7 +185,8 @@ target_link_libraries(spool_remote PUBLIC spool_client
 # backend: the interfaces that commands use, for a directory and for a Kafka cluster.
 file(GLOB_RECURSE SPOOL_BACKEND_SOURCES CONFIGURE_DEPENDS src/backend/*.cc)
 add_library(spool_backend STATIC ${SPOOL_BACKEND_SOURCES})
-target_link_libraries(spool_backend PUBLIC spool_remote PRIVATE spool_flags fmt::fmt Threads::Threads)
+target_link_libraries(spool_backend PUBLIC spool_remote
+  PRIVATE spool_quorum spool_flags fmt::fmt Threads::Threads)
 
 # cluster: what several servers agree on and how one partition is replicated; pure decisions.
 file(GLOB SPOOL_CLUSTER_SOURCES CONFIGURE_DEPENDS src/cluster/*.cc)

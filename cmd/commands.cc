@@ -68,15 +68,14 @@ int run_command(std::string_view name, const Args& args) {
 
   if (name == "consume") return *on_cluster ? run_cluster_consume(args) : run_consume(args);
 
-  if (name == "groups") return *on_cluster ? run_cluster_groups(args) : run_groups(args);
+  if (name == "groups") return run_groups(args);
 
-  if (name == "reset-offsets")
-    return *on_cluster ? run_cluster_reset_offsets(args) : run_reset_offsets(args);
+  if (name == "reset-offsets") return run_reset_offsets(args);
 
   if (name == "replay") return *on_cluster ? run_cluster_replay(args) : run_replay(args);
 
   if (name == "serve") return run_serve(args);
-  return *on_cluster ? run_cluster_topics(args) : run_topics(args);
+  return run_topics(args);
 }
 
 /// `spool -C -t x` and `spool -C x`: the mode says what was meant, not the word behind it.

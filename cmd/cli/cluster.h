@@ -43,9 +43,6 @@ struct ClusterCommon {
 [[nodiscard]] int print_properties();
 
 [[nodiscard]] int run_cluster_consume(const Args& args);
-[[nodiscard]] int run_cluster_topics(const Args& args);
-[[nodiscard]] int run_cluster_groups(const Args& args);
-[[nodiscard]] int run_cluster_reset_offsets(const Args& args);
 [[nodiscard]] int run_cluster_replay(const Args& args);
 
 }  // namespace spool

@@ -7,7 +7,6 @@
 
 #include <fmt/format.h>
 
-#include "cli/complete_cluster.h"
 #include "cli/complete_names.h"
 #include "cli/context.h"
 #include "cli/help.h"
@@ -440,7 +439,7 @@ int run_complete(const std::vector<std::string>& args) {
   const Completion completion = complete(words, current, names);
   const std::string text = format_completion(completion, current, args[0] == "prefix");
   (void)write_all(STDOUT_FILENO, text);  // a shell that does not listen is not told
-  leave_cluster();
+  names.exit_if_connected();
   return status::kOk;
 }
 

@@ -1,75 +1,68 @@
 #include "cli/complete_names.h"
 
-#include <memory>
+#include <csignal>
+#include <sys/time.h>
+#include <unistd.h>
 
-#include "cli/cluster.h"
-#include "cli/complete_cluster.h"
-#include "cli/context.h"
-#include "groups/group_view.h"
+#include "backend/admin.h"
+#include "cli/endpoint.h"
 
 namespace spool {
-
 namespace {
 
-/// Where to look: in one of them, or in neither.
-struct Found {
-  std::optional<Args> cluster;
-  std::unique_ptr<Store> store;
-};
+constexpr int kCompletionMs = 300;
 
-Found find(const NamePlace& place) {
-  std::vector<std::string> args = place.cluster;
-  args.push_back("--quiet");
-  if (place.dir) args.push_back("--dir=" + *place.dir);
-  const auto parsed = parse_options(CommandDef{}, args);
-  if (!parsed) return {};
-  const auto remote = asks_for_cluster("", *parsed);
-  if (!remote) return {};
-  if (*remote) return {*parsed, nullptr};
-  const auto common = read_common(*parsed);
-  if (!common) return {};
-  auto store = Store::open(store_options(*common), common->dir);
-  return {std::nullopt, store ? std::move(*store) : nullptr};
+void set_alarm(int ms) {
+  const itimerval when{{0, 0}, {ms / 1000, ms % 1000 * 1000}};
+  (void)::setitimer(ITIMER_REAL, &when, nullptr);
 }
 
 }  // namespace
 
+template <class Query>
+auto StoredNames::look_up(const NamePlace& place, const Query& query) {
+  const auto run = [&]() -> std::invoke_result_t<Query, Admin&> {
+    std::vector<std::string> words = place.cluster;
+    words.push_back("--quiet");
+    if (place.dir) words.push_back("--dir=" + *place.dir);
+    TRY_ASSIGN(const Args args, parse_options(CommandDef{}, words));
+    TRY_ASSIGN(const Endpoint endpoint, read_endpoint("", args));
+    if (endpoint.cluster) {
+      used_network_ = true;
+      (void)std::signal(SIGALRM, [](int) { ::_exit(0); });
+      set_alarm(kCompletionMs);
+    }
+    TRY_ASSIGN(auto backend, endpoint.open(Intent::kRead));
+    TRY_ASSIGN(const auto admin, backends_.emplace_back(std::move(backend))->admin());
+    return query(*admin);
+  };
+  auto found = run();
+  if (used_network_) set_alarm(0);
+  return found ? std::move(*found) : typename decltype(found)::value_type();
+}
+
 std::vector<std::string> StoredNames::topics(const NamePlace& place) {
   std::vector<std::string> out;
-  const Found found = find(place);
-  if (found.cluster) return cluster_topics(*found.cluster);
-  if (found.store == nullptr) return out;
-  auto topics = found.store->list_topics();
-  if (!topics) return out;
-  for (TopicInfo& t : *topics)
-    out.push_back(std::move(t.name));
+  for (const TopicInfo& topic : look_up(place, [](Admin& admin) { return admin.list_topics(); }))
+    out.push_back(topic.name);
   return out;
 }
 
 std::vector<std::int32_t> StoredNames::partitions(const NamePlace& place,
                                                   const std::string& topic) {
+  const TopicInfo info = look_up(place, [&](Admin& admin) { return admin.find_topic(topic); });
   std::vector<std::int32_t> out;
-  const Found found = find(place);
-  if (found.cluster) return cluster_partitions(*found.cluster, topic);
-  if (found.store == nullptr) return out;
-  const auto info = found.store->find_topic(topic);
-  if (!info) return out;
-  for (const PartitionId p : info->partitions)
+  for (const PartitionId p : info.partitions)
     out.push_back(p.value());
   return out;
 }
 
 std::vector<std::string> StoredNames::groups(const NamePlace& place) {
-  std::vector<std::string> out;
-  const Found found = find(place);
-  if (found.cluster) return cluster_groups(*found.cluster);
-  if (found.store == nullptr) return out;
-  OffsetStore offsets(*found.store);
-  const auto groups = view_groups(*found.store, offsets);
-  if (!groups) return out;
-  for (const auto& [name, group] : *groups)
-    out.push_back(name);
-  return out;
+  return look_up(place, [](Admin& admin) { return admin.list_groups(true); });
+}
+
+void StoredNames::exit_if_connected() const {
+  if (used_network_) ::_exit(0);
 }
 
 }  // namespace spool

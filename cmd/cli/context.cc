@@ -14,13 +14,13 @@
 #include <climits>
 #include <fmt/format.h>
 
+#include "backend/store_rules.h"
 #include "base/clock.h"
 #include "cli/crew.h"
 #include "cli/progress.h"
 #include "cli/upkeep_process.h"
 #include "cli/values.h"
 #include "format/output.h"
-#include "group/offset_store.h"
 #include "io/posix_fs.h"
 
 namespace spool {
@@ -174,7 +174,7 @@ void show_checking(const std::string& partition, std::int64_t done, std::int64_t
 
 Store::Options store_options(const Common& common) {
   static SystemClock clock;
-  Store::Options options{log_dir_fs(), clock, {}, {}, false};
+  Store::Options options = base_store_options(log_dir_fs(), clock);
   options.notice = [quiet = common.quiet](const std::string& text) {
     if (!quiet) say(text);
   };
@@ -186,9 +186,6 @@ Store::Options store_options(const Common& common) {
   options.helpers = &crew;
   if (!common.quiet) options.checking = show_checking;
   options.compact_later = compact_in_background;
-  options.on_deleted = [](Store& store, const std::string& topic) {
-    return OffsetStore(store).remove_topic(topic);
-  };
   return options;
 }
 

@@ -1,83 +1,83 @@
 #include "groups/group_change.h"
 
 #include <algorithm>
-#include <set>
 
 #include <fmt/format.h>
 
 #include "cli/context.h"
 
 namespace spool {
-
-int delete_groups(GroupBook& book, const std::vector<std::string>& names) {
-  int result = status::kOk;
-  for (const std::string& name : names) {
-    const auto done = without_members(book, name, {}, false, [&]() -> Result<void> {
-      TRY_ASSIGN(const auto group, book.offsets().group(name));
-      if (!group) return fail(Errc::kNotFound, fmt::format("group '{}' does not exist", name));
-      return book.remove(name);
-    });
-    if (done) continue;
-    const int failed = report_error(done.error());
-    // One of several: the others are still deleted.
-    result = names.size() == 1 ? failed : status::kFailure;
-  }
-  return result;
-}
-
 namespace {
 
-Result<decltype(GroupRecord::offsets)> chosen_offsets(GroupBook& book, const std::string& name,
-                                                      const std::vector<TopicChoice>& topics) {
-  TRY_ASSIGN(auto group, committed_by(book.offsets(), name));
-  if (!group) return fail(Errc::kNotFound, fmt::format("group '{}' does not exist", name));
-  TRY(keep_chosen(name, topics, group->offsets));
+/// Errc::kNotFound for a choice that matches none of the group's offsets.
+Result<std::map<TopicPartition, OffsetValue>> chosen_offsets(
+    Admin& admin, const std::string& name, const std::vector<TopicChoice>& topics) {
+  TRY_ASSIGN(auto group, admin.fetch_offsets(name));
+  if (!group || !has_begun(*group)) return fail(unknown_group(name));
+  for (const TopicChoice& one : topics)
+    if (std::ranges::none_of(group->offsets,
+                             [&](const auto& o) { return is_chosen({one}, o.first); }))
+      return fail(Errc::kNotFound,
+                  fmt::format("group '{}' has no offset of {}topic '{}'", name,
+                              one.partitions ? "these partitions of " : "", one.topic));
+  std::erase_if(group->offsets, [&](const auto& o) { return !is_chosen(topics, o.first); });
   return std::move(group->offsets);
 }
 
 }  // namespace
 
-int delete_offsets(GroupBook& book, const std::string& name,
-                   const std::vector<TopicChoice>& topics) {
-  const auto done = without_members(book, name, topics, false, [&]() -> Result<void> {
-    TRY_ASSIGN(const auto offsets, chosen_offsets(book, name, topics));
-    std::vector<OffsetChange> changes;
-    for (const auto& [at, value] : offsets)
-      changes.push_back({at, std::nullopt, ""});
-    return book.change(name, changes);
-  });
-  return done ? status::kOk : report_error(done.error());
+int delete_groups(Admin& admin, const std::vector<std::string>& names) {
+  const auto delete_one = [&](const std::string& name) -> Result<void> {
+    TRY_ASSIGN(const auto lock, admin.lock_idle_group(name));
+    return admin.delete_group(name);
+  };
+  int result = status::kOk;
+  for (const std::string& name : names)
+    if (const auto done = delete_one(name); !done) result = report_error(done.error());
+  return of_several(result, names.size());
 }
 
-int export_group(GroupBook& book, const std::string& name, const std::vector<TopicChoice>& topics) {
-  const auto offsets = chosen_offsets(book, name, topics);
-  if (!offsets) return report_error(offsets.error());
+Result<int> delete_offsets(Admin& admin, const std::string& name,
+                           const std::vector<TopicChoice>& topics) {
+  std::set<std::string> topic_names;
+  for (const TopicChoice& choice : topics)
+    topic_names.insert(choice.topic);
+  TRY_ASSIGN(const auto lock, admin.lock_idle_group(name, topic_names));
+  TRY_ASSIGN(const auto offsets, chosen_offsets(admin, name, topics));
+  OffsetUpdate update;
+  for (const auto& [at, value] : offsets)
+    update.changes.push_back({at, std::nullopt, ""});
+  TRY(admin.alter_offsets(name, update));
+  return status::kOk;
+}
+
+Result<int> export_group(Admin& admin, const std::string& name,
+                         const std::vector<TopicChoice>& topics) {
+  TRY_ASSIGN(const auto offsets, chosen_offsets(admin, name, topics));
   std::string out;
-  for (const auto& [at, value] : *offsets)
+  for (const auto& [at, value] : offsets)
     out += fmt::format("{},{},{}\n", at.topic, at.partition.value(), value.offset.value());
   return print_out(out);
 }
 
-int copy_group(GroupBook& book, const std::string& from, const std::string& to,
-               const std::vector<TopicChoice>& topics) {
-  if (from == to) {
-    say(fmt::format("group '{}' cannot be copied to itself", from));
-    return status::kUsage;
+Result<int> copy_group(Admin& admin, const std::string& from, const std::string& to,
+                       const std::vector<TopicChoice>& topics) {
+  if (from == to)
+    return report_error(
+        {Errc::kUsage, 0, fmt::format("group '{}' cannot be copied to itself", from)});
+  TRY_ASSIGN(const auto lock, admin.lock_idle_group(to));
+  OffsetUpdate update;
+  // Listed first, so that a topic that is recreated after its offsets were read is noticed.
+  TRY_ASSIGN(update.topics, admin.list_topics());
+  TRY_ASSIGN(const auto offsets, chosen_offsets(admin, from, topics));
+  std::set<std::string> copied;
+  for (const auto& [at, value] : offsets) {
+    update.changes.push_back({at, value.offset, value.metadata});
+    copied.insert(at.topic);
   }
-  const auto done = without_members(book, to, {}, false, [&]() -> Result<void> {
-    // Before the offsets are read: those of a topic that is gone then may be copied as they are.
-    TRY_ASSIGN(auto there, book.store().list_topics());
-    TRY_ASSIGN(const auto offsets, chosen_offsets(book, from, topics));
-    std::vector<OffsetChange> changes;
-    std::set<std::string> copied;
-    for (const auto& [at, value] : offsets) {
-      changes.push_back({at, value.offset, value.metadata});
-      copied.insert(at.topic);
-    }
-    std::erase_if(there, [&](const TopicInfo& topic) { return !copied.contains(topic.name); });
-    return book.change(to, changes, topics_stay(book.store(), there));
-  });
-  return done ? status::kOk : report_error(done.error());
+  std::erase_if(update.topics, [&](const TopicInfo& t) { return !copied.contains(t.name); });
+  TRY(admin.alter_offsets(to, update));
+  return status::kOk;
 }
 
 }  // namespace spool

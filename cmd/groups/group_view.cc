@@ -2,12 +2,11 @@
 
 #include <algorithm>
 #include <set>
-#include <tuple>
 
 #include <fmt/format.h>
 
+#include "cli/context.h"
 #include "cli/values.h"
-#include "log/lookup.h"
 
 namespace spool {
 
@@ -34,103 +33,56 @@ bool is_chosen(const std::vector<TopicChoice>& choices, const TopicPartition& at
   });
 }
 
-std::size_t GroupView::member_count() const {
-  std::set<std::tuple<std::int32_t, std::int64_t, std::string>> processes;
-  for (const LiveMember& m : members)
-    processes.emplace(m.record.pid, m.record.start_ticks, m.member_id);
-  return processes.size();
-}
-
 std::string member_name(const LiveMember& member) {
   if (!member.member_id.empty()) return member.member_id;
   if (member.record.pid == 0) return "unknown";
   return fmt::format("{}-{}", member.record.client_id, member.record.pid);
 }
 
-std::string member_names(const std::vector<LiveMember>& members) {
-  std::set<std::string> names;
-  for (const LiveMember& m : members)
-    names.insert(!m.member_id.empty() ? fmt::format("{} at {}", m.record.client_id, m.record.host)
-                 : m.record.pid == 0  ? "one that just joins"
-                                      : fmt::format("process {}", m.record.pid));
-  std::string out;
-  for (const std::string& name : names)
-    out += (out.empty() ? "" : ", ") + name;
-  return out;
-}
-
-namespace {
-
-bool has_begun(const GroupRecord& record) {
-  return !record.offsets.empty() || record.consumer_epoch;
-}
-
-}  // namespace
-
-Result<std::optional<GroupRecord>> committed_by(OffsetStore& offsets, const std::string& name) {
-  TRY_ASSIGN(auto record, offsets.group(name));
-  if (record && !has_begun(*record)) record.reset();
-  return record;
-}
-
-Result<std::map<std::string, GroupView>> view_groups(Store& store, OffsetStore& offsets) {
-  std::map<std::string, GroupView> out;
-  TRY_ASSIGN(auto records, offsets.groups());
-  for (auto& [name, record] : records)
-    out[name] = {name, std::move(record), {}, {}};
-  TRY_ASSIGN(auto members, live_members(store.env(), std::nullopt, {}));
-  for (LiveMember& m : members) {
-    GroupView& group = out[m.record.group];
-    group.name = m.record.group;
-    group.members.push_back(std::move(m));
-  }
-  std::erase_if(out, [](const auto& entry) {
-    return entry.second.members.empty() && !has_begun(entry.second.record);
-  });
-  return out;
-}
-
-Result<std::optional<GroupView>> view_group(Store& store, OffsetStore& offsets,
-                                            const std::string& name) {
-  TRY_ASSIGN(auto record, offsets.group(name));
-  std::vector<std::string> topics;
-  if (record)
-    for (const auto& [at, value] : record->offsets)
-      if (topics.empty() || topics.back() != at.topic) topics.push_back(at.topic);
-  TRY_ASSIGN(auto members, live_members(store.env(), name, topics));
-  if ((!record || !has_begun(*record)) && members.empty()) return std::optional<GroupView>();
-  return std::optional(
-      GroupView{name, record ? std::move(*record) : GroupRecord{}, std::move(members), {}});
-}
-
 Result<const TopicInfo*> LogEnds::topic(const std::string& name) {
-  const auto [at, fresh] = topics_.try_emplace(name);
-  if (fresh) {
-    auto found = store_->find_topic(name);
-    if (!found && found.error().code != Errc::kNotFound) return fail(found.error());
-    if (found) at->second = std::move(*found);
+  if (!topics_.contains(name)) topics_.emplace(name, admin_.find_topic(name));
+  const auto& found = topics_.at(name);
+  if (!found && found.error().code != Errc::kNotFound) return fail(found.error());
+  return found ? &*found : nullptr;
+}
+
+Result<std::optional<LogRange>> LogEnds::of(const TopicPartition& at) {
+  TRY_ASSIGN(const TopicInfo* const info, topic(at.topic));
+  if (info == nullptr) return std::nullopt;
+  if (!ranges_.contains(at.topic)) {
+    auto partitions = info->partitions;
+    std::erase_if(partitions, [&](PartitionId p) { return !is_chosen(choices_, {at.topic, p}); });
+    ranges_.emplace(at.topic, admin_.log_ranges(*info, partitions));
   }
-  return at->second ? &*at->second : nullptr;
+  const auto& logs = ranges_.at(at.topic);
+  if (!logs) return fail(logs.error());
+  if (!logs->contains(at.partition)) return std::nullopt;
+  TRY_ASSIGN(const LogRange log, logs->at(at.partition));
+  return std::optional(log);
 }
 
-Result<std::optional<LogEnds::Ends>> LogEnds::of(const TopicPartition& at) {
-  const auto [known, fresh] = ends_.try_emplace(at);
-  if (!fresh) return known->second;
-  TRY_ASSIGN(const TopicInfo* const info, topic(at.topic));
-  if (info == nullptr ||
-      !std::binary_search(info->partitions.begin(), info->partitions.end(), at.partition))
-    return known->second;
-  const PartitionPlace place = store_->place(*info, at.partition);
-  TRY_ASSIGN(const PartitionView view, view_partition(store_->env(), place));
-  known->second = Ends{view.log_start, view.log_end};
-  return known->second;
+Result<bool> LagProbe::has_records(LogEnds& ends, const OffsetRow& row) {
+  const LogRange range{*row.log_end - *row.lag, *row.log_end};
+  auto& [probed, answer] = known_[row.at];
+  if (probed.start == range.start && probed.end == range.end) return answer;
+  if (forbidden_.contains(row.at.topic)) return true;
+  TRY_ASSIGN(const TopicInfo* const topic, ends.topic(row.at.topic));
+  TRY_ASSIGN(answer, admin_.has_records(*topic, row.at.partition, range));
+  probed = range;
+  return answer;
 }
 
-Result<Offset> LogEnds::at_time(const TopicPartition& at, TimestampMs time) {
-  TRY_ASSIGN(const TopicInfo* const info, topic(at.topic));
-  const PartitionPlace place = store_->place(*info, at.partition);
-  TRY_ASSIGN(const PartitionView view, view_partition(store_->env(), place));
-  return offset_for_time(store_->env(), place, view, time);
+bool LagProbe::exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::int64_t limit) {
+  for (const OffsetRow& row : rows) {
+    if (row.lag.value_or(0) == 0) continue;
+    const auto unread = has_records(ends, row);
+    if (!unread && unread.error().code == Errc::kDenied) forbidden_.insert(row.at.topic);
+    if (!unread && !std::exchange(quiet_, true))
+      say("transaction markers count as lag: " + unread.error().message());
+    if (unread.value_or(true)) limit -= *row.lag;
+    if (limit < 0) return true;
+  }
+  return false;
 }
 
 Result<std::vector<OffsetRow>> offset_rows(LogEnds& ends, const GroupView& group,
@@ -151,7 +103,9 @@ Result<std::vector<OffsetRow>> offset_rows(LogEnds& ends, const GroupView& group
     topics.insert(c.topic);
   // What the group has not begun to read it is behind of, too.
   for (const std::string& name : topics) {
-    TRY_ASSIGN(const TopicInfo* const topic, ends.topic(name));
+    const auto found = ends.topic(name);
+    if (!found && found.error().code == Errc::kDenied) continue;
+    TRY_ASSIGN(const TopicInfo* const topic, found);
     if (topic == nullptr) continue;
     for (const PartitionId p : topic->partitions) {
       const TopicPartition at{name, p};
@@ -166,9 +120,10 @@ Result<std::vector<OffsetRow>> offset_rows(LogEnds& ends, const GroupView& group
     if (!is_chosen(choices, at)) continue;
     row.at = at;
     const auto found = ends.of(at);
-    if (!found && found.error().code != Errc::kUnreachable) return fail(found.error());
+    if (!found && found.error().code != Errc::kUnreachable && found.error().code != Errc::kDenied)
+      return fail(found.error());
     if (!found) {
-      row.unknown = found.error();  // the topic was found: it is this partition alone
+      row.unknown = found.error();
     } else if (const auto& log = *found) {
       row.log_start = log->start;
       row.log_end = log->end;

@@ -7,9 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "group/membership.h"
-#include "group/offset_store.h"
-#include "store/store.h"
+#include "backend/admin.h"
 
 namespace spool {
 
@@ -34,62 +32,25 @@ struct OffsetRow {
   const LiveMember* member = nullptr;
 };
 
-struct GroupView {
-  std::string name;
-  GroupRecord record;
-  std::vector<LiveMember> members;  ///< one for each topic that a process reads
-  std::string told_state = {};      ///< what a server says, where it has members of the group
-  [[nodiscard]] std::size_t member_count() const;
-  /// Kafka's names: Stable with members, Empty without.
-  [[nodiscard]] std::string state() const {
-    if (members.empty()) return "Empty";
-    return told_state.empty() ? "Stable" : told_state;
-  }
-};
-
 /// "CLIENT-PID", and of those that came over the network what the group calls them.
 [[nodiscard]] std::string member_name(const LiveMember& member);
-/// "process 123, process 124, CLIENT at HOST", each once.
-[[nodiscard]] std::string member_names(const std::vector<LiveMember>& members);
 
-/// What a group has committed; nullopt where that is nothing, for a group begins with its first
-/// commit. A server leaves a record of each that ever had a member.
-[[nodiscard]] Result<std::optional<GroupRecord>> committed_by(OffsetStore& offsets,
-                                                              const std::string& name);
-
-/// All groups that have an offset or a member here, by name. For commands GroupBook knows those of
-/// a server too.
-[[nodiscard]] Result<std::map<std::string, GroupView>> view_groups(Store& store,
-                                                                   OffsetStore& offsets);
-/// One; nullopt when there is none of this name.
-[[nodiscard]] Result<std::optional<GroupView>> view_group(Store& store, OffsetStore& offsets,
-                                                          const std::string& name);
-
-/// Ends of partitions, each looked at once.
+/// Caches topics and their log ranges, so that one report uses consistent values.
 class LogEnds {
  public:
-  explicit LogEnds(Store& store) : store_(&store) {}
-  virtual ~LogEnds() = default;
-  LogEnds(const LogEnds&) = delete;
-  LogEnds& operator=(const LogEnds&) = delete;
-  struct Ends {
-    Offset start;
-    Offset end;
-  };
-  /// nullopt when the topic or partition is not there.
-  [[nodiscard]] virtual Result<std::optional<Ends>> of(const TopicPartition& at);
-  /// nullptr when it is not there.
-  [[nodiscard]] virtual Result<const TopicInfo*> topic(const std::string& name);
-  /// The first record at or after a time, else the end. Only for a partition that is there.
-  [[nodiscard]] virtual Result<Offset> at_time(const TopicPartition& at, TimestampMs time);
-
- protected:
-  LogEnds() = default;  ///< for those that look elsewhere, and override all of the above
+  /// Only the chosen partitions are looked up.
+  explicit LogEnds(Admin& admin, std::vector<TopicChoice> choices = {})
+      : admin_(admin), choices_(std::move(choices)) {}
+  /// nullopt if the topic or partition does not exist.
+  [[nodiscard]] Result<std::optional<LogRange>> of(const TopicPartition& at);
+  /// nullptr if it does not exist.
+  [[nodiscard]] Result<const TopicInfo*> topic(const std::string& name);
 
  private:
-  Store* const store_ = nullptr;
-  std::map<std::string, std::optional<TopicInfo>> topics_;
-  std::map<TopicPartition, std::optional<Ends>> ends_;
+  Admin& admin_;
+  const std::vector<TopicChoice> choices_;
+  std::map<std::string, Result<TopicInfo>> topics_;
+  std::map<std::string, Result<PerPartition<LogRange>>> ranges_;
 };
 
 /// The partitions that a group has an offset of, reads, or has not begun to read although they hold
@@ -97,15 +58,21 @@ class LogEnds {
 [[nodiscard]] Result<std::vector<OffsetRow>> offset_rows(LogEnds& ends, const GroupView& group,
                                                          const std::vector<TopicChoice>& choices);
 
-/// Where `groups list` and `describe` look.
-class GroupSource {
+/// Tells lag that a consumer can reduce from lag that is only transaction markers and aborted
+/// records. That takes a read, so answers are kept while the offsets stay the same.
+class LagProbe {
  public:
-  virtual ~GroupSource() = default;
-  /// All groups that have an offset, a group record or a member, by name.
-  [[nodiscard]] virtual Result<std::map<std::string, GroupView>> view_all() = 0;
-  /// One; nullopt when there is none of this name.
-  [[nodiscard]] virtual Result<std::optional<GroupView>> view(const std::string& name) = 0;
-  [[nodiscard]] virtual std::unique_ptr<LogEnds> ends() = 0;
+  LagProbe(Admin& admin, bool quiet) : admin_(admin), quiet_(quiet) {}
+  /// Whether the partitions that have a record left to read lag by more than `limit` in total.
+  [[nodiscard]] bool exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::int64_t limit);
+
+ private:
+  [[nodiscard]] Result<bool> has_records(LogEnds& ends, const OffsetRow& row);
+
+  Admin& admin_;
+  bool quiet_;
+  std::map<TopicPartition, std::pair<LogRange, bool>> known_;
+  std::set<std::string> forbidden_;
 };
 
 }  // namespace spool

@@ -1,4 +1,4 @@
-#include "groups/groups.h"
+/// `spool groups`: its options, and the actions list and describe.
 
 #include <algorithm>
 #include <array>
@@ -9,14 +9,13 @@
 
 #include <fmt/format.h>
 
-#include "cli/context.h"
+#include "cli/endpoint.h"
 #include "cli/hints.h"
 #include "commands.h"
 #include "format/pattern.h"
 #include "format/table.h"
 #include "groups/group_change.h"
 #include "produce/produce_options.h"
-#include "store/log_dir.h"
 
 namespace spool {
 
@@ -27,8 +26,13 @@ constexpr std::array<std::string_view, 6> kActions{"list",           "describe",
 constexpr std::int64_t kWatchSecondsMax = 86400;
 constexpr int kCatchUpMs = 100;
 
-/// The action, its options and its words.
-}  // namespace
+struct GroupsCommand {
+  std::string action;
+  std::vector<std::string> names;
+  std::vector<TopicChoice> topics;
+  std::optional<std::int64_t> max_lag;
+  std::optional<std::int64_t> watch_ms;
+};
 
 Result<GroupsCommand> read_groups_command(const Args& args) {
   GroupsCommand out;
@@ -76,8 +80,6 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   return out;
 }
 
-namespace {
-
 /// Names of columns: KAFKA'S for people, with underscores for programs.
 Table make_table(TableFormat format, const std::vector<std::string>& columns) {
   Table out{columns, {}};
@@ -101,36 +103,46 @@ Cell cell(const std::optional<T>& value) {
   }
 }
 
-/// The groups that the words choose; names that are not there go to `absent`.
-Result<std::vector<GroupView>> choose(GroupSource& source, const Args& args,
-                                      const std::vector<std::string>& names,
-                                      std::vector<std::string>& absent) {
+/// Matches every group if there are no patterns.
+Result<Admin::GroupFilter> group_filter(const std::vector<std::string>& patterns) {
+  const auto all = std::make_shared<std::vector<Regex>>();
+  for (const std::string& pattern : patterns) {
+    TRY_ASSIGN(Regex regex, Regex::compile_whole(pattern, "--regex"));
+    all->push_back(std::move(regex));
+  }
+  return [all](const std::string& name) {
+    return all->empty() ||
+           std::ranges::any_of(*all, [&](const Regex& r) { return r.matches(name); });
+  };
+}
+
+/// The groups that the words choose. Missing and forbidden ones go to `failed`.
+Result<std::vector<GroupView>> choose_groups(Admin& admin, const Args& args,
+                                             const std::vector<std::string>& names,
+                                             std::map<std::string, Error>& failed) {
   std::vector<GroupView> out;
   if (!args.has("regex") && !names.empty()) {
     for (const std::string& name : names) {
-      TRY_ASSIGN(auto group, source.view(name));
-      if (group) {
-        out.push_back(std::move(*group));
+      auto group = admin.describe_group(name);
+      if (!group && group.error().code != Errc::kDenied) return fail(group.error());
+      if (group && *group) {
+        out.push_back(std::move(**group));
       } else {
-        absent.push_back(name);
+        failed.emplace(name, group ? unknown_group(name) : group.error());
       }
     }
     return out;
   }
-  TRY_ASSIGN(auto all, source.view_all());
-  std::vector<std::string> chosen;
-  for (const std::string& pattern : names) {
-    TRY_ASSIGN(const Regex regex, Regex::compile_whole(pattern, "--regex"));
-    for (const auto& [name, group] : all)
-      if (regex.matches(name)) chosen.push_back(name);
+  TRY_ASSIGN(const auto wanted, group_filter(names));
+  TRY_ASSIGN(auto all, admin.describe_groups(wanted));
+  for (auto& [name, group] : all) {
+    if (!group) failed.emplace(name, group.error());
+    if (group) out.push_back(std::move(*group));
   }
-  for (auto& [name, group] : all)
-    if (names.empty() || std::find(chosen.begin(), chosen.end(), name) != chosen.end())
-      out.push_back(std::move(group));
   return out;
 }
 
-std::string format_states(const std::vector<GroupView>& groups, TableFormat format) {
+Table states_table(const std::vector<GroupView>& groups, TableFormat format) {
   Table table = make_table(format, {"GROUP", "STATE", "#MEMBERS", "GENERATION", "#TOPICS"});
   if (format != TableFormat::kText)
     table.columns = {"group", "state", "members", "generation", "topics"};
@@ -140,11 +152,11 @@ std::string format_states(const std::vector<GroupView>& groups, TableFormat form
       topics.insert(at.topic);
     for (const LiveMember& m : g.members)
       if (!m.record.topic.empty()) topics.insert(m.record.topic);
-    table.rows.push_back({g.name, g.state(), static_cast<std::int64_t>(g.member_count()),
+    table.rows.push_back({g.name, g.state(), cell(g.member_count()),
                           std::int64_t{g.record.generation()},
                           static_cast<std::int64_t>(topics.size())});
   }
-  return format_table(table, format);
+  return table;
 }
 
 std::string format_members(const std::vector<GroupView>& groups,
@@ -270,9 +282,9 @@ class OffsetsPage {
 /// What one look shows, and whether any group is further behind than `max_lag`.
 struct Look {
   std::string text;
-  std::int64_t lag = 0;        ///< the greatest of a group
+  std::int64_t lag = 0;        ///< the greatest of a group that exceeds the limit
   std::string group;           ///< which has it
-  int missing = status::kOk;   ///< the status for groups that are not there
+  std::vector<Error> failed;   ///< missing and forbidden groups
   std::vector<Error> unknown;  ///< partitions whose end nobody knows now
   std::size_t partitions = 0;  ///< of which offsets are shown
   Watched watched;
@@ -301,43 +313,53 @@ Result<void> check_choices(LogEnds& ends, const std::vector<GroupView>& groups,
   return {};
 }
 
-Result<Look> look(GroupSource& source, const Args& args, const GroupsCommand& command,
+Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsCommand& command,
                   const Watched* before) {
   const TableFormat format = table_format(args.value("format").value_or("text"));
   Look out;
-  std::vector<std::string> absent;
-  TRY_ASSIGN(const std::vector<GroupView> groups, choose(source, args, command.names, absent));
-  // A group that has just been started may need a moment to be one.
-  if (!absent.empty() && args.has("until-caught-up")) {
+  std::map<std::string, Error> failed;
+  TRY_ASSIGN(const auto groups, choose_groups(admin, args, command.names, failed));
+  const bool waits = args.has("until-caught-up");
+  // A group that has just been started may not exist yet.
+  if (waits &&
+      std::ranges::any_of(failed, [](const auto& f) { return f.second.code == Errc::kNotFound; })) {
     out.lag = 1;
     return out;
   }
-  for (const std::string& name : absent)
-    out.missing = of_several(
-        report_error({Errc::kNotFound, 0, fmt::format("group '{}' does not exist", name)}),
-        command.names.size());
-  if (groups.empty() && !absent.empty()) return out;
+  for (const auto& [name, error] : failed)
+    out.failed.push_back(error);
+  if (groups.empty() && !failed.empty()) return out;
   out.watched.at_ms = steady_ms();
-  const std::unique_ptr<LogEnds> found = source.ends();
-  LogEnds& ends = *found;
+  const bool shows_offsets = !args.has("members") && !args.has("state");
+  const bool checks_lag = waits || command.max_lag;
+  const std::int64_t limit = command.max_lag.value_or(0);
+  LogEnds ends(admin, command.topics);
   TRY(check_choices(ends, groups, command.topics));
   OffsetsPage page(format, command.watch_ms.has_value());
   for (const GroupView& g : groups) {
+    if (!g.member_count() && args.has("members") && !args.has("quiet") && before == nullptr &&
+        !waits)
+      say(
+          fmt::format("group '{}' is {}, but its members are not shown: this librdkafka cannot "
+                      "describe its group protocol",
+                      g.name, g.state()));
+    if (!shows_offsets && !checks_lag) continue;
     TRY_ASSIGN(const auto rows, offset_rows(ends, g, command.topics));
     std::int64_t lag = 0;
     for (const OffsetRow& row : rows) {
       lag += row.lag.value_or(0);
       if (row.committed) out.watched.committed[{g.name, row.at}] = *row.committed;
-      if (row.unknown && !args.has("members") && !args.has("state"))
-        out.unknown.push_back(*row.unknown);
+      if (row.unknown) out.unknown.push_back(*row.unknown);
     }
     out.partitions += rows.size();
-    if (lag > out.lag || out.group.empty()) out.group = g.name;
-    out.lag = std::max(out.lag, lag);
+    if (checks_lag && lag > std::max(limit, out.lag) && probe.exceeds(ends, rows, limit)) {
+      out.group = g.name;
+      out.lag = lag;
+    }
     page.add(g.name, rows, before, out.watched.at_ms);
   }
   out.text = args.has("members") ? format_members(groups, command.topics, format)
-             : args.has("state") ? format_states(groups, format)
+             : args.has("state") ? format_table(states_table(groups, format), format)
                                  : page.text();
   return out;
 }
@@ -349,22 +371,17 @@ bool pause_for(std::int64_t ms) {
   return pending_signal() == 0;
 }
 
-}  // namespace
-
-int describe_groups(GroupSource& source, const Args& args, const GroupsCommand& command,
-                    const Common& common) {
+Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand& command,
+                            const Common& common) {
   const bool waits = args.has("until-caught-up");
   if (command.watch_ms || waits) install_signals();
   const std::int64_t begin = steady_ms();
   std::optional<Watched> before;
+  LagProbe probe(admin, common.quiet);
   for (;;) {
-    auto seen = look(source, args, command, before ? &*before : nullptr);
-    if (!seen) {
-      if (pending_signal() != 0 && seen.error().code == Errc::kCancelled) die_of(pending_signal());
-      return seen.error().code == Errc::kUsage ? usage_error("groups", seen.error())
-                                               : report_error(seen.error());
-    }
-    if (waits && (seen->lag > 0 || !seen->unknown.empty())) {
+    TRY_ASSIGN(Look seen, look(admin, probe, args, command, before ? &*before : nullptr));
+    const auto denied = [](const Error& error) { return error.code == Errc::kDenied; };
+    if (waits && (seen.lag > 0 || !std::ranges::all_of(seen.unknown, denied))) {
       if (common.timeout_ms && steady_ms() - begin >= *common.timeout_ms) {
         say(fmt::format("not caught up after {} ms", *common.timeout_ms));
         return status::kTimeout;
@@ -372,88 +389,70 @@ int describe_groups(GroupSource& source, const Args& args, const GroupsCommand& 
       if (!pause_for(kCatchUpMs)) die_of(pending_signal());
       continue;
     }
-    const int printed = print_out((before ? "\n" : "") + seen->text);
+    const int printed = print_out((before ? "\n" : "") + seen.text);
     if (printed != status::kOk) return printed;
-    for (const Error& error : seen->unknown)
-      seen->missing = of_several(report_error(error), seen->partitions);
-    if (command.max_lag && seen->lag > *command.max_lag) {
-      say(fmt::format("group '{}' is {} records behind, more than {}", seen->group, seen->lag,
+    int result = status::kOk;
+    for (const Error& error : seen.failed)
+      result = of_several(report_error(error), command.names.size());
+    for (const Error& error : seen.unknown)
+      result = of_several(report_error(error), seen.partitions);
+    if (command.max_lag && seen.lag > *command.max_lag) {
+      say(fmt::format("group '{}' is {} records behind, more than {}", seen.group, seen.lag,
                       *command.max_lag));
       return status::kFailure;
     }
-    if (!command.watch_ms || (seen->missing != status::kOk && seen->unknown.empty()))
-      return seen->missing;
-    before = std::move(seen->watched);
+    if (!command.watch_ms || (!seen.failed.empty() && !command.names.empty() && !args.has("regex")))
+      return result;
+    before = std::move(seen.watched);
     if (!pause_for(*command.watch_ms)) die_of(pending_signal());
   }
 }
 
-int list_groups(GroupSource& source, const Args& args, const GroupsCommand& command) {
+Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& command) {
   const TableFormat format = table_format(args.value("format").value_or("text"));
-  std::vector<std::string> absent;  // not with a pattern
-  const auto groups = choose(source, args, command.names, absent);
-  if (!groups)
-    return groups.error().code == Errc::kUsage ? usage_error("groups", groups.error())
-                                               : report_error(groups.error());
-  if (args.has("state") || format != TableFormat::kText)
-    return print_out(format_states(*groups, format));
-  std::string out;
-  for (const GroupView& g : *groups)
-    out += g.name + '\n';
-  return print_out(out);
+  if (!args.has("state") && format == TableFormat::kText) {
+    TRY_ASSIGN(const auto wanted, group_filter(command.names));
+    TRY_ASSIGN(const auto names, admin.list_groups(false));
+    std::string out;
+    for (const std::string& name : names)
+      if (wanted(name)) out += name + '\n';
+    return print_out(out);
+  }
+  std::map<std::string, Error> forbidden;
+  TRY_ASSIGN(const auto groups, choose_groups(admin, args, command.names, forbidden));
+  Table table = states_table(groups, format);
+  for (const auto& [name, error] : forbidden) {
+    if (!args.has("quiet")) say(error.message());
+    table.rows.emplace_back(table.columns.size(), std::monostate()).front() = name;
+  }
+  return print_out(format_table(table, format));
 }
 
-namespace {
-
-/// Offsets that count only when a transaction is committed: they are not in what describe prints.
-Result<void> tell_open_transactions(GroupBook& book, std::vector<std::string> names, bool all) {
-  if (all) {
-    TRY_ASSIGN(const auto groups, book.offsets().groups());
-    names.clear();
-    for (const auto& [name, group] : groups)
-      names.push_back(name);
-  }
-  for (const std::string& name : names) {
-    TRY_ASSIGN(const auto open, book.offsets().undecided(name));
-    std::string where;
-    for (const TopicPartition& at : open)
-      where += fmt::format("{}{}-{}", where.empty() ? "" : ", ", at.topic, at.partition.value());
-    if (!where.empty())
-      say(fmt::format("group '{}': a transaction that is open commits offsets of {}", name, where));
-  }
-  return {};
+Result<int> run_groups_action(const Args& args) {
+  TRY_ASSIGN(const Endpoint endpoint, read_endpoint("groups", args));
+  TRY_ASSIGN(const GroupsCommand command, read_groups_command(args));
+  const std::string& action = command.action;
+  const std::vector<std::string>& names = command.names;
+  const bool reads = action == "list" || action == "describe" || action == "export";
+  TRY_ASSIGN(const auto backend, endpoint.open(reads ? Intent::kRead : Intent::kWrite));
+  TRY_ASSIGN(const auto admin, backend->admin());
+  if (reads) TRY(admin->check_location());
+  if (action == "list") return list_groups(*admin, args, command);
+  if (action == "delete") return delete_groups(*admin, names);
+  if (action == "delete-offsets") return delete_offsets(*admin, names[0], command.topics);
+  if (action == "export") return export_group(*admin, names[0], command.topics);
+  if (action == "copy") return copy_group(*admin, names[0], names[1], command.topics);
+  TRY_ASSIGN(const int result, describe_groups(*admin, args, command, endpoint.common));
+  if (result == status::kOk && !endpoint.common.quiet)
+    TRY(admin->report_pending_offsets(args.has("regex") ? std::vector<std::string>() : names));
+  return result;
 }
 
 }  // namespace
 
 int run_groups(const Args& args) {
-  const auto common = read_common(args);
-  if (!common) return usage_error("groups", common.error());
-  const auto command = read_groups_command(args);
-  if (!command) return usage_error("groups", command.error());
-  const bool reads =
-      command->action == "list" || command->action == "describe" || command->action == "export";
-  const auto store = reads ? Store::open(store_options(*common), common->dir)
-                           : Store::open_for_writing(store_options(*common), common->dir, false);
-  if (!store) return report_error(store.error());
-  if (reads)
-    if (const auto good = check_log_dir((*store)->env().fs, common->dir); !good)
-      return report_error(good.error());
-  GroupBook book(**store);
-  if (command->action == "list") return list_groups(book, args, *command);
-  if (command->action == "describe") {
-    const int result = describe_groups(book, args, *command, *common);
-    if (result != status::kOk || common->quiet) return result;
-    const auto told =
-        tell_open_transactions(book, command->names, command->names.empty() || args.has("regex"));
-    return told ? result : report_error(told.error());
-  }
-  if (command->action == "delete") return delete_groups(book, command->names);
-  if (command->action == "delete-offsets")
-    return delete_offsets(book, command->names.front(), command->topics);
-  if (command->action == "export")
-    return export_group(book, command->names.front(), command->topics);
-  return copy_group(book, command->names[0], command->names[1], command->topics);
+  const auto result = run_groups_action(args);
+  return result ? *result : report_failure("groups", result.error());
 }
 
 }  // namespace spool

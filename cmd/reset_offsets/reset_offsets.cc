@@ -1,160 +1,177 @@
+/// `spool reset-offsets`: plans a reset for each group, executes it and prints it.
+
 #include <algorithm>
+#include <array>
+#include <cerrno>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
-#include "cli/context.h"
+#include "cli/endpoint.h"
 #include "commands.h"
-#include "group/data_sync.h"
-#include "group/undo_file.h"
-#include "groups/group_change.h"
+#include "io/posix_fs.h"
 #include "reset_offsets/reset_plan.h"
 
 namespace spool {
 
 namespace {
 
-using Offsets = std::map<TopicPartition, Offset>;
+constexpr std::size_t kInputBytesMax = std::size_t{256} << 20;
 
-/// What somebody finds who remembers nothing.
-Result<Offsets> read_back(Store& store, const std::string& group) {
-  OffsetStore fresh(store);
-  TRY_ASSIGN(const auto record, fresh.group(group));
-  Offsets out;
-  if (record)
-    for (const auto& [at, value] : record->offsets)
-      out[at] = value.offset;
+struct GroupPlan {
+  std::string group;
+  std::vector<ResetRow> rows;
+};
+
+Result<FileOffsets> read_input(const std::string& source) {
+  if (source != "-") {
+    auto text = read_file(posix_fs(), source, kInputBytesMax);
+    if (!text) {  // it is neither a topic nor a group that is not there
+      Error error = text.error();
+      if (error.code == Errc::kNotFound) error.code = Errc::kIo;
+      return fail(std::move(error));
+    }
+    return parse_offsets_text(*text, "'" + source + "'");
+  }
+  std::string text;
+  std::array<char, 65536> raw{};
+  for (;;) {
+    const ssize_t n = ::read(STDIN_FILENO, raw.data(), raw.size());
+    if (n < 0 && errno == EINTR) continue;
+    if (n < 0) return fail(system_error(errno, "cannot read stdin"));
+    if (n == 0) return parse_offsets_text(text, "stdin");
+    if (text.size() > kInputBytesMax) return fail(Errc::kTooLarge, "stdin is too large");
+    text.append(raw.data(), static_cast<std::size_t>(n));
+  }
+}
+
+Cell cell(const std::optional<Offset>& offset) {
+  return offset ? Cell(offset->value()) : Cell(std::monostate());
+}
+
+std::string format_plans(const std::vector<GroupPlan>& plans, TableFormat format) {
+  Table table{{"GROUP", "TOPIC", "PARTITION", "OLD-OFFSET", "NEW-OFFSET", "LOG-END-OFFSET", "NOTE"},
+              {}};
+  if (format != TableFormat::kText)
+    table.columns = {"group", "topic", "partition", "old", "new", "end", "note"};
+  for (const GroupPlan& plan : plans)
+    for (const ResetRow& r : plan.rows) {
+      std::optional<Offset> after = r.skipped ? r.before : r.after;
+      table.rows.push_back(
+          {plan.group, r.at.topic, std::int64_t{r.at.partition.value()}, cell(r.before),
+           cell(after), r.log_end.value(),
+           r.note.empty() && format == TableFormat::kText ? Cell(std::monostate()) : Cell(r.note)});
+    }
+  return format_table(table, format);
+}
+
+std::string format_export(const std::vector<GroupPlan>& plans) {
+  std::string out;
+  for (const GroupPlan& plan : plans)
+    for (const ResetRow& r : plan.rows)
+      if (r.after && !r.skipped)
+        out += fmt::format("{}{},{},{}\n",
+                           plans.size() > 1 ? csv_field(plan.group) + "," : std::string(),
+                           r.at.topic, r.at.partition.value(), r.after->value());
   return out;
 }
-std::optional<Offset> offset_of(const Offsets& offsets, const TopicPartition& at) {
-  const auto found = offsets.find(at);
-  return found == offsets.end() ? std::nullopt : std::optional(found->second);
-}
 
-/// What the plan says, written, and read back.
-Result<void> execute(GroupBook& book, DataSync& data, LogEnds& ends, const ResetOptions& options,
-                     const GroupPlan& plan) {
-  Store& store = book.store();
-  TRY_ASSIGN(const bool served, book.served());
-  std::vector<OffsetChange> changes;
-  std::vector<TopicInfo> topics;
-  OffsetsBefore before;
-  for (const ResetRow& r : plan.rows) {
-    if (r.skipped) continue;
-    changes.push_back({r.at, r.after, ""});
-    TRY_ASSIGN(const TopicInfo* const topic, ends.topic(r.at.topic));
-    before[r.at] = {r.before, topic != nullptr ? topic->id : std::nullopt};
-    if (topic == nullptr) continue;
-    if (topics.empty() || topics.back().name != topic->name) topics.push_back(*topic);
-    // A server syncs what it commits of.
-    if (r.after && !served) TRY(data.sync(store.place(*topic, r.at.partition), *r.after));
-  }
-  if (changes.empty() && !options.force) return {};
-  std::optional<DirLocks::Operation> operation;
-  if (!served) {
-    TRY_ASSIGN(operation, store.env().locks.begin());
-  }
-  TRY_ASSIGN(const auto last_undo, undo_text(store.env(), plan.group));
-  TRY(write_undo(store.env(), plan.group, before));
-  const auto still = topics_stay(store, topics);
-  const auto done = options.force ? book.force(plan.group, changes, still)
-                                  : book.change(plan.group, changes, still);
-  const auto now = read_back(store, plan.group);
-  if (!done) {
-    const bool changed = !now || std::any_of(changes.begin(), changes.end(), [&](const auto& c) {
-      return c.offset != before[c.at].offset && c.offset == offset_of(*now, c.at);
-    });
-    // Else there is nothing to undo but what the reset before this one did.
-    if (!changed)
-      if (const auto back = put_back_undo(store.env(), plan.group, last_undo); !back)
-        say(back.error().message());
-    return done;
-  }
-  TRY(now);
-  for (const OffsetChange& c : changes) {
-    const auto stored = offset_of(*now, c.at);
-    if (stored != c.offset)
-      return fail(Errc::kIo, fmt::format("{}-{}: group '{}' reads back as {} instead of {}",
-                                         c.at.topic, c.at.partition.value(), plan.group,
-                                         stored ? std::to_string(stored->value()) : "nothing",
-                                         c.offset ? std::to_string(c.offset->value()) : "nothing"));
-  }
+Result<void> preview_reset(Admin& admin, LogEnds& ends, const ResetOptions& options,
+                           const FileOffsets& file, bool quiet, GroupPlan& plan) {
+  TRY_ASSIGN(plan.rows, plan_reset(admin, ends, options, plan.group, file));
+  if (options.export_csv || quiet) return {};
+  TRY_ASSIGN(const auto group, admin.describe_group(plan.group));
+  if (group && group->active())
+    say(fmt::format("group '{}' has living members ({}): --execute will refuse{}", plan.group,
+                    group->member_names(),
+                    admin.features().force_and_undo ? ", or need --force" : ""));
   return {};
 }
 
-class Resetter {
- public:
-  Resetter(Store& store, const ResetOptions& options, const Common& common)
-      : store_(store),
-        options_(options),
-        common_(common),
-        book_(store),
-        data_(store.env()),
-        ends_(store) {}
+Result<void> execute_reset(Admin& admin, LogEnds& ends, const ResetOptions& options,
+                           const FileOffsets& file, GroupPlan& plan) {
+  TRY_ASSIGN(const auto lock, admin.lock_idle_group(plan.group, {}, options.force));
+  TRY_ASSIGN(plan.rows, plan_reset(admin, ends, options, plan.group, file));
+  OffsetUpdate update{{}, {}, OffsetsBefore(), options.force};
+  for (const ResetRow& row : plan.rows) {
+    if (row.skipped) continue;
+    TRY_ASSIGN(const TopicInfo* const topic, ends.topic(row.at.topic));
+    update.changes.push_back({row.at, row.after, ""});
+    (*update.undo)[row.at] = {row.before, topic->id};
+    if (update.topics.empty() || update.topics.back().name != topic->name)
+      update.topics.push_back(*topic);
+  }
+  if (update.changes.empty() && !options.force) return {};
+  return admin.alter_offsets(plan.group, update);
+}
 
-  int run(TableFormat format) {
-    return run_resets(options_, common_, format, [this](const FileOffsets& file, GroupPlan& plan) {
-      return options_.execute ? change(file, plan) : show(file, plan);
-    });
+int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
+               TableFormat format) {
+  const auto warn = [&](const std::string& text) {
+    if (!common.quiet) say(text);
+  };
+  FileOffsets file;
+  if (options.mode == ResetOptions::Mode::kFile) {
+    auto read = read_input(options.source);
+    if (!read) return report_error(read.error());
+    file = std::move(*read);
+    std::string others;
+    for (const auto& [group, offsets] : file.groups)
+      if (!group.empty() &&
+          std::find(options.groups.begin(), options.groups.end(), group) == options.groups.end())
+        others += fmt::format("{}'{}'", others.empty() ? "" : ", ", group);
+    if (!others.empty())
+      warn(fmt::format("left out, for no -g names them: the file's offsets of {}", others));
   }
-
- private:
-  void warn(const std::string& text) const {
-    if (!common_.quiet) say(text);
+  LogEnds ends(admin, options.topics);
+  std::vector<GroupPlan> plans;
+  int result = status::kOk;
+  for (const std::string& group : options.groups) {
+    GroupPlan plan{group, {}};
+    const auto done = options.execute
+                          ? execute_reset(admin, ends, options, file, plan)
+                          : preview_reset(admin, ends, options, file, common.quiet, plan);
+    if (!done) {
+      const int failed = report_error(done.error());
+      result = options.groups.size() == 1 ? failed : status::kFailure;
+      continue;
+    }
+    for (const ResetRow& r : plan.rows) {
+      if (r.note.empty()) continue;
+      warn(fmt::format("group '{}', {}-{}: {}", group, r.at.topic, r.at.partition.value(), r.note));
+      if (r.skipped && options.execute) result = std::max(result, status::kFailure);
+    }
+    plans.push_back(std::move(plan));
   }
-  Result<void> plan_for(const FileOffsets& file, GroupPlan& plan) {
-    TRY_ASSIGN(plan.rows, plan_reset(store_, book_.offsets(), ends_, options_, plan.group, file));
-    return {};
-  }
-  Result<void> show(const FileOffsets& file, GroupPlan& plan) {
-    TRY(plan_for(file, plan));
-    if (options_.export_csv) return {};
-    TRY_ASSIGN(const auto group, book_.view(plan.group));
-    if (group && !group->members.empty())
-      warn(fmt::format("group '{}' has living members ({}): --execute will refuse, or need --force",
-                       plan.group, member_names(group->members)));
-    return {};
-  }
-  Result<void> change(const FileOffsets& file, GroupPlan& plan) {
-    std::string living;
-    const auto planned = [&]() -> Result<void> {
-      TRY(plan_for(file, plan));
-      if (options_.force) {
-        TRY_ASSIGN(const auto group, book_.view(plan.group));
-        if (group && !group->members.empty()) living = member_names(group->members);
-      }
-      return execute(book_, data_, ends_, options_, plan);
-    };
-    TRY(without_members(book_, plan.group, {}, options_.force, planned));
-    if (living.empty()) return {};
-    TRY_ASSIGN(const bool served, book_.served());
-    warn(fmt::format("group '{}': {} {}", plan.group, living,
-                     served ? "begin anew at the new offsets"
-                            : "can commit nothing more; a stopped one keeps its partitions until "
-                              "it goes on or dies"));
-    return {};
-  }
-
-  Store& store_;
-  const ResetOptions& options_;
-  const Common& common_;
-  GroupBook book_;
-  DataSync data_;
-  LogEnds ends_;
-};
+  if (plans.empty() && result != status::kOk) return result;
+  const std::string text = options.export_csv ? format_export(plans) : format_plans(plans, format);
+  if (const int unwritten = print_out(text); unwritten != status::kOk) return unwritten;
+  // Only for people: programs ask for another format, and know what they do.
+  if (!options.execute && !options.export_csv && format == TableFormat::kText && !plans.empty())
+    warn("nothing was changed; with --execute it is done");
+  return result;
+}
 
 }  // namespace
 
 int run_reset_offsets(const Args& args) {
-  const auto common = read_common(args);
-  if (!common) return usage_error("reset-offsets", common.error());
-  const Store::Options store_opts = store_options(*common);
-  const auto options = read_reset_options(args, store_opts.clock.now());
-  if (!options) return usage_error("reset-offsets", options.error());
-  const auto store = options->execute ? Store::open_for_writing(store_opts, common->dir, false)
-                                      : Store::open(store_opts, common->dir);
-  if (!store) return report_error(store.error());
-  return Resetter(**store, *options, *common)
-      .run(table_format(args.value("format").value_or("text")));
+  const auto run = [&]() -> Result<int> {
+    TRY_ASSIGN(const Endpoint endpoint, read_endpoint("reset-offsets", args));
+    TRY_ASSIGN(const ResetOptions options, read_reset_options(args, SystemClock().now()));
+    TRY_ASSIGN(const auto backend, endpoint.open(options.execute ? Intent::kWrite : Intent::kRead));
+    TRY_ASSIGN(const auto admin, backend->admin());
+    if (options.force && !admin->features().force_and_undo)
+      return fail(Errc::kUsage,
+                  "--force is for directories, not for a cluster: end the members first");
+    if (args.has("undo") && !admin->features().force_and_undo)
+      return fail(Errc::kUsage,
+                  "--undo is for directories, not for a cluster: keep what --to-current --export "
+                  "prints, and give it to --from-file");
+    return run_resets(*admin, options, endpoint.common,
+                      table_format(args.value("format").value_or("text")));
+  };
+  const auto result = run();
+  return result ? *result : report_failure("reset-offsets", result.error());
 }
 
 }  // namespace spool

@@ -117,14 +117,9 @@ struct ResetTarget {
 
 class Planner {
  public:
-  Planner(ResetSource& source, LogEnds& ends, const ResetOptions& options, const std::string& group,
-          const FileOffsets& file, const TopicIds& topic_ids)
-      : source_(source),
-        ends_(ends),
-        options_(options),
-        group_(group),
-        file_ids_(file.topic_ids),
-        topic_ids_(topic_ids) {
+  Planner(Admin& admin, LogEnds& ends, const ResetOptions& options, const std::string& group,
+          const FileOffsets& file)
+      : admin_(admin), ends_(ends), options_(options), group_(group), file_ids_(file.topic_ids) {
     if (const auto all = file.groups.find(""); all != file.groups.end()) wanted_ = all->second;
     if (const auto own = file.groups.find(group); own != file.groups.end())
       for (const auto& [at, offset] : own->second)
@@ -132,18 +127,17 @@ class Planner {
   }
 
   Result<std::vector<ResetRow>> plan() {
-    TRY_ASSIGN(const auto known, source_.committed(group_));
-    if (known) before_ = *known;
-    if (options_.all_topics && !known)
-      return fail(Errc::kNotFound, fmt::format("group '{}' does not exist", group_));
+    TRY_ASSIGN(const auto known, admin_.fetch_offsets(group_));
+    if (known) before_ = known->offsets;
+    if (options_.all_topics && !known) return fail(unknown_group(group_));
     if (options_.mode == Mode::kUndo) {
-      TRY_ASSIGN(undo_, source_.undo(group_));
+      TRY_ASSIGN(undo_, admin_.fetch_undo(group_));
     }
     if (options_.mode == Mode::kGroup) {
-      TRY_ASSIGN(const auto other, source_.committed(options_.source));
-      if (!other)
-        return fail(Errc::kNotFound, fmt::format("group '{}' does not exist", options_.source));
-      wanted_.insert(other->begin(), other->end());
+      TRY_ASSIGN(const auto other, admin_.fetch_offsets(options_.source));
+      if (!other) return fail(unknown_group(options_.source));
+      for (const auto& [at, value] : other->offsets)
+        wanted_.emplace(at, value.offset);
     }
     TRY_ASSIGN(const auto partitions, chosen());
     if (partitions.empty() && options_.mode == Mode::kFile)
@@ -206,7 +200,8 @@ class Planner {
   Result<ResetRow> plan_row(const TopicPartition& at) {
     ResetRow row;
     row.at = at;
-    if (const auto known = before_.find(at); known != before_.end()) row.before = known->second;
+    if (const auto known = before_.find(at); known != before_.end())
+      row.before = known->second.offset;
     TRY_ASSIGN(const auto log, ends_.of(at));
     // Its topic was deleted.
     if (!log && (options_.all_topics || options_.mode == Mode::kUndo)) {
@@ -236,7 +231,7 @@ class Planner {
     return row;
   }
 
-  Result<ResetTarget> target_of(const TopicPartition& at, const LogEnds::Ends& log,
+  Result<ResetTarget> target_of(const TopicPartition& at, const LogRange& log,
                                 const std::optional<Offset>& before) {
     switch (options_.mode) {
       case Mode::kEarliest:
@@ -258,7 +253,9 @@ class Planner {
       case Mode::kTime:
         return by_time(at, log, options_.number);
       case Mode::kBound:
-        return by_bound(at, log);
+        if (options_.bound->kind == Bound::Kind::kTime)
+          return by_time(at, log, options_.bound->value);
+        return ResetTarget{options_.bound->offset_in(log.start, log.end), false, "", false};
       case Mode::kFile:
         return from_file(at);
       case Mode::kGroup: {
@@ -286,8 +283,12 @@ class Planner {
     const auto saved = file_ids_.find(at.topic);
     if (saved == file_ids_.end()) return out;
     TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(at.topic));
-    std::optional<Uuid> id = topic != nullptr ? topic->id : std::nullopt;
-    if (const auto known = topic_ids_.find(at.topic); known != topic_ids_.end()) id = known->second;
+    if (!topic_ids_.contains(at.topic)) {
+      std::vector<TopicInfo> one{*topic};
+      if (!topic->id) admin_.load_ids_and_replicas(one);
+      topic_ids_[at.topic] = one.front().id;
+    }
+    const std::optional<Uuid>& id = topic_ids_[at.topic];
     if (!id) {
       out.note = "the file's topic ID was not checked: the current ID is unavailable";
     } else if (*id != saved->second) {
@@ -300,81 +301,32 @@ class Planner {
     return out;
   }
 
-  Result<ResetTarget> by_time(const TopicPartition& at, const LogEnds::Ends& log, std::int64_t ms) {
-    TRY_ASSIGN(const Offset found, ends_.at_time(at, TimestampMs(ms)));
+  Result<ResetTarget> by_time(const TopicPartition& at, const LogRange& log, std::int64_t ms) {
+    TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(at.topic));
+    TRY_ASSIGN(const auto offsets,
+               admin_.offsets_for_time(*topic, {at.partition}, TimestampMs(ms)));
+    const Offset found = offsets.at(at);
     ResetTarget out{found, false, "", false};
     if (found >= log.end && log.end > log.start) out.note = "no record is so late: the end";
     return out;
   }
 
-  Result<ResetTarget> by_bound(const TopicPartition& at, const LogEnds::Ends& log) {
-    const std::int64_t n = options_.bound->value;
-    switch (options_.bound->kind) {
-      case Bound::Kind::kStart:
-        return ResetTarget{log.start, false, "", false};
-      case Bound::Kind::kEnd:
-        return ResetTarget{log.end, false, "", false};
-      case Bound::Kind::kOffset:
-        return ResetTarget{Offset(n), false, "", false};
-      case Bound::Kind::kFromStart:
-        return ResetTarget{n < log.end - log.start ? log.start + n : log.end, false, "", false};
-      case Bound::Kind::kFromEnd:
-        return ResetTarget{n < log.end - log.start ? log.end - n : log.start, false, "", false};
-      case Bound::Kind::kTime:
-        return by_time(at, log, n);
-    }
-    return ResetTarget{};
-  }
-
-  ResetSource& source_;
+  Admin& admin_;
   LogEnds& ends_;
   const ResetOptions& options_;
   const std::string& group_;
   const TopicIds& file_ids_;
-  const TopicIds& topic_ids_;
+  std::map<std::string, std::optional<Uuid>> topic_ids_;
   std::map<TopicPartition, Offset> wanted_;
-  std::map<TopicPartition, Offset> before_;
+  std::map<TopicPartition, OffsetValue> before_;
   OffsetsBefore undo_;
 };
 
 }  // namespace
 
-Result<std::vector<ResetRow>> plan_reset(ResetSource& source, LogEnds& ends,
-                                         const ResetOptions& options, const std::string& group,
-                                         const FileOffsets& file, const TopicIds& topic_ids) {
-  return Planner(source, ends, options, group, file, topic_ids).plan();
-}
-
-namespace {
-
-class DirectorySource final : public ResetSource {
- public:
-  DirectorySource(Store& store, OffsetStore& offsets) : store_(store), offsets_(offsets) {}
-  Result<std::optional<std::map<TopicPartition, Offset>>> committed(
-      const std::string& group) override {
-    TRY_ASSIGN(const auto record, offsets_.group(group));
-    if (!record) return std::optional<std::map<TopicPartition, Offset>>();
-    std::map<TopicPartition, Offset> out;
-    for (const auto& [at, value] : record->offsets)
-      out[at] = value.offset;
-    return std::optional(std::move(out));
-  }
-  Result<OffsetsBefore> undo(const std::string& group) override {
-    return read_undo(store_.env(), group);
-  }
-
- private:
-  Store& store_;
-  OffsetStore& offsets_;
-};
-
-}  // namespace
-
-Result<std::vector<ResetRow>> plan_reset(Store& store, OffsetStore& offsets, LogEnds& ends,
-                                         const ResetOptions& options, const std::string& group,
-                                         const FileOffsets& file) {
-  DirectorySource source(store, offsets);
-  return plan_reset(source, ends, options, group, file);
+Result<std::vector<ResetRow>> plan_reset(Admin& admin, LogEnds& ends, const ResetOptions& options,
+                                         const std::string& group, const FileOffsets& file) {
+  return Planner(admin, ends, options, group, file).plan();
 }
 
 }  // namespace spool

@@ -66,39 +66,11 @@ struct ResetRow {
   bool skipped = false;  ///< nothing can be done here; `note` says why
 };
 
-/// What a plan is made of, beside the ends of partitions.
-class ResetSource {
- public:
-  virtual ~ResetSource() = default;
-  /// nullopt when there is no such group.
-  [[nodiscard]] virtual Result<std::optional<std::map<TopicPartition, Offset>>> committed(
-      const std::string& group) = 0;
-  /// What the last executed reset of the group replaced.
-  [[nodiscard]] virtual Result<OffsetsBefore> undo(const std::string& group) = 0;
-};
-
 /// The plan for one group. `file` is for Mode::kFile. Errc::kNotFound for a topic or partition that
-/// is not there, Errc::kOutOfRange with --strict. `topic_ids` supplies current topic IDs that
-/// `ends` does not know.
-[[nodiscard]] Result<std::vector<ResetRow>> plan_reset(ResetSource& source, LogEnds& ends,
+/// is not there, Errc::kOutOfRange with --strict.
+[[nodiscard]] Result<std::vector<ResetRow>> plan_reset(Admin& admin, LogEnds& ends,
                                                        const ResetOptions& options,
                                                        const std::string& group,
-                                                       const FileOffsets& file,
-                                                       const TopicIds& topic_ids = {});
-/// The same for a group of a directory.
-[[nodiscard]] Result<std::vector<ResetRow>> plan_reset(Store& store, OffsetStore& offsets,
-                                                       LogEnds& ends, const ResetOptions& options,
-                                                       const std::string& group,
                                                        const FileOffsets& file);
-
-struct GroupPlan {
-  std::string group;
-  std::vector<ResetRow> rows;
-};
-/// Calls `each` to plan for each group, and with --execute to do it; then prints the plans, with
-/// warnings for their notes. The exit status.
-[[nodiscard]] int run_resets(
-    const ResetOptions& options, const Common& common, TableFormat format,
-    const std::function<Result<void>(const FileOffsets& file, GroupPlan& plan)>& each);
 
 }  // namespace spool

@@ -11,7 +11,6 @@
 #include "cli/hints.h"
 #include "commands.h"
 #include "format/pattern.h"
-#include "store/log_dir.h"
 #include "topics/topics_actions.h"
 
 namespace spool {
@@ -20,7 +19,8 @@ namespace {
 
 struct TopicsAction {
   std::string_view name;
-  int (*run)(const TopicsCall& call) = nullptr;
+  Result<int> (*run)(TopicsCall& call) = nullptr;
+  int (*run_on_files)(const TopicsCall& call) = nullptr;
 };
 
 constexpr auto kTopicsActions = std::to_array<TopicsAction>({
@@ -31,11 +31,11 @@ constexpr auto kTopicsActions = std::to_array<TopicsAction>({
     {"delete", topics_delete},
     {"trim", topics_trim},
     {"offsets", topics_offsets},
-    {"verify", topics_verify},
-    {"repair", topics_repair},
-    {"compact", topics_compact},
+    {"verify", nullptr, topics_verify},
+    {"repair", nullptr, topics_repair},
+    {"compact", nullptr, topics_compact},
     {"abort", topics_abort},
-    {"dump", topics_dump},
+    {"dump", nullptr, topics_dump},
 });
 
 std::string action_names() {
@@ -70,12 +70,13 @@ Result<const TopicsAction*> find_action(const Args& args) {
 }  // namespace
 
 int report_topics_error(const Error& error) {
-  return error.code == Errc::kUsage ? usage_error("topics", error) : report_error(error);
+  return report_failure("topics", error);
 }
 
-std::string config_text(const TopicConfig& config) {
+std::string config_text(const TopicInfo& topic) {
+  if (!topic.config_known) return "not known";
   std::string out;
-  for (const auto& [name, value] : config.values())
+  for (const auto& [name, value] : topic.config.values())
     out += fmt::format("{}{}={}", out.empty() ? "" : ",", name, value);
   return out;
 }
@@ -106,105 +107,93 @@ Error with_pattern(Error error, const std::string& name) {
   return error;
 }
 
-void take_chosen(std::vector<TopicInfo>& all, const std::vector<bool>& chosen,
-                 std::vector<TopicInfo>& out) {
-  for (std::size_t i = 0; i < all.size(); ++i)
-    if (chosen[i]) out.push_back(std::move(all[i]));
-}
-
-}  // namespace
-
-Result<std::vector<TopicInfo>> choose_topics(const TopicsAt& at, const TopicsCall& call,
+Result<std::vector<TopicInfo>> select_topics(Admin& admin, const Args& args,
+                                             const std::vector<std::string>& words, bool must_match,
                                              int& missing) {
   std::vector<TopicInfo> out;
-  if (!call.args.has("regex") && !call.words.empty()) {
-    for (const std::string& name : call.words) {
-      auto topic = at.find(name);
+  const auto skip = [&](const Error& error) {
+    if (error.code != Errc::kNotFound || !args.has("if-exists")) missing = report_error(error);
+  };
+  if (!args.has("regex") && !words.empty()) {
+    for (const std::string& name : words) {
+      auto topic = admin.find_topic(name);
       if (topic) {
         out.push_back(std::move(*topic));
-      } else if (topic.error().code == Errc::kNotFound) {
-        missing = of_several(report_error(with_pattern(topic.error(), name)), call.words.size());
+      } else if (topic.error().code == Errc::kNotFound ||
+                 (topic.error().code == Errc::kDenied && topic.error().sys_errno == 0)) {
+        skip(with_pattern(topic.error(), name));
       } else {
         return fail(with_pattern(topic.error(), name));
       }
     }
     return out;
   }
-  TRY_ASSIGN(auto all, at.list());
-  const bool internal = call.args.has("internal");
+  TRY_ASSIGN(auto all, admin.list_topics());
+  const bool internal = args.has("internal");
   std::vector<bool> chosen(all.size());
-  if (call.words.empty())
-    for (std::size_t i = 0; i < all.size(); ++i)
-      chosen[i] = internal || !is_internal_topic(all[i].name);
-  for (const std::string& pattern : call.words)
-    TRY(mark_matches(all, pattern, internal, chosen));
-  take_chosen(all, chosen, out);
+  for (const std::string& pattern : words) {
+    TRY_ASSIGN(const bool any, mark_matches(all, pattern, internal, chosen));
+    if (!any && must_match)
+      skip({Errc::kNotFound, 0, fmt::format("no topic matches '{}'", pattern)});
+  }
+  for (std::size_t i = 0; i < all.size(); ++i)
+    if (chosen[i] ||
+        (words.empty() && !must_match && (internal || !is_internal_topic(all[i].name))))
+      out.push_back(std::move(all[i]));
   return out;
 }
 
-Result<std::vector<TopicInfo>> choose_each(const TopicsAt& at, const TopicsCall& call,
-                                           int& missing) {
-  std::vector<TopicInfo> out;
-  const auto lacks = [&](const Error& error) {
-    if (!call.args.has("if-exists")) missing = report_error(error);
-  };
-  if (call.args.has("regex")) {
-    TRY_ASSIGN(auto all, at.list());
-    std::vector<bool> chosen(all.size());
-    for (const std::string& pattern : call.words) {
-      TRY_ASSIGN(const bool any, mark_matches(all, pattern, call.args.has("internal"), chosen));
-      if (!any) lacks(Error{Errc::kNotFound, 0, fmt::format("no topic matches '{}'", pattern)});
-    }
-    take_chosen(all, chosen, out);
-    return out;
-  }
-  std::vector<std::string> names = call.words;
-  std::sort(names.begin(), names.end());
-  names.erase(std::unique(names.begin(), names.end()), names.end());
-  for (const std::string& name : names) {
-    auto topic = at.find(name);
-    if (topic) {
-      out.push_back(std::move(*topic));
-    } else if (topic.error().code == Errc::kNotFound) {
-      lacks(with_pattern(topic.error(), name));
-    } else {
-      return fail(with_pattern(topic.error(), name));
-    }
-  }
-  return out;
-}
+}  // namespace
 
-TopicsAt topics_at(Store& store) {
-  return {[&store](const std::string& name) { return store.find_topic(name); },
-          [&store] { return store.list_topics(); }};
-}
-
-Result<std::vector<TopicInfo>> choose_topics(Store& store, const TopicsCall& call, int& missing) {
-  TRY_ASSIGN(auto topics, choose_topics(topics_at(store), call, missing));
-  // A wrong directory is not to look like one without topics.
-  if (topics.empty() && missing == status::kOk) TRY(check_log_dir(store.env().fs, store.root()));
+Result<std::vector<TopicInfo>> choose_topics(Admin& admin, const TopicsCall& call, int& missing) {
+  TRY_ASSIGN(auto topics, select_topics(admin, call.args, call.words, false, missing));
+  missing = of_several(missing, call.words.size());
+  if (topics.empty() && missing == status::kOk) TRY(admin.check_location());
   return topics;
 }
 
-Result<std::vector<TopicInfo>> choose_each(Store& store, const TopicsCall& call, int& missing) {
-  return choose_each(topics_at(store), call, missing);
+Result<std::vector<TopicInfo>> choose_each(Admin& admin, const TopicsCall& call, int& missing) {
+  const std::set<std::string> words(call.words.begin(), call.words.end());
+  return select_topics(admin, call.args, {words.begin(), words.end()}, true, missing);
 }
 
-Result<std::string_view> topics_action(const Args& args) {
-  TRY_ASSIGN(const TopicsAction* const action, find_action(args));
-  return action->name;
+Result<void> TopicsCall::open(Intent intent) {
+  TRY_ASSIGN(backend, endpoint.open(intent));
+  TRY_ASSIGN(admin, backend->admin());
+  return {};
+}
+
+void TopicsCall::failed(const Error& error) {
+  result = std::max(result, report_topics_error(error));
+}
+
+int TopicsCall::status_after(std::size_t items) const {
+  return of_several(result, std::max(items, words.size()));
+}
+
+int TopicsCall::print(const std::string& text, const Table& table) const {
+  return print_out(format == TableFormat::kText ? text : format_table(table, format));
 }
 
 int run_topics(const Args& args) {
-  const auto common = read_common(args);
-  if (!common) return usage_error("topics", common.error());
-  const auto action = find_action(args);
-  if (!action) return usage_error("topics", action.error());
-  const TopicsCall call{args,
-                        *common,
-                        {args.words().begin() + 1, args.words().end()},
-                        table_format(args.value("format").value_or("text"))};
-  return (*action)->run(call);
+  const auto run = [&]() -> Result<int> {
+    TRY_ASSIGN(const Endpoint endpoint, read_endpoint("topics", args));
+    TRY_ASSIGN(const TopicsAction* const action, find_action(args));
+    TopicsCall call{args,
+                    endpoint,
+                    endpoint.common,
+                    {args.words().begin() + 1, args.words().end()},
+                    table_format(args.value("format").value_or("text"))};
+    if (action->run != nullptr) return action->run(call);
+    if (!endpoint.cluster) return action->run_on_files(call);
+    return fail(
+        Errc::kUsage,
+        fmt::format(
+            "{} reads the files of a directory, and a cluster's servers keep their own: give --dir",
+            action->name));
+  };
+  const auto result = run();
+  return result ? *result : report_topics_error(result.error());
 }
 
 std::string numbers(const std::vector<std::int32_t>& all) {

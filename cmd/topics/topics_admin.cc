@@ -1,220 +1,167 @@
-/// `spool topics create`, `alter` and `delete`: what changes the list of topics.
+/// `spool topics create`, `alter` and `delete`.
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include "backend/directory/server_options.h"
 #include "cli/config_values.h"
 #include "cli/confirm.h"
-#include "client/topic_changes.h"
 #include "format/escapes.h"
-#include "log/lookup.h"
 #include "produce/produce_options.h"
 #include "topics/topics_actions.h"
 
 namespace spool {
-
 namespace {
 
-/// create --dry-run: the names that would be made.
-int try_create(const TopicsCall& call) {
-  std::string out;
-  int result = status::kOk;
-  const auto store = Store::open(store_options(call.common), call.common.dir);
-  if (!store && store.error().code != Errc::kNotFound) return report_error(store.error());
-  for (const std::string& name : call.words) {
-    const auto may = store ? (*store)->may_create(name) : Result<void>();
-    if (may) {
-      out += name + '\n';
-    } else if (may.error().code != Errc::kExists || !call.args.has("if-not-exists")) {
-      const int failed = report_error(may.error());
-      result = call.words.size() == 1 ? failed : status::kFailure;
-    }
-  }
-  return std::max(result, print_out(out));
-}
-
-}  // namespace
-
-Result<TopicChange> read_change(const Args& args) {
+/// A cluster validates configs itself: it may know other names and limits. For a directory they are
+/// checked here, so that a usage error does not create it.
+Result<TopicChange> read_change(const TopicsCall& call) {
   TopicChange change;
-  for (const std::string& pair : args.list("config")) {
+  change.erase = call.args.list("delete-config");
+  for (const std::string& pair : call.args.list("config")) {
     const std::size_t equals = pair.find('=');
     if (equals == std::string::npos)
       return fail(Errc::kUsage, fmt::format("a config is NAME=VALUE, not {}", in_quotes(pair)));
     const std::string name = pair.substr(0, equals);
     TRY_ASSIGN(std::string value, plain_config_value(name, pair.substr(equals + 1)));
-    TRY(validate_topic_config(name, value));
+    if (!call.endpoint.cluster) TRY(validate_topic_config(name, value));
+    if (std::ranges::count(change.erase, name) > 0)
+      return fail(Errc::kUsage, fmt::format("config {} is both set and deleted", in_quotes(name)));
+    std::erase_if(change.set, [&](const auto& earlier) { return earlier.first == name; });
     change.set.emplace_back(name, std::move(value));
   }
-  change.erase = args.list("delete-config");
-  for (const std::string& name : change.erase)
-    if (std::any_of(change.set.begin(), change.set.end(),
-                    [&](const auto& set) { return set.first == name; }))
-      return fail(Errc::kUsage, fmt::format("config {} is both set and deleted", in_quotes(name)));
-  if (const auto p = args.value("partitions")) {
+  if (const auto p = call.args.value("partitions")) {
     TRY_ASSIGN(const std::int64_t n, read_number("partitions", *p, 1, kPartitionsMax));
     change.partitions = static_cast<std::int32_t>(n);
   }
-  if (change.set.empty() && change.erase.empty() && !change.partitions)
-    return fail(Errc::kUsage, "nothing to alter: give --config, --delete-config or --partitions");
   return change;
 }
 
-namespace {
-
-/// What a delete would lose, for the question.
-std::string loss(Store& store, const std::vector<TopicInfo>& topics) {
+std::string delete_question(Admin& admin, const std::vector<TopicInfo>& topics) {
   std::string names;
   std::int64_t records = 0;
   std::int64_t bytes = 0;
-  for (const TopicInfo& t : topics) {
-    names += fmt::format("{}'{}'", names.empty() ? "" : ", ", t.name);
-    for (const PartitionId p : t.partitions) {
-      const auto place = store.place(t, p);
-      const auto view = view_partition(store.env(), place);
-      if (!view) continue;
-      records += view->log_end - view->log_start;
-      bytes += partition_bytes(store.env(), place, *view);
+  bool complete = true;
+  for (const TopicInfo& topic : topics) {
+    names += fmt::format("{}'{}'", names.empty() ? "" : ", ", topic.name);
+    const auto logs = admin.describe_partitions(topic, topic.partitions, true);
+    complete = complete && logs;
+    if (!logs) continue;
+    for (const auto& [p, log] : *logs) {
+      complete = complete && log && log->range;
+      if (log && log->range) records += log->range->end - log->range->start;
+      if (log) bytes += log->bytes.value_or(0);
     }
   }
-  return fmt::format("delete {} {}, with {} records, {} bytes?",
-                     topics.size() == 1 ? "topic" : "topics", names, records, bytes);
-}
-
-/// An internal topic is deleted only when that is said twice: it holds the groups' offsets.
-Result<void> check_internal(const TopicsCall& call, const TopicInfo& topic) {
-  if (!is_internal_topic(topic.name) || call.args.has("internal")) return {};
-  return fail(Errc::kUsage,
-              fmt::format("topic '{}' is internal: give --internal if you mean it", topic.name));
+  return fmt::format("delete {} {}, with {}{} records{}?", topics.size() == 1 ? "topic" : "topics",
+                     names, complete ? "" : "at least ", records,
+                     admin.features().segment_files ? fmt::format(", {} bytes", bytes) : "");
 }
 
 }  // namespace
 
-void AlterPlan::add(const std::string& topic, std::size_t partitions, const std::string& configs) {
-  table_.rows.push_back({topic, static_cast<std::int64_t>(partitions), configs});
-  text_ += fmt::format("TOPIC: {}  PARTITIONS: {}  CONFIGS: {}\n", topic, partitions, configs);
-}
-
-int AlterPlan::print(TableFormat format) const {
-  return print_out(format == TableFormat::kText ? text_ : format_table(table_, format));
-}
-
-int print_deleted(const std::vector<TopicInfo>& topics, TableFormat format) {
-  Table table{{"topic", "partitions", "topic_id"}, {}};
-  std::string text;
-  for (const TopicInfo& t : topics) {
-    text += t.name + '\n';
-    table.rows.push_back({t.name, static_cast<std::int64_t>(t.partitions.size()),
-                          t.id ? Cell(t.id->text()) : Cell(std::monostate())});
+Result<int> topics_create(TopicsCall& call) {
+  if (call.words.empty()) return fail(Errc::kUsage, "no topic to create");
+  TRY_ASSIGN(const TopicChange wanted, read_change(call));
+  TopicConfig config;
+  for (const auto& [name, value] : wanted.set)
+    config.keep(name, value);
+  const std::string factor = call.args.value("replication-factor").value_or("-1");
+  if (!call.endpoint.cluster) {
+    TRY(config.validate());
+    if (factor != "1" && factor != "-1")
+      return fail(
+          Errc::kUsage,
+          fmt::format("a directory keeps one copy: --replication-factor 1, not {}", factor));
   }
-  return print_out(format == TableFormat::kText ? text : format_table(table, format));
-}
-
-int topics_create(const TopicsCall& call) {
-  const Args& args = call.args;
-  if (call.words.empty())
-    return usage_error("topics", Error{Errc::kUsage, 0, "no topic to create"});
-  std::int32_t partitions = 1;
-  if (const auto p = args.value("partitions")) {
-    const auto n = read_number("partitions", *p, 1, kPartitionsMax);
-    if (!n) return usage_error("topics", n.error());
-    partitions = static_cast<std::int32_t>(*n);
-  }
-  if (const auto r = args.value("replication-factor"); r && *r != "1" && *r != "-1")
-    return usage_error(
-        "topics",
-        Error{Errc::kUsage, 0,
-              fmt::format("a directory keeps one copy: --replication-factor 1, not {}", *r)});
-  auto config = read_topic_config(args.list("config"));
-  if (!config) return usage_error("topics", config.error());
-  // What a local command makes keeps its records until somebody says otherwise.
-  if (!config->is_set("retention.ms"))
-    if (const auto set = config->set("retention.ms", "-1"); !set) return report_error(set.error());
+  TRY_ASSIGN(const std::int64_t replicas, read_number("replication-factor", factor, -1, INT16_MAX));
   for (const std::string& name : call.words)
-    if (const auto legal = check_topic_name(name); !legal)
-      return usage_error("topics", legal.error());
-  if (args.has("dry-run")) return try_create(call);
-  const auto store = Store::open_for_writing(store_options(call.common), call.common.dir, true);
-  if (!store) return report_open_error(store.error(), call.common.dir);
-  client::TopicChanges changes(**store, server_options());
-  int result = status::kOk;
-  for (const std::string& name : call.words) {
-    const auto made = changes.create(name, partitions, *config);
-    if (made) continue;
-    if (made.error().code == Errc::kExists && args.has("if-not-exists") &&
-        (*store)->find_topic(name))
-      continue;
-    const int failed = report_error(made.error());
-    // One of several: the others are still made.
-    result = call.words.size() == 1 ? failed : status::kFailure;
-  }
-  return result;
-}
-
-int topics_alter(const TopicsCall& call) {
-  if (call.words.empty()) return usage_error("topics", Error{Errc::kUsage, 0, "no topic to alter"});
-  const auto change = read_change(call.args);
-  if (!change) return usage_error("topics", change.error());
-  const auto store = Store::open_for_writing(store_options(call.common), call.common.dir, false);
-  if (!store) return report_open_error(store.error(), call.common.dir);
-  int result = status::kOk;
-  const auto topics = choose_each(**store, call, result);
-  if (!topics) return report_topics_error(topics.error());
-  if (result != status::kOk && call.words.size() > 1) result = status::kFailure;
+    TRY(check_topic_name(name));
   const bool dry_run = call.args.has("dry-run");
-  client::TopicChanges changes(**store, server_options());
-  AlterPlan plan;
-  for (const TopicInfo& topic : *topics) {
-    const auto after = dry_run ? (*store)->alter_topic(topic.name, *change, true)
-                               : changes.alter(topic.name, *change);
-    if (!after) {
-      const int failed = report_topics_error(after.error());
-      result = topics->size() == 1 && call.words.size() == 1 ? failed : status::kFailure;
-      continue;
+  const auto opened = call.open(dry_run ? Intent::kRead : Intent::kCreate);
+  // Every name is free in a directory that does not exist yet.
+  if (!opened && (!dry_run || opened.error().code != Errc::kNotFound)) return fail(opened.error());
+  std::string created;
+  for (const std::string& name : call.words) {
+    Result<void> made;
+    if (opened)
+      made = call.admin->create_topic(name, wanted.partitions.value_or(1),
+                                      static_cast<std::int32_t>(replicas), config, dry_run);
+    if (made) {
+      created += name + '\n';
+    } else if (made.error().code != Errc::kExists || !call.args.has("if-not-exists")) {
+      call.failed(made.error());
     }
-    plan.add(after->name, after->partitions.size(), config_text(after->config));
   }
-  return dry_run ? std::max(result, plan.print(call.format)) : result;
+  if (created.empty() && call.result == status::kUsage) return call.result;
+  return std::max(call.status_after(0), dry_run ? print_out(created) : status::kOk);
 }
 
-int topics_delete(const TopicsCall& call) {
-  if (call.words.empty())
-    return usage_error("topics", Error{Errc::kUsage, 0, "no topic to delete"});
-  if (const auto ask = may_ask(call.args, "delete"); !ask)
-    return usage_error("topics", ask.error());
-  const auto store = Store::open_for_writing(store_options(call.common), call.common.dir, false);
-  if (!store) return report_open_error(store.error(), call.common.dir);
-  int result = status::kOk;
-  const auto found = choose_each(**store, call, result);
-  if (!found) return report_topics_error(found.error());
+Result<int> topics_alter(TopicsCall& call) {
+  if (call.words.empty()) return fail(Errc::kUsage, "no topic to alter");
+  TRY_ASSIGN(const TopicChange change, read_change(call));
+  if (change.set.empty() && change.erase.empty() && !change.partitions)
+    return fail(Errc::kUsage, "nothing to alter: give --config, --delete-config or --partitions");
+  TRY(call.open(Intent::kWrite));
+  TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
+  const bool dry_run = call.args.has("dry-run");
+  std::string text;
+  Table table{{"topic", "partitions", "configs"}, {}};
+  for (const TopicInfo& topic : topics) {
+    const auto after = call.admin->alter_topic(topic, change, dry_run);
+    if (!after) {
+      call.failed(after.error());
+      continue;
+    }
+    table.rows.push_back({topic.name, std::ssize(after->partitions), config_text(*after)});
+    text += fmt::format("TOPIC: {}  PARTITIONS: {}  CONFIGS: {}\n", topic.name,
+                        after->partitions.size(), config_text(*after));
+  }
+  // A config that no topic accepts is a usage error, however many topics there are.
+  if (text.empty() && !change.set.empty() && call.result == status::kUsage) return call.result;
+  return std::max(call.status_after(topics.size()),
+                  dry_run ? call.print(text, table) : status::kOk);
+}
+
+Result<int> topics_delete(TopicsCall& call) {
+  if (call.words.empty()) return fail(Errc::kUsage, "no topic to delete");
+  TRY(may_ask(call.args, "delete"));
+  TRY(call.open(Intent::kWrite));
+  TRY_ASSIGN(const auto found, choose_each(*call.admin, call, call.result));
   std::vector<TopicInfo> topics;
-  for (const TopicInfo& topic : *found) {
-    auto may = check_internal(call, topic);
-    if (may) may = (*store)->may_delete(topic);
-    if (may) {
-      topics.push_back(topic);
+  for (const TopicInfo& topic : found) {
+    if (is_internal_topic(topic.name) && !call.args.has("internal")) {
+      call.failed(
+          {Errc::kUsage, 0,
+           fmt::format("topic '{}' is internal: give --internal if you mean it", topic.name)});
+    } else if (const auto allowed = call.admin->delete_topic(topic, true); !allowed) {
+      call.failed(allowed.error());
     } else {
-      result = report_topics_error(may.error());
+      topics.push_back(topic);
     }
   }
-  const bool several = call.words.size() > 1 || found->size() > 1;
   if (call.args.has("dry-run")) {
-    const int printed = print_deleted(topics, call.format);
-    return std::max(printed, several && result != status::kOk ? status::kFailure : result);
+    if (call.format != TableFormat::kText) call.admin->load_ids_and_replicas(topics);
+    Table table{{"topic", "partitions", "topic_id"}, {}};
+    std::string text;
+    for (const TopicInfo& t : topics) {
+      text += t.name + '\n';
+      table.rows.push_back(
+          {t.name, std::ssize(t.partitions), t.id ? Cell(t.id->text()) : Cell(std::monostate())});
+    }
+    return std::max(call.print(text, table), call.status_after(found.size()));
   }
-  if (!topics.empty() && !confirmed(call.args, loss(**store, topics))) {
+  if (!topics.empty() && !call.args.has("yes") &&
+      !confirmed(call.args, delete_question(*call.admin, topics))) {
     say("nothing was deleted");
     return status::kFailure;
   }
-  client::TopicChanges changes(**store, server_options());
   for (const TopicInfo& topic : topics) {
-    const auto done = changes.remove(topic);
-    if (done || (done.error().code == Errc::kDeleted && call.args.has("if-exists"))) continue;
-    result = report_error(done.error());
+    const auto done = call.admin->delete_topic(topic, false);
+    if (!done && (done.error().code != Errc::kDeleted || !call.args.has("if-exists")))
+      call.failed(done.error());
   }
-  return several && result != status::kOk ? status::kFailure : result;
+  return call.status_after(found.size());
 }
 
 }  // namespace spool

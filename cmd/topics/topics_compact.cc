@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/directory_admin.h"
 #include "cli/progress.h"
 #include "store/gaps.h"
 #include "store/internal_topics.h"
@@ -160,7 +161,8 @@ int topics_compact(const TopicsCall& call) {
                          : Store::open_for_writing(options, call.common.dir, false);
   if (!store) return report_open_error(store.error(), call.common.dir);
   int missing = status::kOk;
-  const auto topics = choose_each(**store, call, missing);
+  DirectoryAdmin admin(**store);
+  const auto topics = choose_each(admin, call, missing);
   if (!topics) return report_topics_error(topics.error());
   const int done = Compactor(call, **store).run(*topics);
   if (pending_signal() != 0) die_of(pending_signal());

@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/directory_admin.h"
 #include "cli/progress.h"
 #include "store/log_dir.h"
 #include "store/verify_dir.h"
@@ -245,7 +246,8 @@ Result<std::vector<TopicInfo>> choose_damaged(Store& store, const DirectoryCheck
   std::vector<TopicInfo> out;
   std::set<std::string> wanted(call.words.begin(), call.words.end());
   if (call.args.has("regex")) {
-    TRY_ASSIGN(const auto chosen, choose_topics(store, call, missing));
+    DirectoryAdmin admin(store);
+    TRY_ASSIGN(const auto chosen, choose_topics(admin, call, missing));
     wanted.clear();
     for (const TopicInfo& t : chosen)
       wanted.insert(t.name);

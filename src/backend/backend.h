@@ -28,7 +28,7 @@ class Backend {
 
   [[nodiscard]] virtual Result<std::unique_ptr<Producer>> producer(const ProducerOptions&) = 0;
 
-  // A[[nodiscard]] virtual Result<std::unique_ptr<Admin>> admin() = 0;
+  [[nodiscard]] virtual Result<std::unique_ptr<Admin>> admin() = 0;
 
   [[nodiscard]] virtual std::unique_ptr<ReplayTarget> replay_target() = 0;
 

@@ -1,6 +1,7 @@
 #include "remote/admin.h"
 
 #include <array>
+#include <cstdlib>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -104,8 +105,7 @@ Result<void> Admin::topic_result(const rd_kafka_topic_result_t** results, std::s
 }
 
 Result<void> Admin::group_result(const rd_kafka_group_result_t** results, std::size_t count,
-                                 const std::string& group,
-                                 std::map<TopicPartition, Offset>* offsets) {
+                                 const std::string& group, GroupRecord* record) {
   for (std::size_t i = 0; i < count; ++i) {
     if (const rd_kafka_error_t* const error = rd_.group_result_error(results[i]);
         error != nullptr && rd_.error_code(error) != RD_KAFKA_RESP_ERR_NO_ERROR) {
@@ -116,8 +116,15 @@ Result<void> Admin::group_result(const rd_kafka_group_result_t** results, std::s
     }
     const auto* const partitions = rd_.group_result_partitions(results[i]);
     if (partitions == nullptr) continue;
-    TRY_ASSIGN(auto read, read_list(rd_, *partitions));
-    if (offsets != nullptr) *offsets = std::move(read);
+    TRY(read_list(rd_, *partitions));
+    for (int k = 0; record != nullptr && k < partitions->cnt; ++k) {
+      const rd_kafka_topic_partition_t& p = partitions->elems[k];
+      if (p.offset < 0) continue;
+      OffsetValue& value = record->offsets[{p.topic, PartitionId(p.partition)}];
+      value.offset = Offset(p.offset);
+      if (p.metadata != nullptr)
+        value.metadata.assign(static_cast<const char*>(p.metadata), p.metadata_size);
+    }
   }
   return {};
 }
@@ -238,8 +245,8 @@ Result<std::map<TopicPartition, Offset>> Admin::delete_records(
   });
 }
 
-Result<std::vector<std::string>> Admin::list_groups() {
-  return admin_request(client_, [&]() -> Result<std::vector<std::string>> {
+Result<std::map<std::string, std::string>> Admin::list_groups() {
+  return admin_request(client_, [&]() -> Result<std::map<std::string, std::string>> {
     TRY_ASSIGN(const Event event, run("cannot list groups", [&](const auto* options, auto* queue) {
                  rd_.ListConsumerGroups(client_.handle(), options, queue);
                }));
@@ -249,11 +256,11 @@ Result<std::vector<std::string>> Admin::list_groups() {
     if (count > 0)
       return fail(error_of(rd_, rd_.error_code(errors[0]), "cannot list all groups",
                            rd_.error_string(errors[0])));
-    std::vector<std::string> out;
+    std::map<std::string, std::string> out;
     const auto* const groups = rd_.ListConsumerGroups_result_valid(result, &count);
     for (std::size_t i = 0; i < count; ++i)
-      out.emplace_back(rd_.ConsumerGroupListing_group_id(groups[i]));
-    std::sort(out.begin(), out.end());
+      out[rd_.ConsumerGroupListing_group_id(groups[i])] =
+          rd_.consumer_group_state_name(rd_.ConsumerGroupListing_state(groups[i]));
     return out;
   });
 }
@@ -295,8 +302,8 @@ Result<GroupDescription> Admin::describe_group(const std::string& group) {
   });
 }
 
-Result<std::map<TopicPartition, Offset>> Admin::group_offsets(const std::string& group) {
-  return admin_request(client_, [&]() -> Result<std::map<TopicPartition, Offset>> {
+Result<GroupRecord> Admin::group_offsets(const std::string& group) {
+  return admin_request(client_, [&]() -> Result<GroupRecord> {
     rd_kafka_ListConsumerGroupOffsets_t* raw =
         rd_.ListConsumerGroupOffsets_new(group.c_str(), nullptr);
     auto event = run(group_name(group), [&](const auto* options, auto* queue) {
@@ -307,16 +314,25 @@ Result<std::map<TopicPartition, Offset>> Admin::group_offsets(const std::string&
     std::size_t count = 0;
     const auto results = rd_.ListConsumerGroupOffsets_result_groups(
         rd_.event_ListConsumerGroupOffsets_result(event->get()), &count);
-    std::map<TopicPartition, Offset> out;
+    GroupRecord out;
     TRY(group_result(results, count, group, &out));
     return out;
   });
 }
 
 Result<void> Admin::set_group_offsets(const std::string& group,
-                                      const std::map<TopicPartition, Offset>& offsets) {
+                                      const std::vector<OffsetChange>& offsets) {
   return admin_request(client_, [&]() -> Result<void> {
-    const Partitions list = make_list(rd_, offsets);
+    const Partitions list = make_list(rd_, offsets.size());
+    for (const OffsetChange& c : offsets) {
+      auto* const p =
+          rd_.topic_partition_list_add(list.get(), c.at.topic.c_str(), c.at.partition.value());
+      p->offset = c.offset->value();
+      if (c.metadata.empty()) continue;
+      p->metadata = std::malloc(c.metadata.size());  // the list frees it
+      if (p->metadata == nullptr) return fail(Errc::kIo, "out of memory");
+      p->metadata_size = c.metadata.copy(static_cast<char*>(p->metadata), c.metadata.size());
+    }
     rd_kafka_AlterConsumerGroupOffsets_t* raw =
         rd_.AlterConsumerGroupOffsets_new(group.c_str(), list.get());
     auto event = run(group_name(group), [&](const auto* options, auto* queue) {

@@ -54,13 +54,14 @@ class Admin {
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> delete_records(
       const std::map<TopicPartition, Offset>& before);
 
-  [[nodiscard]] Result<std::vector<std::string>> list_groups();
+  /// The state of each group, by name.
+  [[nodiscard]] Result<std::map<std::string, std::string>> list_groups();
   /// A group that is not there is in state Dead.
   [[nodiscard]] Result<GroupDescription> describe_group(const std::string& group);
-  [[nodiscard]] Result<std::map<TopicPartition, Offset>> group_offsets(const std::string& group);
+  [[nodiscard]] Result<GroupRecord> group_offsets(const std::string& group);
   /// Errc::kConflict while the group has members that read these topics.
   [[nodiscard]] Result<void> set_group_offsets(const std::string& group,
-                                               const std::map<TopicPartition, Offset>& offsets);
+                                               const std::vector<OffsetChange>& offsets);
   [[nodiscard]] Result<void> delete_group_offsets(const std::string& group,
                                                   const std::vector<TopicPartition>& partitions);
   /// Errc::kConflict while the group has members.
@@ -77,7 +78,7 @@ class Admin {
                                           std::size_t count, const std::string& topic);
   [[nodiscard]] Result<void> group_result(const rd_kafka_group_result_t** results,
                                           std::size_t count, const std::string& group,
-                                          std::map<TopicPartition, Offset>* offsets = nullptr);
+                                          GroupRecord* record = nullptr);
 
   Client& client_;
   const Rdkafka& rd_;

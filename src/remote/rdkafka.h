@@ -141,6 +141,7 @@ namespace spool::remote {
   X(ListConsumerGroups_result_valid)          \
   X(ListConsumerGroups_result_errors)         \
   X(ConsumerGroupListing_group_id)            \
+  X(ConsumerGroupListing_state)               \
   X(DescribeConsumerGroups)                   \
   X(event_DescribeConsumerGroups_result)      \
   X(DescribeConsumerGroups_result_groups)     \

@@ -30,8 +30,11 @@ both 0 alter made -p 3 --dry-run --format json
 expect_out '[\n {"topic":"made","partitions":3,"configs":""}\n]\n'
 both 1 delete made nope --dry-run
 expect_out 'made\n'
-run spool topics delete made --dry-run --format json -b "$b"
-expect_ok
+both 0 delete made --dry-run --format json
+both 0 list --format jsonl
+run env SPOOL_NATIVE_CLIENT=off spool topics delete made --dry-run --format json -b "$b"
+expect_status 0
+expect_err_has 'topic ids are not available'
 expect_out '[\n {"topic":"made","partitions":1,"topic_id":null}\n]\n'
 
 # Each topic is taken by itself.

@@ -26,7 +26,7 @@ BEGIN {
 	may["src/cluster"] = lib "src/wire src/kafka src/net "
 	may["src/broker"] = lib "src/wire src/kafka src/net src/peer src/quorum src/cluster "
 	may["src/remote"] = lib "src/wire src/kafka src/net src/client "
-	may["src/backend"] = lib "src/wire src/kafka src/net src/client src/remote "
+	may["src/backend"] = lib "src/wire src/kafka src/net src/client src/quorum src/remote "
 	may["cmd"] = lib "src/wire src/net src/kafka src/client src/peer src/quorum src/cluster src/broker src/remote src/backend "
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }

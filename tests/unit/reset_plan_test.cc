@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "backend/directory/directory_admin.h"
 #include "group/undo_file.h"
 #include "log/trim.h"
 #include "support/golden.h"
@@ -21,7 +22,7 @@ constexpr std::int64_t kFirst = 1'700'000'000'000;  ///< the time of offset 0; a
 ///   5  offsets 0 to 10, committed behind the end [25]
 class ResetPlanTest : public LogTest {
  protected:
-  ResetPlanTest() : p(new_process()), offsets(*p->store), ends(*p->store) {
+  ResetPlanTest() : p(new_process()), offsets(*p->store), admin(*p->store), ends(admin) {
     p->create("t", 6);
     for (const int partition : {0, 2, 3, 4, 5}) {
       const auto to = p->appender("t", partition);
@@ -42,7 +43,7 @@ class ResetPlanTest : public LogTest {
   Result<std::vector<ResetRow>> rows(const std::vector<std::string>& words,
                                      const FileOffsets& file = {}) {
     TRY_ASSIGN(const ResetOptions o, options(words));
-    return plan_reset(*p->store, offsets, ends, o, o.groups.front(), file);
+    return plan_reset(admin, ends, o, o.groups.front(), file);
   }
   static std::string text(const std::vector<ResetRow>& rows) {
     std::string out;
@@ -66,6 +67,7 @@ class ResetPlanTest : public LogTest {
 
   std::unique_ptr<Process> p;
   OffsetStore offsets;
+  DirectoryAdmin admin;
   LogEnds ends;
 };
 
@@ -182,13 +184,13 @@ TEST_F(ResetPlanTest, AllTopicsAreThoseOfTheGroup) {
 TEST_F(ResetPlanTest, GapsOfCompactionAndAStartThatABrokerMoved) {
   copy_folder(golden_data(), dir / "golden");
   const Process q(dir / "golden", clock);
-  OffsetStore there(*q.store);
-  LogEnds there_ends(*q.store);
+  DirectoryAdmin there(*q.store);
+  LogEnds there_ends(there);
   const auto go = [&](const std::string& topic, const std::vector<std::string>& where) {
     std::vector<std::string> words{"-g", "new", "-t", topic};
     words.insert(words.end(), where.begin(), where.end());
     const ResetOptions o = must(options(words));
-    return text(must(plan_reset(*q.store, there, there_ends, o, "new", {})));
+    return text(must(plan_reset(there, there_ends, o, "new", {})));
   };
   // Its records are at 292 to 302.
   EXPECT_EQ(go("compacted", {"--to-earliest"}), "0");

@@ -18,7 +18,7 @@ class DirectoryBackend final : public Backend {
 
   Result<std::unique_ptr<Producer>> producer(const ProducerOptions& options) override;
 
-  // AResult<std::unique_ptr<Admin>> admin() override;
+  Result<std::unique_ptr<Admin>> admin() override;
 
   std::unique_ptr<ReplayTarget> replay_target() override;
   Store* store() override { return store_.get(); }

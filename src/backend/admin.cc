@@ -1,0 +1,99 @@
+#include "backend/admin.h"
+
+#include <tuple>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace spool {
+
+void GroupView::add_member(const std::string& id, const std::string& client_id,
+                           const std::string& host,
+                           std::map<std::string, std::set<std::int32_t>> assignment) {
+  if (assignment.empty()) assignment.try_emplace("");  // unknown until the rebalance completes
+  for (const auto& [topic, partitions] : assignment) {
+    LiveMember& member = members.emplace_back();
+    member.member_id = id;
+    member.record.group = name;
+    member.record.client_id = client_id;
+    member.record.host = host.starts_with('/') ? host.substr(1) : host;
+    member.record.topic = topic;
+    member.record.partition_count = static_cast<std::int32_t>(partitions.size());
+    member.claimed = partitions;
+  }
+}
+
+std::optional<std::int64_t> GroupView::member_count() const {
+  if (members.empty() && active()) return std::nullopt;
+  std::set<std::tuple<std::int32_t, std::int64_t, std::string>> processes;
+  for (const LiveMember& m : members)
+    processes.emplace(m.record.pid, m.record.start_ticks, m.member_id);
+  return std::ssize(processes);
+}
+
+std::string GroupView::member_names() const {
+  if (members.empty()) return "state " + state();
+  std::set<std::string> names;
+  for (const LiveMember& m : members)
+    names.insert(!m.member_id.empty() ? fmt::format("{} at {}", m.record.client_id, m.record.host)
+                 : m.record.pid == 0  ? "one that just joins"
+                                      : fmt::format("process {}", m.record.pid));
+  return fmt::format("{}", fmt::join(names, ", "));
+}
+
+Result<PerPartition<LogRange>> Admin::log_ranges(const TopicInfo& topic,
+                                                 const Partitions& partitions) {
+  TRY_ASSIGN(const auto described, describe_partitions(topic, partitions, false));
+  PerPartition<LogRange> out;
+  for (const auto& [p, log] : described) {
+    if (!log) {
+      out.emplace(p, fail(log.error()));
+    } else if (!log->range) {
+      out.emplace(p, fail(Errc::kUnreachable,
+                          fmt::format("{}-{}: the partition has no leader at the moment",
+                                      topic.name, p.value())));
+    } else {
+      out.emplace(p, *log->range);
+    }
+  }
+  return out;
+}
+
+Result<DirLocks::ByteLock> Admin::lock_idle_group(const std::string& group,
+                                                  const std::set<std::string>& topics, bool force) {
+  TRY_ASSIGN(auto lock, lock_group(group));
+  TRY_ASSIGN(auto view, describe_group(group));
+  if (!view || force) return lock;
+  std::erase_if(view->members, [&](const LiveMember& m) {
+    return !topics.empty() && !m.record.topic.empty() && !topics.contains(m.record.topic);
+  });
+  if (topics.empty() ? !view->active() : view->members.empty()) return lock;
+  return fail(Errc::kConflict,
+              fmt::format("group '{}' has living members ({}): nothing was changed", group,
+                          view->member_names()));
+}
+
+Error unknown_group(const std::string& group) {
+  return {Errc::kNotFound, 0, fmt::format("group '{}' does not exist", group)};
+}
+
+std::optional<Offset> committed_offset(const std::optional<GroupRecord>& record,
+                                       const TopicPartition& at) {
+  if (!record || !record->offsets.contains(at)) return std::nullopt;
+  return record->offsets.at(at).offset;
+}
+
+Result<void> verify_offsets(const std::string& group, const std::optional<GroupRecord>& stored,
+                            const std::vector<OffsetChange>& changes) {
+  const auto text = [](std::optional<Offset> o) {
+    return o ? std::to_string(o->value()) : "nothing";
+  };
+  for (const OffsetChange& c : changes)
+    if (const auto found = committed_offset(stored, c.at); found != c.offset)
+      return fail(Errc::kIo,
+                  fmt::format("{}-{}: group '{}' reads back as {} instead of {}", c.at.topic,
+                              c.at.partition.value(), group, text(found), text(c.offset)));
+  return {};
+}
+
+}  // namespace spool

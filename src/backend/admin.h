@@ -1,0 +1,169 @@
+#pragma once
+/// Topic, transaction and consumer group administration, for a directory or a cluster.
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/open_transactions.h"
+#include "group/membership.h"
+#include "group/undo_file.h"
+#include "log/trim.h"
+
+namespace spool {
+
+using client::OpenTransaction;
+
+/// A partition that fails does not hide the others.
+template <class T>
+using PerPartition = std::map<PartitionId, Result<T>>;
+
+struct LogRange {
+  Offset start;
+  Offset end;  ///< regardless of open transactions
+};
+
+struct PartitionDescription {
+  std::optional<LogRange> range = {};  ///< unset without a leader
+  std::optional<std::int64_t> segments = {};
+  std::optional<std::int64_t> bytes = {};
+};
+
+struct ClusterDescription {
+  enum class Kind : std::uint8_t { kSpool, kKafka, kMember, kCluster };
+  Kind kind = Kind::kCluster;
+  std::string id = "none";
+  std::optional<std::string> directory;
+  std::optional<std::string> owner;           ///< of the directory
+  std::string node = "none";                  ///< that the directory belongs to
+  std::map<std::int32_t, std::string> nodes;  ///< addresses of the live brokers
+  std::optional<std::int64_t> controller;
+  std::vector<TopicInfo> topics;
+};
+
+struct GroupView {
+  std::string name;
+  GroupRecord record;
+  std::vector<LiveMember> members;  ///< one entry for each topic of each member
+  std::string broker_state = {};    ///< set if the coordinator knows of members
+
+  /// Adds a member that the coordinator reported.
+  void add_member(const std::string& id, const std::string& client_id, const std::string& host,
+                  std::map<std::string, std::set<std::int32_t>> assignment);
+  [[nodiscard]] bool active() const { return !members.empty() || !broker_state.empty(); }
+  /// Unset for an active group whose members the client cannot describe.
+  [[nodiscard]] std::optional<std::int64_t> member_count() const;
+  /// "process 123, CLIENT at HOST".
+  [[nodiscard]] std::string member_names() const;
+  [[nodiscard]] std::string state() const {
+    return !broker_state.empty() ? broker_state : active() ? "Stable" : "Empty";
+  }
+};
+
+/// A group begins with its first commit, although a broker records any group that had a member.
+[[nodiscard]] inline bool has_begun(const GroupRecord& record) {
+  return !record.offsets.empty() || record.consumer_epoch;
+}
+
+struct OffsetUpdate {
+  std::vector<OffsetChange> changes;
+  std::vector<TopicInfo> topics;      ///< the update must not outlive the deletion of one of these
+  std::optional<OffsetsBefore> undo;  ///< set for a reset: the offsets that it replaces
+  bool force = false;                 ///< fence the group's members
+};
+
+/// For one thread. With `validate_only` a call changes nothing and returns what would happen.
+class Admin {
+ public:
+  struct Features {
+    bool segment_files = false;  ///< segment counts and sizes are known
+    bool force_and_undo = false;
+  };
+  using Partitions = std::vector<PartitionId>;
+  using Groups = std::map<std::string, Result<GroupView>>;
+  using GroupFilter = std::function<bool(const std::string&)>;
+
+  virtual ~Admin() = default;
+  [[nodiscard]] virtual Features features() const = 0;
+  /// Fails if the location holds something other than logs, so that it is not shown as empty.
+  [[nodiscard]] virtual Result<void> check_location() { return {}; }
+  [[nodiscard]] virtual Result<ClusterDescription> describe_cluster() = 0;
+
+  // Details that cost a request or an access right are loaded only on demand.
+  [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
+  [[nodiscard]] virtual Result<std::vector<TopicInfo>> list_topics() = 0;
+  /// Leaves unset what is unavailable.
+  virtual void load_ids_and_replicas(std::vector<TopicInfo>& topics) = 0;
+  /// Leaves `config_known` false if the configs may not be read.
+  [[nodiscard]] virtual Result<void> load_config(TopicInfo&) { return {}; }
+
+  /// `replicas` may be -1 for the default. Errc::kExists; Errc::kUsage for a rejected config.
+  [[nodiscard]] virtual Result<void> create_topic(const std::string& name, std::int32_t partitions,
+                                                  std::int32_t replicas, TopicConfig config,
+                                                  bool validate_only) = 0;
+  [[nodiscard]] virtual Result<TopicInfo> alter_topic(TopicInfo topic, const TopicChange& change,
+                                                      bool validate_only) = 0;
+  /// Also deletes its committed offsets. Errc::kDeleted if it is already gone.
+  [[nodiscard]] virtual Result<void> delete_topic(const TopicInfo& topic, bool validate_only) = 0;
+
+  [[nodiscard]] virtual Result<PerPartition<PartitionDescription>> describe_partitions(
+      const TopicInfo& topic, const Partitions& partitions, bool with_sizes) = 0;
+  /// Errc::kUnreachable for a partition without a leader.
+  [[nodiscard]] Result<PerPartition<LogRange>> log_ranges(const TopicInfo& topic,
+                                                          const Partitions& partitions);
+  /// False if `range` is known to hold only transaction markers and aborted records.
+  [[nodiscard]] virtual Result<bool> has_records(const TopicInfo& topic, PartitionId partition,
+                                                 LogRange range) = 0;
+  /// The first record at or after `time`, else the log end.
+  [[nodiscard]] virtual Result<std::map<TopicPartition, Offset>> offsets_for_time(
+      const TopicInfo& topic, const Partitions& partitions, TimestampMs time) = 0;
+  [[nodiscard]] virtual Result<PerPartition<TrimResult>> delete_records(
+      const TopicInfo& topic, const std::map<PartitionId, Offset>& before, TrimBelowStart below,
+      bool validate_only) = 0;
+
+  /// Unless the list is `required`, a missing access right or capability gives nullopt.
+  [[nodiscard]] virtual Result<std::optional<std::vector<OpenTransaction>>> list_transactions(
+      const TopicInfo& topic, const Partitions& partitions, bool required) = 0;
+  [[nodiscard]] virtual Result<void> abort_transaction(const OpenTransaction& transaction) = 0;
+
+  /// Sorted. With `quick`, groups that have not committed yet may be missing.
+  [[nodiscard]] virtual Result<std::vector<std::string>> list_groups(bool quick) = 0;
+  /// A group that may not be described has an error in its place.
+  [[nodiscard]] virtual Result<Groups> describe_groups(const GroupFilter& wanted) = 0;
+  // Both give nullopt for an unknown group.
+  [[nodiscard]] virtual Result<std::optional<GroupView>> describe_group(
+      const std::string& group) = 0;
+  [[nodiscard]] virtual Result<std::optional<GroupRecord>> fetch_offsets(
+      const std::string& group) = 0;
+  /// Sends a notice for offsets that an open transaction commits; for all groups if none is named.
+  [[nodiscard]] virtual Result<void> report_pending_offsets(std::vector<std::string>) { return {}; }
+  /// The offsets that the group's last reset replaced.
+  [[nodiscard]] virtual Result<OffsetsBefore> fetch_undo(const std::string& group) = 0;
+
+  /// Errc::kConflict if the group has members that read `topics` (any topic if empty), unless
+  /// `force`. Hold the result while planning and making either change below.
+  [[nodiscard]] Result<DirLocks::ByteLock> lock_idle_group(const std::string& group,
+                                                           const std::set<std::string>& topics = {},
+                                                           bool force = false);
+  /// Durable on return. A reset is verified by reading it back.
+  [[nodiscard]] virtual Result<void> alter_offsets(const std::string& group,
+                                                   const OffsetUpdate& update) = 0;
+  [[nodiscard]] virtual Result<void> delete_group(const std::string& group) = 0;
+
+ protected:
+  /// Keeps local processes from joining. A coordinator rejects conflicting changes by itself.
+  [[nodiscard]] virtual Result<DirLocks::ByteLock> lock_group(const std::string&) { return {}; }
+};
+
+[[nodiscard]] Error unknown_group(const std::string& group);
+[[nodiscard]] std::optional<Offset> committed_offset(const std::optional<GroupRecord>& record,
+                                                     const TopicPartition& at);
+/// Errc::kIo unless `stored` reflects every change.
+[[nodiscard]] Result<void> verify_offsets(const std::string& group,
+                                          const std::optional<GroupRecord>& stored,
+                                          const std::vector<OffsetChange>& changes);
+
+}  // namespace spool

@@ -1,0 +1,185 @@
+#include "backend/directory/directory_admin.h"
+
+#include <fmt/format.h>
+
+#include "backend/directory/directory_backend.h"
+#include "backend/directory/server_options.h"
+#include "client/local_server.h"
+#include "kafka/messages/metadata.h"
+#include "log/lookup.h"
+#include "quorum/vote_file.h"
+#include "store/log_dir.h"
+
+namespace spool {
+namespace {
+
+/// Replaces the nodes, controller and topics with the broker's metadata, if a broker is running.
+Result<void> read_broker_metadata(const LogEnv& env, ClusterDescription& out) {
+  TRY_ASSIGN(const auto server, client::connect_local(env.fs, env.root, server_options()));
+  if (!server) return {};
+  kafka::MetadataRequest all;
+  all.topics.reset();
+  TRY_ASSIGN(const auto reply, server->call<kafka::MetadataResponse>(all));
+  for (const auto& broker : reply.brokers)
+    out.nodes[broker.node_id] = fmt::format("{}:{}", broker.host, broker.port);
+  out.controller = reply.controller_id;
+  out.topics.clear();
+  for (const auto& topic : reply.topics) {
+    TopicInfo& info = out.topics.emplace_back();
+    info.name = topic.name.value_or("");
+    for (const auto& p : topic.partitions)
+      info.replicas[info.partitions.emplace_back(p.partition_index)] = {
+          p.replica_nodes, p.isr_nodes, p.leader_id, Epoch(p.leader_epoch)};
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Admin>> DirectoryBackend::admin() {
+  return std::make_unique<DirectoryAdmin>(*store_);
+}
+
+DirectoryAdmin::DirectoryAdmin(Store& store)
+    : store_(store), offsets_(store), data_(store.env()), changes_(store, server_options()) {}
+
+Result<void> DirectoryAdmin::check_location() {
+  return check_log_dir(store_.env().fs, store_.root());
+}
+
+Result<ClusterDescription> DirectoryAdmin::describe_cluster() {
+  const LogEnv& env = store_.env();
+  ClusterDescription out;
+  out.kind = ClusterDescription::Kind::kSpool;
+  out.directory = env.root;
+  TRY_ASSIGN(out.topics, list_topics());
+  if (out.topics.empty()) TRY(check_location());
+  TRY_ASSIGN(out.owner, owner_of(env));
+  TRY_ASSIGN(const auto member, quorum::read_promise(env.fs, env.root));
+  if (member) {
+    out.kind = ClusterDescription::Kind::kMember;
+    out.id = member->cluster_id;
+    out.node = std::to_string(member->node);
+    TRY(read_broker_metadata(env, out));
+  } else if (const auto properties = read_file(env.fs, join_path(env.root, "meta.properties"))) {
+    out.kind = ClusterDescription::Kind::kKafka;
+    out.id = property(*properties, "cluster.id");
+    out.node = property(*properties, "node.id");
+    if (out.node.empty()) out.node = property(*properties, "broker.id");
+  }
+  return out;
+}
+
+void DirectoryAdmin::load_ids_and_replicas(std::vector<TopicInfo>& topics) {
+  const LogEnv& env = store_.env();
+  // On a cluster node, only the running broker knows the replicas.
+  const auto member = quorum::read_promise(env.fs, env.root);
+  const bool standalone = member && !*member;
+  ClusterDescription cluster;
+  std::map<std::string_view, const TopicInfo*> by_name;
+  if (!standalone && read_broker_metadata(env, cluster))
+    for (const TopicInfo& topic : cluster.topics)
+      by_name[topic.name] = &topic;
+  for (TopicInfo& topic : topics) {
+    if (!topic.id && !topic.partitions.empty())
+      if (const auto id = read_topic_id(env.fs, store_.place(topic, topic.partitions.front()).dir))
+        topic.id = *id;
+    if (by_name.contains(topic.name)) topic.replicas = by_name[topic.name]->replicas;
+    if (standalone)
+      for (const PartitionId p : topic.partitions)
+        topic.replicas.try_emplace(p, MetadataPartition{{0}, {0}, 0, Epoch(0)});
+  }
+}
+
+Result<void> DirectoryAdmin::create_topic(const std::string& name, std::int32_t partitions,
+                                          std::int32_t replicas, TopicConfig config,
+                                          bool validate_only) {
+  if (replicas != 1 && replicas != -1) return fail(Errc::kUsage, "a directory keeps one copy");
+  if (validate_only) return store_.may_create(name);
+  // A topic that is created locally keeps its records by default.
+  if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
+  const auto made = changes_.create(name, partitions, config);
+  if (made) return {};
+  Error error = made.error();
+  // The name collides with something that is not this topic.
+  if (error.code == Errc::kExists && !store_.find_topic(name)) error.code = Errc::kConflict;
+  return fail(error);
+}
+
+Result<TopicInfo> DirectoryAdmin::alter_topic(TopicInfo topic, const TopicChange& change,
+                                              bool validate_only) {
+  return validate_only ? store_.alter_topic(topic.name, change, true)
+                       : changes_.alter(topic.name, change);
+}
+
+Result<void> DirectoryAdmin::delete_topic(const TopicInfo& topic, bool validate_only) {
+  return validate_only ? store_.may_delete(topic) : changes_.remove(topic);
+}
+
+Result<PerPartition<PartitionDescription>> DirectoryAdmin::describe_partitions(
+    const TopicInfo& topic, const Partitions& partitions, bool with_sizes) {
+  const auto describe = [&](const PartitionPlace& place) -> Result<PartitionDescription> {
+    TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
+    PartitionDescription log{LogRange{view.log_start, view.log_end},
+                             std::ssize(view.files.segments)};
+    if (with_sizes) log.bytes = partition_bytes(store_.env(), place, view);
+    return log;
+  };
+  PerPartition<PartitionDescription> out;
+  for (const PartitionId p : partitions)
+    out.emplace(p, describe(store_.place(topic, p)));
+  return out;
+}
+
+Result<std::map<TopicPartition, Offset>> DirectoryAdmin::offsets_for_time(
+    const TopicInfo& topic, const Partitions& partitions, TimestampMs time) {
+  std::map<TopicPartition, Offset> out;
+  for (const PartitionId p : partitions) {
+    const PartitionPlace place = store_.place(topic, p);
+    TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
+    TRY_ASSIGN(const Offset found, offset_for_time(store_.env(), place, view, time));
+    out[{topic.name, p}] = found;
+  }
+  return out;
+}
+
+Result<PerPartition<TrimResult>> DirectoryAdmin::delete_records(
+    const TopicInfo& topic, const std::map<PartitionId, Offset>& before, TrimBelowStart below,
+    bool validate_only) {
+  PerPartition<TrimResult> out;
+  for (const auto& [p, offset] : before) {
+    const PartitionPlace place = store_.place(topic, p);
+    out.emplace(p, validate_only ? plan_trim(store_.env(), place, offset, below)
+                                 : changes_.trim(place, offset, below));
+  }
+  return out;
+}
+
+Result<std::optional<std::vector<OpenTransaction>>> DirectoryAdmin::list_transactions(
+    const TopicInfo& topic, const Partitions& partitions, bool required) {
+  if (!transactions_ || required) {
+    TRY_ASSIGN(transactions_, client::TxnLog(store_).all());
+  }
+  std::vector<OpenTransaction> out;
+  for (const PartitionId p : partitions) {
+    TRY_ASSIGN(const auto open,
+               client::open_transactions(store_, store_.place(topic, p), *transactions_));
+    out.insert(out.end(), open.begin(), open.end());
+  }
+  return std::optional(std::move(out));
+}
+
+Result<bool> DirectoryAdmin::has_records(const TopicInfo& topic, PartitionId partition,
+                                         LogRange range) {
+  const PartitionPlace place = store_.place(topic, partition);
+  RecordStream stream(store_.env(), place, range.start, {});
+  TRY_ASSIGN(const auto step, stream.next());
+  return (step == RecordStream::Step::kRecord ? stream.record().offset : stream.position()) <
+         range.end;
+}
+
+Result<void> DirectoryAdmin::abort_transaction(const OpenTransaction& transaction) {
+  return client::end_transaction(store_, transaction, server_options());
+}
+
+}  // namespace spool

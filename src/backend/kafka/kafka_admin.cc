@@ -1,0 +1,341 @@
+/// Admin for a Kafka cluster. The cluster validates topic configs.
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "backend/admin.h"
+#include "backend/kafka/kafka_backend.h"
+#include "remote/admin.h"
+#include "remote/alter_configs.h"
+#include "remote/open_transactions.h"
+#include "remote/reader.h"
+#include "remote/retry.h"
+#include "remote/servers.h"
+
+namespace spool {
+namespace {
+
+class KafkaAdmin final : public Admin {
+ public:
+  KafkaAdmin(KafkaBackend& backend, remote::Client& client)
+      : backend_(backend), client_(client), requests_(client) {}
+
+  Features features() const override { return {}; }
+
+  Result<ClusterDescription> describe_cluster() override {
+    TRY_ASSIGN(const auto metadata, client_.metadata(std::nullopt));
+    ClusterDescription out;
+    out.id = client_.cluster_id();
+    out.controller = client_.controller();
+    for (const remote::Node& node : metadata.nodes)
+      out.nodes[node.id] = fmt::format("{}:{}", node.host, node.port);
+    for (const remote::TopicMeta& topic : metadata.topics)
+      out.topics.push_back(topic_info(topic));
+    return out;
+  }
+
+  Result<TopicInfo> find_topic(const std::string& name) override {
+    TRY(check_topic_name(name));
+    TRY_ASSIGN(const auto metadata, client_.metadata(name));
+    return topic_info(metadata.topics.front());
+  }
+
+  Result<std::vector<TopicInfo>> list_topics() override {
+    TRY_ASSIGN(const auto metadata, client_.metadata(std::nullopt));
+    std::vector<TopicInfo> out;
+    for (const remote::TopicMeta& topic : metadata.topics)
+      out.push_back(topic_info(topic));
+    return out;
+  }
+
+  void load_ids_and_replicas(std::vector<TopicInfo>& topics) override {
+    if (topics.empty() || !backend_.native_or_warn("topic ids are not available")) return;
+    const auto& options = backend_.options();
+    const auto done = remote::with_retries(options, [&] { return load_ids(topics); });
+    if (!done && options.tell)
+      options.tell("topic ids are not available: " + done.error().message());
+  }
+
+  Result<void> load_config(TopicInfo& topic) override {
+    const auto configs = requests_.topic_configs(topic.name);
+    if (!configs && configs.error().code == Errc::kDenied) return {};
+    TRY(configs);
+    topic.config_known = true;
+    for (const auto& [name, config] : *configs)
+      if (config.of_topic) topic.config.keep(name, config.value);
+    return {};
+  }
+
+  Result<void> create_topic(const std::string& name, std::int32_t partitions, std::int32_t replicas,
+                            TopicConfig config, bool validate_only) override {
+    const auto made =
+        requests_.create_topic({name, partitions, replicas, config.values()}, validate_only);
+    // Making sure that a topic exists needs no right to create it.
+    if (!made && made.error().code == Errc::kDenied && find_topic(name))
+      return fail(Errc::kExists, fmt::format("topic '{}' exists already", name));
+    return as_usage(made);
+  }
+
+  Result<TopicInfo> alter_topic(TopicInfo topic, const TopicChange& change,
+                                bool validate_only) override {
+    // Both requests are validated first, so that a rejection changes nothing.
+    TRY(as_usage(send_change(topic, change, true)));
+    TRY(validate_only ? load_config(topic) : as_usage(send_change(topic, change, false)));
+    for (const auto& [name, value] : change.set)
+      topic.config.keep(name, value);
+    for (const std::string& name : change.erase)
+      topic.config.erase(name);
+    for (auto p = static_cast<std::int32_t>(topic.partitions.size()); p < change.partitions; ++p)
+      topic.partitions.emplace_back(p);
+    return topic;
+  }
+
+  Result<void> delete_topic(const TopicInfo& topic, bool validate_only) override {
+    if (validate_only) return {};
+    auto done = requests_.delete_topic(topic.name);
+    if (!done && done.error().code == Errc::kNotFound) done.error().code = Errc::kDeleted;
+    return done;
+  }
+
+  Result<PerPartition<PartitionDescription>> describe_partitions(const TopicInfo& topic,
+                                                                 const Partitions& partitions,
+                                                                 bool) override {
+    TRY_ASSIGN(const auto starts, list_offsets(topic, partitions, remote::kAtStart));
+    TRY_ASSIGN(const auto ends, list_offsets(topic, partitions, remote::kAtEnd));
+    PerPartition<PartitionDescription> out;
+    for (const PartitionId p : partitions)
+      out.try_emplace(p);
+    for (const auto& [at, start] : starts)
+      out.at(at.partition)->range = LogRange{start, std::max(start, ends.at(at))};
+    return out;
+  }
+
+  Result<std::map<TopicPartition, Offset>> offsets_for_time(const TopicInfo& topic,
+                                                            const Partitions& partitions,
+                                                            TimestampMs time) override {
+    std::vector<TopicPartition> wanted;
+    for (const PartitionId p : partitions)
+      wanted.push_back({topic.name, p});
+    return backend_.list_offsets(wanted, std::max<std::int64_t>(time.value(), 0), false);
+  }
+
+  Result<PerPartition<TrimResult>> delete_records(const TopicInfo& topic,
+                                                  const std::map<PartitionId, Offset>& before,
+                                                  TrimBelowStart below,
+                                                  bool validate_only) override {
+    Partitions partitions;
+    for (const auto& [p, offset] : before)
+      partitions.push_back(p);
+    TRY_ASSIGN(const auto ranges, log_ranges(topic, partitions));
+    std::map<TopicPartition, Offset> request;
+    const auto plan = [&](PartitionId p, Offset target) -> Result<TrimResult> {
+      TRY_ASSIGN(const LogRange log, ranges.at(p));
+      if (target > log.end || (target < log.start && below == TrimBelowStart::kFails))
+        return fail(
+            Errc::kOutOfRange,
+            fmt::format("{}-{}: offset {} is out of range: the log spans offsets {} to {}",
+                        topic.name, p.value(), target.value(), log.start.value(), log.end.value()));
+      if (target > log.start) request[{topic.name, p}] = target;
+      return TrimResult{log.start, std::max(target, log.start), log.end};
+    };
+    PerPartition<TrimResult> out;
+    for (const auto& [p, offset] : before)
+      out.emplace(p, plan(p, offset));
+    if (!validate_only && !request.empty()) TRY(requests_.delete_records(request));
+    return out;
+  }
+
+  Result<std::optional<std::vector<OpenTransaction>>> list_transactions(
+      const TopicInfo& topic, const Partitions& partitions, bool required) override {
+    auto open =
+        required ? describe_producers(topic, partitions) : unstable_producers(topic, partitions);
+    if (open) return std::optional(std::move(*open));
+    if (required) return fail(open.error());
+    return std::nullopt;
+  }
+
+  Result<bool> has_records(const TopicInfo& topic, PartitionId partition, LogRange range) override {
+    constexpr int kFetchMs = 3000;
+    if (!reader_) {
+      TRY_ASSIGN(reader_, remote::Reader::open({.client = backend_.options(), .wait_ms = 10}));
+    }
+    const TopicPartition at{topic.name, partition};
+    TRY(reader_->client().metadata(topic.name));
+    TRY(reader_->start(at, range.start, 0, true));
+    Result<bool> out = fail(Errc::kTimeout, "the broker did not answer a fetch request in time");
+    if (const auto message = reader_->next_of(at, client_.request_timeout_ms(kFetchMs))) {
+      out = Offset(message->offset) < range.end;
+      if (remote::arrival_of(*message) == remote::Arrival::kProblem)
+        out = fail(remote::problem_of(client_.rd(), *message));
+    }
+    reader_->stop(at);
+    return out;
+  }
+
+  Result<void> abort_transaction(const OpenTransaction& transaction) override {
+    backend_.set_native_required(std::nullopt);
+    TRY_ASSIGN(const auto native, backend_.native_topic(transaction.at.topic));
+    return remote::end_transaction(*native, transaction);
+  }
+
+  Result<std::vector<std::string>> list_groups(bool) override {
+    TRY_ASSIGN(const auto listed, requests_.list_groups());
+    std::vector<std::string> out;
+    for (const auto& [name, state] : listed)
+      out.push_back(name);
+    return out;
+  }
+
+  Result<Groups> describe_groups(const GroupFilter& wanted) override {
+    TRY_ASSIGN(const auto listed, requests_.list_groups());
+    Groups out;
+    for (const auto& [name, state] : listed) {
+      if (!wanted(name)) continue;
+      const auto group = describe(name, state);
+      if (!group && group.error().code != Errc::kDenied) return fail(group.error());
+      if (!group) out.emplace(name, fail(group.error()));
+      if (group && *group) out.emplace(name, **group);
+    }
+    return out;
+  }
+
+  Result<std::optional<GroupView>> describe_group(const std::string& group) override {
+    return describe(group, std::nullopt);
+  }
+
+  Result<std::optional<GroupRecord>> fetch_offsets(const std::string& group) override {
+    TRY_ASSIGN(const GroupRecord record, requests_.group_offsets(group));
+    if (!record.offsets.empty()) return std::optional(record);
+    TRY_ASSIGN(const auto described, requests_.describe_group(group));
+    return described.state == "Dead" ? std::nullopt : std::optional(record);
+  }
+
+  Result<OffsetsBefore> fetch_undo(const std::string&) override {
+    return fail(Errc::kUsage, "a cluster does not keep the offsets that a reset replaced");
+  }
+
+  Result<void> alter_offsets(const std::string& group, const OffsetUpdate& update) override {
+    if (update.force) return fail(Errc::kUsage, "cannot fence the members of a cluster's group");
+    std::vector<OffsetChange> set;
+    std::vector<TopicPartition> deleted;
+    for (const OffsetChange& change : update.changes) {
+      if (change.offset) set.push_back(change);
+      if (!change.offset) deleted.push_back(change.at);
+    }
+    if (!set.empty()) TRY(requests_.set_group_offsets(group, set));
+    if (!deleted.empty()) TRY(requests_.delete_group_offsets(group, deleted));
+    TRY_ASSIGN(const GroupRecord stored, requests_.group_offsets(group));
+    return verify_offsets(group, stored, update.changes);
+  }
+
+  Result<void> delete_group(const std::string& group) override {
+    return requests_.delete_group(group);
+  }
+
+ private:
+  /// A config or a count that the cluster rejects is an error in the caller's arguments.
+  static Result<void> as_usage(Result<void> result) {
+    if (!result && result.error().code == Errc::kInvalid) result.error().code = Errc::kUsage;
+    return result;
+  }
+
+  Result<void> load_ids(std::vector<TopicInfo>& topics) {
+    TRY_ASSIGN(auto options, remote::own_connections(backend_.options(), "topic ids are read"));
+    options.timeout_ms = backend_.options().reach_ms;
+    TRY_ASSIGN(const auto broker, remote::connect_any(backend_.options().settings, options));
+    kafka::MetadataRequest request;
+    request.allow_auto_topic_creation = false;
+    for (const TopicInfo& topic : topics)
+      request.topics->push_back({Uuid(), topic.name});
+    TRY_ASSIGN(const auto reply, broker->call<kafka::MetadataResponse>(request));
+    std::map<std::string_view, std::optional<Uuid>> ids;
+    for (const auto& topic : reply.topics)
+      if (topic.name && topic.topic_id != Uuid()) ids[*topic.name] = topic.topic_id;
+    for (TopicInfo& topic : topics)
+      topic.id = ids[topic.name];
+    return {};
+  }
+
+  Result<void> send_change(const TopicInfo& topic, const TopicChange& change, bool validate_only) {
+    if (!change.set.empty() || !change.erase.empty()) {
+      TRY(backend_.require_native("changing topic configs"));
+      TRY(remote::alter_topic_configs(backend_.options(), topic.name, change.set, change.erase,
+                                      validate_only));
+    }
+    if (!change.partitions || *change.partitions == std::ssize(topic.partitions)) return {};
+    return requests_.grow_topic(topic.name, *change.partitions, validate_only);
+  }
+
+  /// Omits partitions without a leader. librdkafka shares its connections between all topics.
+  Result<std::map<TopicPartition, Offset>> list_offsets(const TopicInfo& topic,
+                                                        const Partitions& partitions,
+                                                        std::int64_t when, bool stable = false) {
+    std::vector<std::pair<TopicPartition, std::int64_t>> wanted;
+    for (const PartitionId p : partitions)
+      if (topic.replicas.at(p).leader >= 0)
+        wanted.emplace_back(TopicPartition{topic.name, p}, when);
+    TRY_ASSIGN(remote::Client* const client, backend_.client(stable));
+    TRY(client->reach());
+    return client->list_offsets(wanted);
+  }
+
+  Result<std::vector<OpenTransaction>> describe_producers(
+      const TopicInfo& topic, const Partitions& partitions,
+      std::optional<std::int64_t> timeout_ms = {}) {
+    TRY(backend_.require_native("listing and aborting transactions"));
+    backend_.set_native_required(timeout_ms);
+    TRY_ASSIGN(const auto native, backend_.native_topic(topic.name));
+    return remote::open_transactions(*native, partitions);
+  }
+
+  /// DescribeProducers needs the right to read, so it is sent only where a transaction is open.
+  Result<std::vector<OpenTransaction>> unstable_producers(const TopicInfo& topic,
+                                                          const Partitions& partitions) {
+    TRY_ASSIGN(const auto ends, list_offsets(topic, partitions, remote::kAtEnd));
+    TRY_ASSIGN(const auto stable, list_offsets(topic, partitions, remote::kAtEnd, true));
+    Partitions unstable;
+    for (const auto& [at, end] : ends)
+      if (stable.at(at) < end) unstable.push_back(at.partition);
+    if (unstable.empty()) return {};
+    (void)backend_.native_or_warn("open transactions are not shown");
+    return describe_producers(topic, unstable, backend_.options().reach_ms);
+  }
+
+  /// DescribeGroups reports a group of the consumer protocol (KIP-848) as Dead. ListGroups has its
+  /// real state.
+  Result<std::optional<GroupView>> describe(const std::string& name,
+                                            std::optional<std::string> listed_state) {
+    TRY_ASSIGN(const auto described, requests_.describe_group(name));
+    GroupView out{name, {}, {}};
+    TRY_ASSIGN(out.record, requests_.group_offsets(name));
+    for (const remote::GroupMember& member : described.members) {
+      std::map<std::string, std::set<std::int32_t>> assignment;
+      for (const TopicPartition& at : member.assigned)
+        assignment[at.topic].insert(at.partition.value());
+      out.add_member(member.id, member.client_id, member.host, assignment);
+      out.broker_state = described.state;
+    }
+    if (described.state != "Dead") return std::optional(out);
+    if (!listed_state)
+      if (const auto listed = requests_.list_groups(); listed && listed->contains(name))
+        listed_state = listed->at(name);
+    if (listed_state && listed_state != "Empty" && listed_state != "Dead")
+      out.broker_state = *listed_state;
+    return out.active() || has_begun(out.record) ? std::optional(out) : std::nullopt;
+  }
+
+  KafkaBackend& backend_;
+  remote::Client& client_;
+  remote::Admin requests_;
+  std::unique_ptr<remote::Reader> reader_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Admin>> KafkaBackend::admin() {
+  TRY_ASSIGN(remote::Client* const opened, client());
+  return std::make_unique<KafkaAdmin>(*this, *opened);
+}
+
+}  // namespace spool

@@ -1,0 +1,17 @@
+#pragma once
+/// Rules that span topics and groups, for every process that opens a log directory.
+
+#include "group/offset_store.h"
+
+namespace spool {
+
+/// Options under which deleting a topic deletes its committed offsets, as in Kafka.
+[[nodiscard]] inline Store::Options base_store_options(Fs& fs, Clock& clock) {
+  Store::Options options{fs, clock, {}, {}, false};
+  options.on_deleted = [](Store& store, const std::string& topic) {
+    return OffsetStore(store).remove_topic(topic);
+  };
+  return options;
+}
+
+}  // namespace spool
