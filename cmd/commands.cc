@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <csignal>
 #include <fcntl.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
 
+#include "cli/child.h"
 #include "cli/cluster.h"
 #include "cli/complete.h"
 #include "cli/context.h"
@@ -27,14 +27,6 @@ void keep_standard_descriptors() {
     // Opened so that reads and writes fail, as they do on a closed descriptor.
     [[maybe_unused]] const int got = ::open("/dev/null", fd == STDIN_FILENO ? O_WRONLY : O_RDONLY);
   }
-}
-
-/// Partitions are files: the soft limit that shells set is for programs that use select(2).
-void raise_file_limit() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= limit.rlim_max) return;
-  limit.rlim_cur = limit.rlim_max;
-  (void)::setrlimit(RLIMIT_NOFILE, &limit);  // where it is refused, an open will say so
 }
 
 /// The last --color, before the options are known to make sense: messages about them have colours
@@ -66,13 +58,13 @@ int run_command(std::string_view name, const Args& args) {
   if (!on_cluster) return usage_error(name, on_cluster.error());
   if (name == "produce") return run_produce(args);
 
-  if (name == "consume") return *on_cluster ? run_cluster_consume(args) : run_consume(args);
+  if (name == "consume") return run_consume(args);
 
   if (name == "groups") return run_groups(args);
 
   if (name == "reset-offsets") return run_reset_offsets(args);
 
-  if (name == "replay") return *on_cluster ? run_cluster_replay(args) : run_replay(args);
+  if (name == "replay") return run_replay(args);
 
   if (name == "serve") return run_serve(args);
   return run_topics(args);
@@ -93,6 +85,7 @@ std::string unknown_command_hint(const CommandLine& line) {
 int run_program(int argc, char** argv) {
   keep_standard_descriptors();
   raise_file_limit();
+  note_inherited_descriptors();
   before_signal_exit = compact_what_was_kept;
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may grow no more is an error like a full disk
   const std::vector<std::string> args(argv + 1, argv + argc);

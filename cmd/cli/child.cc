@@ -1,57 +1,125 @@
 #include "cli/child.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstdlib>
+#include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
+#include <set>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "backend/signals.h"
 #include "cli/context.h"
 
-extern char** environ;
-
 namespace spool {
 
 namespace {
 
-constexpr int kPollMs = 50;
 constexpr int kUnknownStatus = 127;
+
+rlim_t original_file_limit = RLIM_INFINITY;
+std::optional<std::set<int>> inherited_descriptors;
+
+/// Nullopt without /proc.
+std::optional<std::set<int>> open_descriptors() {
+  DIR* const dir = ::opendir("/proc/self/fd");
+  if (dir == nullptr) return std::nullopt;
+  std::set<int> out;
+  while (const dirent* const entry = ::readdir(dir))
+    if (entry->d_name[0] != '.') out.insert(std::atoi(entry->d_name));
+  out.erase(::dirfd(dir));
+  ::closedir(dir);
+  return out;
+}
+
+/// Replaces the child of a vfork(), whose signals are blocked, or sets `problem` and exits.
+/// posix_spawn() cannot set a limit, and lowering ours would fail opens in other threads.
+[[noreturn]] void exec_child(char* const* argv, int input, int output, volatile int& problem) {
+  if (input >= 0) ::dup2(input, STDIN_FILENO);
+  if (output >= 0) ::dup2(output, STDOUT_FILENO);
+  if (inherited_descriptors) {
+    unsigned from = 0;
+    for (const int fd : *inherited_descriptors) {
+      const auto kept = static_cast<unsigned>(fd);
+      if (kept > from) ::syscall(SYS_close_range, from, kept - 1, 0);
+      from = kept + 1;
+    }
+    ::syscall(SYS_close_range, from, ~0U, 0);
+  }
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);
+  limit.rlim_cur = std::min(limit.rlim_cur, original_file_limit);
+  ::setrlimit(RLIMIT_NOFILE, &limit);
+  for (int number = 1; number < NSIG; ++number) {
+    struct sigaction action{};
+    if (::sigaction(number, nullptr, &action) == 0 && action.sa_handler != SIG_DFL &&
+        (action.sa_handler != SIG_IGN || number == SIGPIPE || number == SIGXFSZ))
+      ::signal(number, SIG_DFL);
+  }
+  sigset_t none;
+  sigemptyset(&none);
+  ::sigprocmask(SIG_SETMASK, &none, nullptr);
+  ::execvp(argv[0], argv);
+  problem = errno;
+  ::_exit(kUnknownStatus);
+}
+
+[[gnu::noinline]] pid_t fork_and_exec(char* const* argv, int input, int output,
+                                      volatile int& problem) {
+  const pid_t pid = ::vfork();
+  if (pid == 0) exec_child(argv, input, output, problem);
+  if (pid < 0) problem = errno;
+  return pid;
+}
 
 }  // namespace
 
+void raise_file_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= limit.rlim_max) return;
+  original_file_limit = std::exchange(limit.rlim_cur, limit.rlim_max);
+  (void)::setrlimit(RLIMIT_NOFILE, &limit);  // if it fails, a later open reports the limit
+}
+
+void note_inherited_descriptors() {
+  inherited_descriptors = open_descriptors();
+}
+
+ProcessWatch::ProcessWatch(int pid)
+    : pid_(pid), fd_(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0))) {}
+
+ProcessWatch::~ProcessWatch() {
+  if (fd_ >= 0) ::close(fd_);
+}
+
+bool ProcessWatch::ended() const {
+  pollfd exited{fd_, POLLIN, 0};
+  return fd_ >= 0 ? ::poll(&exited, 1, 0) > 0 : ::kill(pid_, 0) != 0 && errno == ESRCH;
+}
+
 Result<int> spawn(const std::vector<std::string>& words, int input, int output) {
-  posix_spawn_file_actions_t actions;
-  posix_spawnattr_t attributes;
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawnattr_init(&attributes);
-  if (input >= 0) ::posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-  if (output >= 0) ::posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-  sigset_t usual;
-  sigset_t none;
-  sigemptyset(&usual);
-  sigaddset(&usual, SIGPIPE);
-  sigaddset(&usual, SIGXFSZ);
-  sigemptyset(&none);
-  ::posix_spawnattr_setsigdefault(&attributes, &usual);
-  ::posix_spawnattr_setsigmask(&attributes, &none);
-  ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK);
   std::vector<std::string> copy = words;
   std::vector<char*> argv;
   for (std::string& word : copy)
     argv.push_back(word.data());
   argv.push_back(nullptr);
-  pid_t pid = -1;
-  const int problem =
-      ::posix_spawnp(&pid, argv.front(), &actions, &attributes, argv.data(), environ);
-  ::posix_spawnattr_destroy(&attributes);
-  ::posix_spawn_file_actions_destroy(&actions);
+  sigset_t all;
+  sigset_t before;
+  sigfillset(&all);
+  ::pthread_sigmask(SIG_SETMASK, &all, &before);
+  volatile int problem = 0;
+  const pid_t pid = fork_and_exec(argv.data(), input, output, problem);
+  if (pid > 0 && problem != 0) ::waitpid(pid, nullptr, 0);
+  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (problem != 0) return fail(Error{Errc::kIo, problem, "cannot start '" + words.front() + "'"});
   return static_cast<int>(pid);
 }
@@ -84,11 +152,11 @@ std::optional<int> InputCommand::wait(const std::function<bool()>& gives_up) {
     ::dup2(nothing, STDIN_FILENO);
     ::close(nothing);
   }
-  pollfd ended{static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0)), POLLIN, 0};
+  const ProcessWatch process(pid_);
+  pollfd ended{process.fd(), POLLIN, 0};
   std::optional<int> status;
   while (!(status = end_status(pid_)) && !gives_up())
-    (void)::poll(&ended, 1, kPollMs);
-  if (ended.fd >= 0) ::close(ended.fd);
+    (void)::poll(&ended, 1, ProcessWatch::kPollMs);
   if (status) pid_ = -1;
   return status;
 }

@@ -11,6 +11,29 @@
 
 namespace spool {
 
+/// Raises the soft limit on open files, since partitions are files. Children get the original one.
+void raise_file_limit();
+/// To be called at start-up. Children inherit these descriptors, and none that a library opens.
+void note_inherited_descriptors();
+
+/// Tells when any process has exited.
+class ProcessWatch {
+ public:
+  explicit ProcessWatch(int pid);
+  ~ProcessWatch();
+  ProcessWatch(const ProcessWatch&) = delete;
+  ProcessWatch& operator=(const ProcessWatch&) = delete;
+
+  [[nodiscard]] bool ended() const;
+  /// Readable once it has. Where it is -1, call ended() every kPollMs.
+  [[nodiscard]] int fd() const { return fd_; }
+  static constexpr int kPollMs = 50;
+
+ private:
+  const int pid_;
+  const int fd_;
+};
+
 /// Starts a program, looked for along $PATH, with these as its standard input and output (-1: ours)
 /// and no other descriptor of ours. It gets the signals as a program usually has them, whatever we
 /// do with ours. The process id.

@@ -97,7 +97,7 @@ Result<void> Committer::commit(std::unique_lock<std::mutex>& guard, Extent exten
   auto done = commit_(ready);
   guard.lock();
   committed_at_ = std::chrono::steady_clock::now();
-  if (!done && done.error().code == Errc::kServed) return {};
+  if (!done && done.error().code == Errc::kRebalancing) return {};
   if (!done) {
     failure_ = done.error();
     return done;

@@ -72,8 +72,8 @@ struct LaneCommit {
 /// by start(), commits every 100 ms.
 class Committer {
  public:
-  /// Commits; called by either thread, never at the same time. Errc::kServed: not now; it is tried
-  /// again with the next commit.
+  /// Commits; called by either thread, never at the same time. Errc::kRebalancing: not now; it is
+  /// tried again with the next commit.
   using Commit = std::function<Result<void>(const std::vector<LaneCommit>&)>;
 
   Committer(CommitRule rule, const Delivery& delivery, Commit commit);
@@ -93,6 +93,8 @@ class Committer {
     }
     fresh_.push_back({std::exchange(marked_, end), end, next, lane});
   }
+  /// As mark(), for records that printed nothing.
+  void mark_skipped(int lane, Offset next) { mark(lane, next, marked_); }
   /// Shows the marks to the other thread. REQUIRED before their bytes are handed to the output, and
   /// often, for they take memory.
   void publish();

@@ -1,510 +1,423 @@
+/// `spool consume`: one loop for every backend, with or without a group. The Subscription says
+/// which partitions to read, and a Sink takes their records.
+
 #include <algorithm>
-#include <cerrno>
 #include <csignal>
-#include <list>
-#include <poll.h>
-#include <sys/syscall.h>
+#include <map>
 #include <unistd.h>
 
 #include <fmt/format.h>
 
-#include "backend/worker.h"
-#include "cli/context.h"
+#include "backend/time_merge.h"
+#include "cli/child.h"
+#include "cli/endpoint.h"
 #include "cli/progress.h"
 #include "commands.h"
-#include "consume/consume_group.h"
-#include "consume/consume_options.h"
-#include "consume/lane.h"
-#include "consume/lane_merge.h"
-#include "consume/newest_lanes.h"
-#include "consume/print_run.h"
 #include "consume/read_end.h"
-#include "format/output.h"
-#include "format/printer.h"
-#include "format/record_output.h"
-#include "io/watch.h"
+#include "consume/read_range.h"
+#include "consume/sink.h"
 
 namespace spool {
-
 namespace {
 
-/// Partitions are read in turns of about this many bytes.
+/// Partitions are read in turns of about this size; shorter ones let a rebalance start sooner.
 constexpr std::int64_t kTurnBytes = std::int64_t{1} << 20;
-/// With more partitions than this, each gives its file and memory back between its turns.
-constexpr std::size_t kOpenLanesMax = 32;
-constexpr int kPollMs = 50;    ///< between looks where nothing tells of changes
-constexpr int kRetryMs = 250;  ///< between looks for a topic that is not there
-constexpr int kRootToken = -1;
+constexpr std::int64_t kGroupTurnBytes = std::int64_t{256} << 10;
+/// With more partitions, each releases its file and memory between turns.
+constexpr std::size_t kUnparkedMax = 32;
+constexpr int kDirectoryRetryMs = 250;
+constexpr int kCommitFailurePollMs = 1000;
+/// The member is reported as blocked after stdout stalls this long.
+constexpr std::int64_t kBlockedMs = 1000;
+/// At the end, a pipe's reader that stalls this long is not waited for; less after a signal.
+constexpr std::int64_t kPipeStallMs = 5000;
+constexpr std::int64_t kPipeStallSignalMs = 500;
 
-class Consumer {
+class ConsumeLoop {
  public:
-  Consumer(Store& store, const ConsumeOptions& options, const Common& common, Printer printer,
-           const Args& args)
-      : store_(store),
+  ConsumeLoop(Consumer& consumer, const ConsumeOptions& options, const Common& common,
+              const Printer& printer, const Args& args)
+      : consumer_(consumer),
         options_(options),
-        common_(common),
-        printer_(std::move(printer)),
-        plain_(printer_.plain()),
+        group_(options.group),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.raw),
-        watcher_(options.follow && !store.shared_host_fs()),
-        progress_(args, !options.follow && stdout_is_file()),
-        context_{store.env(), options, &reader_, [this](const std::string& text) { tell(text); }} {
-    context_.end_abandoned = [this] { return end_abandoned(common_); };
+        delivery_(output_),
+        progress_(args, !options.follow && !group_.exec && stdout_is_file()),
+        committer_(group_.rule(), delivery_,
+                   [this](const auto& commits) { return subscription_.commit(commits); }),
+        subscription_(consumer, options, committer_),
+        context_{options, common, printer, output_, delivery_, committer_, subscription_} {
+    if (options.pid) process_.emplace(*options.pid);
   }
-  ~Consumer() {
-    if (pid_fd_ >= 0) ::close(pid_fd_);
-  }
-  Consumer(const Consumer&) = delete;
-  Consumer& operator=(const Consumer&) = delete;
+  ~ConsumeLoop() { committer_.stop(); }
 
-  int run();
+  Result<void> run(Backend& backend);
+  int finish(Result<void> done, const std::int64_t& damages);
 
  private:
-  enum class Flow { kOn, kStop };
+  /// What -n leaves out of a topic, beyond the start offsets.
+  struct Skip {
+    std::int64_t records = 0;          ///< -n +N: so many more
+    std::optional<RecordTime> oldest;  ///< -n N: anything older, of the records below `ends`
+    std::map<PartitionId, Offset> ends;
+  };
 
-  [[nodiscard]] Result<void> work();
-  [[nodiscard]] Result<void> add_topic(const std::string& name);
-  [[nodiscard]] Result<void> add_lane(const TopicInfo& topic, PartitionId partition, bool late);
-  [[nodiscard]] Result<Flow> print_newest(const std::string& topic);
-  [[nodiscard]] Result<Flow> print_from_nth(const std::string& topic);
-  [[nodiscard]] Result<Flow> print_merged(LaneMerge& merge, const std::vector<Lane*>& lanes);
-  [[nodiscard]] std::vector<Lane*> lanes_of(const std::string& topic);
-  [[nodiscard]] Result<Flow> read_turn(Lane& lane, bool& progress);
-  [[nodiscard]] Result<Flow> read_all_turns(bool& progress);
-  [[nodiscard]] Result<Flow> follow();
-  [[nodiscard]] Result<Flow> wait();
-  [[nodiscard]] Result<Flow> on_deleted(Lane& lane, const Error& error);
-  [[nodiscard]] Result<void> look_for_topics();
-  void watch(Lane& lane, std::size_t index);
-  void after_wake();
-  void show_progress();
-  [[nodiscard]] bool pid_gone() const;
-  [[nodiscard]] bool print(Lane& lane);
-  [[nodiscard]] bool print_batch(Lane& lane);
-  [[nodiscard]] bool print_run(Lane& lane);
-  [[nodiscard]] bool full() const { return options_.count && printed_ >= *options_.count; }
-  void tell(const std::string& text) const {
-    if (!common_.quiet) say(text);
+  bool stopping() const {
+    return stop_ || (options_.count && context_.records >= *options_.count) ||
+           pending_signal() != 0;
   }
-  [[nodiscard]] int finish(const Result<void>& done);
+  bool readable(const ConsumedPartition& p) const {
+    return p.state == ConsumedPartition::State::kReading && !p.finished && p.fetcher->ready &&
+           sink_->accepts(p);
+  }
+  Result<void> apply_tail(const std::string& topic);
+  bool skips(const ConsumedPartition& p);
+  void deliver(ConsumedPartition& p, bool bulk);
+  Result<void> read_turn(ConsumedPartition& p);
+  Result<void> read_round();
+  Result<void> step();
+  void flush();
+  void wait();
+  void show_progress();
+  void report_blocked();
+  std::int64_t await_pipe_reader();
+  Result<void> commit_final(Extent extent);
 
-  Store& store_;
+  Consumer& consumer_;
   const ConsumeOptions& options_;
-  const Common& common_;
-  Printer printer_;
-  const bool plain_;
+  const GroupOptions& group_;
   Output output_;
-  PrintRun run_{printer_, output_};
-  Worker reader_;
-  Watcher watcher_;
+  Delivery delivery_;
   Progress progress_;
-  LaneContext context_;
-  std::list<Lane> lanes_;  ///< addresses stay: streams borrow the places
-  std::vector<std::string> missing_;
-  PassedOver passed_over_;
-  std::int64_t printed_ = 0;
-  std::int64_t last_progress_ms_ = 0;
-  std::int64_t next_look_ms_ = 0;
-  int pid_fd_ = -1;
-  bool root_watched_ = false;
-  bool look_again_ = false;
-  bool pid_was_gone_ = false;
+  Committer committer_;
+  Subscription subscription_;
+  SinkContext context_;
+  std::unique_ptr<Sink> sink_;
+  std::optional<ProcessWatch> process_;  ///< of --pid, until it has ended
+  std::map<std::string, Skip> skips_;
+  bool stop_ = false;
   bool timed_out_ = false;
+  bool stdout_closed_ = false;
+  // For the committer's thread.
+  std::int64_t taken_ = -1;
+  std::int64_t taken_ms_ = 0;
+  bool blocked_ = false;
 };
 
-Result<void> Consumer::add_topic(const std::string& name) {
-  auto topic = store_.find_topic(name);
-  if (!topic && topic.error().code == Errc::kNotFound && options_.retry) {
-    missing_.push_back(name);
-    return {};
+/// -n. Printed records are merged by time; commands get theirs partition by partition.
+Result<void> ConsumeLoop::apply_tail(const std::string& topic) {
+  const auto readers = subscription_.readers(topic);
+  if (readers.empty()) return {};
+  Skip skip;
+  for (PartitionReader* reader : readers)
+    skip.ends[reader->at().partition] = reader->end = reader->fetcher->last_stable;
+  if (options_.tail) {
+    TRY_ASSIGN(skip.oldest, start_at_newest(readers, *options_.tail));
+  } else {
+    skip.records = *options_.from_nth - 1;
   }
-  if (!topic) return fail(topic.error());
-  TRY_ASSIGN(const auto partitions, choose_partitions(*topic, options_));
-  note_elsewhere(store_, *topic, partitions);
-  for (const PartitionId p : partitions)
-    TRY(add_lane(*topic, p, false));
+  TimeMerge merge(readers, group_.exec ? std::nullopt : std::exchange(skip.oldest, {}));
+  while (!stopping() && (!group_.exec || skip.records > 0)) {
+    TRY_ASSIGN(PartitionReader* const reader, merge.next());
+    if (reader == nullptr) break;
+    reader->start = reader->record().offset + 1;
+    if (skip.records > 0) {
+      --skip.records;
+    } else {
+      deliver(static_cast<ConsumedPartition&>(*reader), false);
+      if (context_.records % 4096 == 0) progress_.update(output_.bytes(), context_.records, {});
+    }
+  }
+  for (PartitionReader* reader : readers) {
+    if (reader->finished) reader->start = reader->position();
+    reader->close();
+    if (options_.follow) reader->end = kNoLimit;
+  }
+  if (skip.records > 0 || skip.oldest) skips_[topic] = std::move(skip);
   return {};
 }
 
-/// `late`: it appeared while the topic was followed, and is read from its start.
-Result<void> Consumer::add_lane(const TopicInfo& topic, PartitionId partition, bool late) {
-  Lane& lane = lanes_.emplace_back(topic.name, store_.place(topic, partition));
-  watch(lane, lanes_.size() - 1);  // before the first look, so that nothing is missed between
-  TRY(lane.look(context_, late));
-  lane.begin(context_, topic.partitions.size());
+bool ConsumeLoop::skips(const ConsumedPartition& p) {
+  const auto found = skips_.find(p.at().topic);
+  if (found == skips_.end()) return false;
+  Skip& skip = found->second;
+  if (skip.oldest)
+    return p.record().offset < skip.ends[p.at().partition] && p.time() < *skip.oldest;
+  if (--skip.records == 0) skips_.erase(found);
+  return true;
+}
+
+void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk) {
+  if (context_.printer.wants(p.record())) {
+    if (!sink_->deliver(p, bulk)) stop_ = true;
+  } else if (group_.commits_printed()) {
+    committer_.mark_skipped(p.id, p.record().offset + 1);
+  }
+}
+
+Result<void> ConsumeLoop::read_turn(ConsumedPartition& p) {
+  const bool bulk = !options_.count && skips_.empty();
+  bool active = bulk && sink_->deliver_segments(p);
+  const std::int64_t turn_end = p.bytes() + (group_.commits() ? kGroupTurnBytes : kTurnBytes);
+  for (bool more = !active; more;) {
+    TRY_ASSIGN(more, p.next());
+    if (!more) break;
+    active = true;
+    if (bulk || !skips(p)) deliver(p, bulk);
+    more = !stop_ && context_.records != options_.count && sink_->accepts(p) &&
+           (p.bytes() < turn_end || !p.between_batches());
+  }
+  if (active) context_.activity_ms = steady_ms();
+  if (output_.failed()) stop_ = true;
+  if (!stop_) subscription_.consume_skipped(p);
   return {};
 }
 
-bool Consumer::print(Lane& lane) {
-  if (passed_over_.take(lane.topic)) return true;
-  if (!printer_.wants(lane.stream->record())) return true;
-  if (!print_record(lane, ++printed_, printer_, output_)) return false;
-  return options_.unbuffered ? output_.flush() : output_.flush_if_full();
-}
-
-/// The rest of a batch, where records are printed as they are.
-bool Consumer::print_batch(Lane& lane) {
-  // A batch that may reach beyond what is wanted takes the careful way.
-  if (lane.stream->batch().next_offset() > lane.limit() || lane.until_time || options_.unbuffered ||
-      options_.count || !passed_over_.done())
-    return true;
-  RecordIterator* records = lane.stream->rest_of_batch();
-  if (records == nullptr) return true;
-  return print_values(
-      *records, printer_, output_, [] {},
-      [&] {
-        ++printed_;
-        return output_.flush_if_full();
-      });
-}
-
-/// Many batches, where nothing has to be looked at but their values; whether there were any.
-bool Consumer::print_run(Lane& lane) {
-  if (!plain_ || output_.escapes() || lane.until_time || options_.unbuffered || options_.count ||
-      !passed_over_.done())
-    return false;
-  const std::int64_t records = run_.print(lane);
-  printed_ += records;
-  return records > 0;
-}
-
-Result<Consumer::Flow> Consumer::read_turn(Lane& lane, bool& progress) {
-  if (print_run(lane)) {
-    progress = true;
-    return pending_signal() != 0 || output_.failed() ? Flow::kStop : Flow::kOn;
-  }
-  const std::int64_t before = lane.stream->bytes();
-  while (!full()) {
-    TRY_ASSIGN(const bool got, lane.advance(context_));
-    if (!got) {
-      lane.dirty = false;
-      return Flow::kOn;
+/// Gives each readable partition one turn.
+Result<void> ConsumeLoop::read_round() {
+  for (ConsumedPartition& p : subscription_.partitions()) {
+    if (!readable(p)) continue;
+    if (const auto read = read_turn(p); !read) {
+      if (read.error().code != Errc::kDeleted) return read;
+      return subscription_.on_deleted(p.at().topic, read.error());
     }
-    progress = true;
-    if (!print(lane)) return Flow::kStop;
-    if (plain_ && !print_batch(lane)) return Flow::kStop;
-    if (lane.stream->bytes() - before >= kTurnBytes && lane.stream->between_batches()) break;
-  }
-  if (full() || pending_signal() != 0) return Flow::kStop;
-  return Flow::kOn;
-}
-
-Result<Consumer::Flow> Consumer::read_all_turns(bool& progress) {
-  progress = false;
-  for (auto lane = lanes_.begin(); lane != lanes_.end();) {
-    const auto here = lane++;
-    if (here->finished || !here->dirty) continue;
-    auto flow = read_turn(*here, progress);
-    if (!flow && flow.error().code == Errc::kDeleted) {
-      flow = on_deleted(*here, flow.error());
-      if (flow && *flow == Flow::kOn) {  // its lanes are gone
-        lane = lanes_.begin();
-        continue;
-      }
-    }
-    if (!flow || *flow == Flow::kStop) return flow;
-    if (here->finished) {
-      here->stream.reset();
-    } else if (lanes_.size() > kOpenLanesMax) {
-      here->stream->park();
+    if (p.finished) {
+      p.close();
+    } else if (subscription_.partitions().size() > kUnparkedMax) {
+      p.park();
     }
     show_progress();
-    // Between turns what one partition gave is on its way, whatever the next one takes.
-    if (output_.failed()) return Flow::kStop;
+    if (stopping() || consumer_.rebalance_due()) break;
   }
-  return Flow::kOn;
+  return {};
 }
 
-/// The newest `tail` records of a topic, in the order of time, and of offsets within a partition.
-Result<Consumer::Flow> Consumer::print_newest(const std::string& topic) {
-  const std::vector<Lane*> all = lanes_of(topic);
-  TRY_ASSIGN(NewestLanes newest, find_newest_lanes(context_, all, *options_.tail));
-  LaneMerge merge(context_, std::move(newest.lanes), newest.cut);
-  return print_merged(merge, all);
+void ConsumeLoop::flush() {
+  committer_.publish();
+  if (!output_.flush()) stop_ = true;
 }
 
-/// All but the first N-1 records, partitions merged by time.
-Result<Consumer::Flow> Consumer::print_from_nth(const std::string& topic) {
-  const std::vector<Lane*> all = lanes_of(topic);
-  for (Lane* lane : all)
-    lane->end = lane->view.log_end;
-  if (!all.empty()) passed_over_.begin(topic, *options_.from_nth - 1);
-  LaneMerge merge(context_, all, std::nullopt);
-  return print_merged(merge, all);
-}
-
-/// Prints what the merge gives, and lets the lanes be followed from there.
-Result<Consumer::Flow> Consumer::print_merged(LaneMerge& merge, const std::vector<Lane*>& lanes) {
-  std::int64_t given = 0;
-  for (;;) {
-    TRY_ASSIGN(Lane* const lane, merge.next());
-    if (lane == nullptr) break;
-    if (!print(*lane)) return Flow::kStop;
-    if (full() || pending_signal() != 0) return Flow::kStop;
-    if ((++given & 0xfff) == 0) progress_.update(output_.bytes(), printed_, {});
+Result<void> ConsumeLoop::step() {
+  auto& partitions = subscription_.partitions();
+  std::erase_if(skips_,
+                [&](const auto& skip) { return subscription_.readers(skip.first).empty(); });
+  TRY(subscription_.poll());
+  if (subscription_.has_assigned()) {
+    TRY(sink_->settle());
+    TRY(subscription_.start_assigned());
   }
-  for (Lane* lane : lanes) {
-    lane->finished = !options_.follow;
-    lane->end = kNoLimit;
-    if (options_.follow) lane->open(context_, lane->start, lanes.size());
+  TRY(read_round());
+  if (stopping()) return {};
+  if (const auto polled = sink_->poll(); !polled) {
+    // A transaction found an input topic deleted: the next step drops its partitions.
+    const bool input_deleted =
+        polled.error().code == Errc::kDeleted && !consumer_.deleted_topics(false).empty();
+    return input_deleted ? Result<void>() : polled;
   }
-  return Flow::kOn;
+  if (const auto failure = committer_.failure()) return fail(*failure);
+  if (std::ranges::count(partitions, ConsumedPartition::State::kRevoking,
+                         &ConsumedPartition::state) > 0) {
+    flush();
+    TRY(subscription_.release_revoked([&](int id) { return sink_->busy(id); }));
+  }
+  if (process_ && process_->ended()) {
+    process_.reset();
+    return subscription_.stop_following();
+  }
+  if (std::ranges::any_of(partitions, [&](const auto& p) { return readable(p); })) return {};
+
+  flush();
+  if (!stop_ && group_.commits() && committer_.due()) TRY(committer_.commit_now());
+  if (!stop_ && sink_->idle()) {
+    TRY_ASSIGN(stop_, subscription_.exhausted());
+  }
+  if (!stop_) wait();
+  return {};
 }
 
-std::vector<Lane*> Consumer::lanes_of(const std::string& topic) {
-  std::vector<Lane*> out;
-  for (Lane& lane : lanes_)
-    if (lane.topic == topic) out.push_back(&lane);
-  return out;
+void ConsumeLoop::wait() {
+  WaitSet wait;
+  wait.fds.push_back({group_.exec ? -1 : STDOUT_FILENO, 0, 0});
+  wait.add(signal_fd());
+  if (const auto& timeout = context_.common.timeout_ms) {
+    const std::int64_t left = context_.activity_ms + *timeout - steady_ms();
+    stop_ = timed_out_ = left <= 0;
+    if (stop_) return;
+    wait.at_most(left);
+  }
+  if (process_) wait.add(process_->fd());
+  if (process_ && process_->fd() < 0) wait.at_most(ProcessWatch::kPollMs);
+  if (group_.commits()) wait.at_most(kCommitFailurePollMs);
+  subscription_.prepare_wait(wait);
+  sink_->prepare_wait(wait);
+  wait.wait();
+  stop_ = stdout_closed_ = pending_signal() == 0 && wait.fds.front().revents != 0;
 }
 
-void Consumer::show_progress() {
+Result<void> ConsumeLoop::run(Backend& backend) {
+  if (group_.exec) {
+    TRY_ASSIGN(sink_, make_exec_sink(context_, backend));
+  } else {
+    sink_ = make_stdout_sink(context_);
+    committer_.on_tick = [this] { report_blocked(); };
+  }
+  TRY(subscription_.discover());
+  if (options_.tail || options_.from_nth)
+    for (const std::string& topic : options_.topics)
+      if (!stopping()) TRY(apply_tail(topic));
+  // Even with -c 0, so that an offsets file records the start.
+  if (!group_.name && (group_.commits() || !stopping())) TRY(subscription_.start_assigned());
+  context_.activity_ms = steady_ms();
+  committer_.start();
+  while (!stopping())
+    TRY(step());
+  return {};
+}
+
+void ConsumeLoop::show_progress() {
   if (!progress_.enabled()) return;
   Progress::Part part;
-  for (const Lane& lane : lanes_) {
-    if (lane.limit() == kNoLimit) {
-      part = {};  // there is always more to come
+  for (const ConsumedPartition& p : subscription_.partitions()) {
+    if (!p.owned()) continue;
+    if (p.limit() == kNoLimit) {
+      part = {};
       break;
     }
-    const Offset stop = std::max(lane.limit(), lane.start);
-    part.total += stop - lane.start;
-    part.done += (lane.stream     ? std::clamp(lane.stream->position(), lane.start, stop)
-                  : lane.finished ? stop
-                                  : lane.start) -
-                 lane.start;
+    part.total += std::max(p.limit(), p.start) - p.start;
+    part.done += std::max(p.position(), p.start) - p.start;
   }
-  progress_.update(output_.bytes(), printed_, part);
+  progress_.update(output_.bytes(), context_.records, part);
 }
 
-void Consumer::watch(Lane& lane, std::size_t index) {
-  if (!options_.follow) return;
-  lane.watched = watcher_.add(lane.place.dir, static_cast<int>(index));
-  lane.absent = false;
-  if (lane.watched || !root_watched_) return;
-  const auto folder = store_.env().fs.stat(lane.place.dir);
-  lane.absent = !folder && folder.error().code == Errc::kNotFound;
+void ConsumeLoop::report_blocked() {
+  const std::int64_t taken = delivery_.taken();
+  const std::int64_t now = steady_ms();
+  if (std::exchange(taken_, taken) != taken || committer_.untaken() == 0) taken_ms_ = now;
+  const bool blocked = now - taken_ms_ >= kBlockedMs;
+  if (std::exchange(blocked_, blocked) != blocked) consumer_.report_blocked(now - taken_ms_);
 }
 
-bool Consumer::pid_gone() const {
-  if (!options_.pid) return false;
-  if (pid_fd_ < 0) return ::kill(*options_.pid, 0) != 0 && errno == ESRCH;
-  pollfd p{pid_fd_, POLLIN, 0};
-  return ::poll(&p, 1, 0) > 0;
-}
-
-/// Marks what may have changed.
-void Consumer::after_wake() {
-  if (watcher_.fd() < 0) {
-    for (Lane& lane : lanes_)
-      lane.dirty = true;
-    look_again_ = true;
-    return;
-  }
-  bool all = false;
-  const auto tokens = watcher_.drain(all);
-  const auto told = [&](int token) {
-    return all || std::find(tokens.begin(), tokens.end(), token) != tokens.end();
-  };
-  const bool root = told(kRootToken);
-  int index = 0;
-  for (Lane& lane : lanes_) {
-    if (lane.absent ? root : !lane.watched || told(index)) lane.dirty = true;
-    lane.dirty = lane.dirty || lane.held_up;
-    ++index;
-  }
-  if (root || !root_watched_) look_again_ = true;
-}
-
-/// Waits until something may have changed; stops on a signal, the time-out, the end of --pid, or
-/// when nobody reads our output any more.
-Result<Consumer::Flow> Consumer::wait() {
-  const bool polling = watcher_.fd() < 0 ||
-                       std::any_of(
-                           lanes_.begin(), lanes_.end(),
-                           [](const Lane& l) { return !l.finished && !l.watched && !l.absent; });
-  std::int64_t timeout = polling ? kPollMs : -1;
-  if (std::any_of(lanes_.begin(), lanes_.end(), [](const Lane& l) { return l.held_up; }))
-    timeout = timeout < 0 ? Lane::kHeldUpMs : std::min<std::int64_t>(timeout, Lane::kHeldUpMs);
-  if (!missing_.empty())
-    timeout = timeout < 0 ? kRetryMs : std::min<std::int64_t>(timeout, kRetryMs);
-  if (options_.pid && pid_fd_ < 0) timeout = kPollMs;
-  if (common_.timeout_ms) {
-    const std::int64_t left = last_progress_ms_ + *common_.timeout_ms - steady_ms();
-    if (left <= 0) {
-      timed_out_ = true;
-      return Flow::kStop;
-    }
-    timeout = timeout < 0 ? left : std::min(timeout, left);
-  }
-  std::vector<pollfd> fds{{signal_fd(), POLLIN, 0}, {STDOUT_FILENO, 0, 0}};
-  if (watcher_.fd() >= 0) fds.push_back({watcher_.fd(), POLLIN, 0});
-  if (pid_fd_ >= 0) fds.push_back({pid_fd_, POLLIN, 0});
-  (void)::poll(fds.data(), fds.size(),
-               static_cast<int>(std::min<std::int64_t>(timeout, INT32_MAX)));
-  if (pending_signal() != 0) return Flow::kStop;
-  if ((fds[1].revents & (POLLERR | POLLHUP | POLLNVAL)) != 0) die_of(SIGPIPE);
-  after_wake();
-  return Flow::kOn;
-}
-
-/// With --retry a deleted topic may come back: its lanes go, and it is looked for.
-Result<Consumer::Flow> Consumer::on_deleted(Lane& lane, const Error& error) {
-  if (!options_.follow || !options_.retry) return fail(error);
-  tell(error.message());
-  const std::string topic = lane.topic;
-  passed_over_.forget(topic);
-  lanes_.remove_if([&](const Lane& l) { return l.topic == topic; });
-  if (std::find(missing_.begin(), missing_.end(), topic) == missing_.end())
-    missing_.push_back(topic);
-  look_again_ = true;
-  std::size_t index = 0;
-  for (Lane& l : lanes_)
-    watch(l, index++);
-  return Flow::kOn;
-}
-
-/// Topics that were missing, and partitions that a followed topic got.
-Result<void> Consumer::look_for_topics() {
-  look_again_ = false;
-  std::vector<std::string> still;
-  for (const std::string& name : std::exchange(missing_, {})) {
-    const auto topic = store_.find_topic(name);
-    if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
-    if (!topic) {
-      still.push_back(name);
-      continue;
-    }
-    TRY_ASSIGN(const auto partitions, choose_partitions(*topic, options_));
-    for (const PartitionId p : partitions)
-      TRY(add_lane(*topic, p, true));
-  }
-  missing_ = std::move(still);
-  std::size_t index = 0;
-  for (Lane& lane : lanes_) {
-    if (!lane.watched) watch(lane, index);
-    ++index;
-  }
-  if (options_.partitions) return {};
-  for (const std::string& name : options_.topics) {
-    std::vector<PartitionId> have;
-    std::optional<Uuid> id;
-    for (const Lane& lane : lanes_) {
-      if (lane.topic != name) continue;
-      have.push_back(lane.place.partition);
-      id = lane.place.topic_id;
-    }
-    if (have.empty()) continue;
-    const auto topic = store_.find_topic(name);
-    if (!topic || topic->id != id) continue;  // deleted, or made again: its lanes will say so
-    for (const PartitionId p : topic->partitions)
-      if (std::find(have.begin(), have.end(), p) == have.end()) TRY(add_lane(*topic, p, true));
-  }
-  return {};
-}
-
-Result<Consumer::Flow> Consumer::follow() {
-  for (;;) {
-    bool progress = false;
-    TRY_ASSIGN(const Flow flow, read_all_turns(progress));
-    if (flow == Flow::kStop) return flow;
-    if (progress) {
-      last_progress_ms_ = steady_ms();
-      if (std::any_of(lanes_.begin(), lanes_.end(),
-                      [](const Lane& l) { return l.dirty && !l.finished; }))
-        continue;
-    }
-    if (!output_.flush()) return Flow::kStop;
-    const bool done = missing_.empty() && std::all_of(lanes_.begin(), lanes_.end(),
-                                                      [](const Lane& l) { return l.finished; });
-    if (!options_.follow || done || pid_was_gone_) return Flow::kStop;
-    if (pid_gone()) {  // one more look: it may have written just before it ended
-      pid_was_gone_ = true;
-      for (Lane& lane : lanes_)
-        lane.dirty = true;
-      continue;
-    }
-    TRY_ASSIGN(const Flow waited, wait());
-    if (waited == Flow::kStop) return waited;
-    const std::int64_t now = steady_ms();
-    if (look_again_ || (!missing_.empty() && now >= next_look_ms_)) {
-      next_look_ms_ = now + kRetryMs;
-      TRY(look_for_topics());
-    }
+/// Waits while the downstream process drains the pipe. Returns the records that it left there.
+std::int64_t ConsumeLoop::await_pipe_reader() {
+  std::int64_t before = -1;
+  for (std::int64_t since = steady_ms();;) {
+    // Checked first, so that a reader that takes the last record and exits has left nothing.
+    const bool gone = delivery_.reader_gone();
+    const std::int64_t taken = delivery_.taken();
+    const std::int64_t left = committer_.untaken();
+    if (left == 0 || !delivery_.is_pipe() || gone || taken >= output_.written()) return left;
+    if (std::exchange(before, taken) != taken) since = steady_ms();
+    if (steady_ms() - since >= (pending_signal() != 0 ? kPipeStallSignalMs : kPipeStallMs))
+      return left;
+    (void)::poll(nullptr, 0, Committer::kPipeTickMs);
   }
 }
 
-Result<void> Consumer::work() {
-  last_progress_ms_ = steady_ms();
-  if (options_.follow) root_watched_ = watcher_.add(store_.root(), kRootToken);
-  if (options_.follow && watcher_.fd() < 0 && common_.verbose)
-    say(fmt::format("looking for new records every {} ms: {}", kPollMs, watcher_.problem()));
-  for (const std::string& topic : options_.topics)
-    TRY(add_topic(topic));
-  if (full()) return {};
-  for (const std::string& topic : options_.topics) {
-    Flow flow = Flow::kOn;
-    if (options_.tail) {
-      TRY_ASSIGN(flow, print_newest(topic));
-    } else if (options_.from_nth) {
-      TRY_ASSIGN(flow, print_from_nth(topic));
-    }
-    if (flow == Flow::kStop) return {};
-    last_progress_ms_ = steady_ms();
+Result<void> ConsumeLoop::commit_final(Extent extent) {
+  for (const std::int64_t since = steady_ms();;) {
+    TRY(committer_.commit_now(extent));
+    if (std::ranges::all_of(subscription_.partitions(), [&](const ConsumedPartition& p) {
+          return !p.owned() || committer_.up_to_date(p.id, extent);
+        }))
+      return {};
+    if (steady_ms() - since > kFinalCommitMs || signal_overdue())
+      return fail(
+          Errc::kTimeout,
+          fmt::format("group '{}' is changing hands: what was printed last is not committed",
+                      group_.name.value_or("")));
+    TRY(subscription_.poll_group());
+    (void)::poll(nullptr, 0, Committer::kPipeTickMs);
   }
-  TRY(follow());
-  return {};
 }
 
-int Consumer::finish(const Result<void>& done) {
-  const bool written = output_.finish();
+int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
+  if (sink_)
+    if (auto finished = sink_->finish(done.has_value()); done) done = finished;
   progress_.clear();
+  const bool written = !output_.failed();
+  const bool closed = stdout_closed_ || output_.problem() == EPIPE;
+  const bool interrupted =
+      (done || done.error().code == Errc::kCancelled) && (closed || pending_signal() != 0);
+  const Extent extent = extent_at_end(done && written, interrupted);
+  std::int64_t unread = 0;
+  if (group_.commits_printed() && (group_.commit != CommitRule::kEnd || extent == Extent::kTaken))
+    unread = await_pipe_reader();
+  const bool reader_gone = closed || (unread > 0 && delivery_.reader_gone());
+  const Result<void> committed = commit_final(extent);
+  committer_.stop();
+  // The last records may have come from a new topic of the same name.
+  if (done && committed && !options_.retry)
+    for (const std::string& topic : consumer_.deleted_topics(!interrupted && !timed_out_)) {
+      Error error = topic_deleted(topic);
+      if (group_.commits()) error.context += ": what was read of it last is not committed";
+      done = fail(error);
+    }
+  const Result<void> left_group = consumer_.close();
+
   const int signal = pending_signal();
-  if (!done && !(signal != 0 && done.error().code == Errc::kCancelled)) {
-    const int result = report_error(done.error());
-    if (result == status::kDamaged && !lanes_.empty()) say_damages(context_, true);
+  if (!done || !committed) {
+    const Error& error = done ? committed.error() : done.error();
+    const bool cancelled = signal != 0 && error.code == Errc::kCancelled;
+    // A look-up that a signal ended needs no message; uncommitted work does.
+    if (cancelled && committed && !group_.exec && !group_.ack_fd) die_of(signal);
+    const int result = cancelled ? report_error(error) : report_failure("consume", error);
+    if (result == status::kDamaged && !subscription_.partitions().empty())
+      say_damages(options_, damages, true);
+    if (cancelled) die_of(signal);
     return result;
   }
-  if (!written && signal == 0) return report_unwritten(output_);
-  return read_status(context_, common_, timed_out_, printed_);
+  if (reader_gone && (signal == 0 || group_.commits())) die_of(SIGPIPE);
+  if (signal != 0) die_of(signal);
+  if (!written) return report_unwritten(output_);
+  if (unread > 0) {
+    say(
+        fmt::format("the reader took nothing for {} s: the last {} record{} not committed "
+                    "(--commit end commits what is written)",
+                    kPipeStallMs / 1000, unread, unread == 1 ? " is" : "s are"));
+    return status::kFailure;
+  }
+  if (!left_group) return report_error(left_group.error());
+  return read_status(options_, context_.common, damages, timed_out_, context_.records);
 }
 
-int Consumer::run() {
-  if (options_.pid) {
-    pid_fd_ = static_cast<int>(::syscall(SYS_pidfd_open, *options_.pid, 0));
+/// With --retry, waits for a directory that does not exist yet.
+Result<std::unique_ptr<Backend>> open_source(const Endpoint& endpoint,
+                                             const ConsumeOptions& options) {
+  for (const std::int64_t since = steady_ms();;) {
+    auto backend = endpoint.open(options.group.name ? Intent::kWrite : Intent::kRead);
+    if (backend || backend.error().code != Errc::kNotFound || !options.retry) return backend;
+    WaitSet wait{{}, kDirectoryRetryMs};
+    wait.add(signal_fd());
+    wait.wait();
+    if (pending_signal() != 0) die_of(pending_signal());
+    if (const auto& timeout = endpoint.common.timeout_ms;
+        timeout && steady_ms() - since >= *timeout)
+      return fail(Errc::kTimeout, fmt::format("no record for {} ms", *timeout));
   }
-  return finish(work());
 }
 
 }  // namespace
 
 int run_consume(const Args& args) {
-  const auto common = read_common(args);
-  if (!common) return usage_error("consume", common.error());
-  const Store::Options store_opts = store_options(*common);
-  const auto options = read_consume_options(args, store_opts.clock.now());
+  const auto endpoint = read_endpoint("consume", args);
+  if (!endpoint) return usage_error("consume", endpoint.error());
+  auto options = read_consume_options(args, SystemClock().now());
   if (!options) return usage_error("consume", options.error());
-  auto printer = Printer::make(*options);
+  options->read_committed = endpoint->read_committed;
+  const auto printer = Printer::make(*options);
   if (!printer) return usage_error("consume", printer.error());
+
   install_signals();
-  const bool in_group = options->group.commits() || options->group.exec;
-  const auto open_store = [&] {
-    return options->group.name ? Store::open_for_writing(store_opts, common->dir, false)
-                               : Store::open(store_opts, common->dir);
-  };
-  auto store = open_store();
-  for (const std::int64_t begin = steady_ms();
-       !store && store.error().code == Errc::kNotFound && options->retry; store = open_store()) {
-    pollfd signalled{signal_fd(), POLLIN, 0};
-    (void)::poll(&signalled, 1, kRetryMs);
-    if (pending_signal() != 0) die_of(pending_signal());
-    if (common->timeout_ms && steady_ms() - begin >= *common->timeout_ms) {
-      say(fmt::format("no record for {} ms", *common->timeout_ms));
-      return status::kTimeout;
-    }
-  }
-  if (!store) return report_open_error(store.error(), common->dir);
-  if (in_group) return run_consume_group(**store, *options, *common, std::move(*printer));
-  return Consumer(**store, *options, *common, std::move(*printer), args).run();
+  // A closed pipe must not end the process before its last commit.
+  if (options->group.commits() || options->group.exec) std::signal(SIGPIPE, SIG_IGN);
+  const auto backend = open_source(*endpoint, *options);
+  if (!backend) return report_failure("consume", backend.error());
+  std::int64_t damages = 0;
+  const auto consumer =
+      (*backend)->consumer(consumer_options(*options, endpoint->common, *printer, damages));
+  if (!consumer) return report_failure("consume", consumer.error());
+  ConsumeLoop loop(**consumer, *options, endpoint->common, *printer, args);
+  return loop.finish(loop.run(**backend), damages);
 }
 
 }  // namespace spool

@@ -138,26 +138,26 @@ class PrintHand {
 
 }  // namespace
 
-std::int64_t PrintRun::print(Lane& lane) {
+std::int64_t PrintRun::print(RecordStream& stream, Offset limit) {
   if (pause_ > 0) {
     --pause_;
     return 0;
   }
-  const Cursor* const cursor = lane.stream->at_next_batch();
+  const Cursor* const cursor = stream.at_next_batch();
   const auto place = cursor != nullptr ? cursor->next_place() : std::nullopt;
   if (!place) return 0;
   pause_ = kPauseTurns;
   const auto st = place->file->stat();
   if (!st || st->size - place->position < kRunBytesMin) return 0;
   const Reached begin{place->position, place->next, 0};
-  Run run{*cursor,      printer_,        output_, before_write_, place->file,
-          lane.limit(), place->position, begin,   begin};
+  Run run{*cursor, printer_,        output_, before_write_, place->file,
+          limit,   place->position, begin,   begin};
   PrintHand one(run);
   PrintHand other(run);
   Relay().run(one, other);
   const Reached& end = run.printed;
   if (end.position == place->position) return 0;
-  lane.stream->go_on(end.position, end.next, end.position - place->position);
+  stream.go_on(end.position, end.next, end.position - place->position);
   pause_ = 0;
   return end.records;
 }

@@ -10,9 +10,9 @@
 #include <functional>
 
 #include "base/ids.h"
-#include "consume/lane.h"
 #include "format/output.h"
 #include "format/printer.h"
+#include "log/record_stream.h"
 
 namespace spool {
 
@@ -24,9 +24,9 @@ class PrintRun {
            std::function<void(Offset next, std::size_t bytes)> before_write = {})
       : printer_(printer), output_(output), before_write_(std::move(before_write)) {}
 
-  /// Prints what there is of a long run at the lane's place, and lets its stream go on behind it;
+  /// Prints what there is of a long run below `limit`, and lets the stream go on behind it;
   /// gives the records, 0 where there is no such run. False ends up in output.failed().
-  [[nodiscard]] std::int64_t print(Lane& lane);
+  [[nodiscard]] std::int64_t print(RecordStream& stream, Offset limit);
 
  private:
   const Printer& printer_;

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "cli/context.h"
-#include "consume/lane.h"
+#include "consume/consume_options.h"
 #include "format/output.h"
 
 namespace spool {
@@ -16,14 +16,11 @@ namespace spool {
 
 /// Says how often damage was passed over; nothing where it was not. `and_more`: one was just said,
 /// and ended the reading: also how to go on behind it.
-void say_damages(const LaneContext& context, bool and_more);
+void say_damages(const ConsumeOptions& options, std::int64_t damages, bool and_more);
 
 /// Where all that was read is printed, stored or committed, and nothing failed: a signal that came
 /// ends the process, then damage, --timeout and --fail-empty have their status.
-[[nodiscard]] int read_status(const LaneContext& context, const Common& common, bool timed_out,
-                              std::int64_t records);
-/// The same for what cannot be damaged.
-[[nodiscard]] int read_status(const ConsumeOptions& options, const Common& common, bool timed_out,
-                              std::int64_t records);
+[[nodiscard]] int read_status(const ConsumeOptions& options, const Common& common,
+                              std::int64_t damages, bool timed_out, std::int64_t records);
 
 }  // namespace spool

@@ -322,6 +322,14 @@ Result<> OutputFormat::compile_headers(const FormatToken& token, std::vector<Op>
   return {};
 }
 
+bool OutputFormat::prints_batch_header() const {
+  return std::ranges::any_of(ops_, [](const Op& op) {
+    return op.kind == Kind::kLeaderEpoch || op.kind == Kind::kProducerId ||
+           op.kind == Kind::kProducerEpoch || op.kind == Kind::kCompressionName ||
+           op.kind == Kind::kCompression || op.kind == Kind::kTransactionalBit;
+  });
+}
+
 void OutputFormat::append(const RecordContext& context, std::string& out) const {
   for (const Op& op : ops_)
     append_op(op, context, out);

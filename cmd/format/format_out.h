@@ -41,6 +41,8 @@ class OutputFormat {
   /// Appends one record. Allocates nothing but what `out` needs to grow. A record without a
   /// timestamp prints -1, as {iso} and {strftime[...]} too.
   void append(const RecordContext& context, std::string& out) const;
+  /// Whether it prints a field of the batch that librdkafka does not return.
+  [[nodiscard]] bool prints_batch_header() const;
 
  private:
   enum class Kind : std::uint8_t {

@@ -19,6 +19,9 @@ class Printer {
   /// Errc::kUsage for a format string or a regular expression that does not compile.
   [[nodiscard]] static Result<Printer> make(const ConsumeOptions& options);
 
+  [[nodiscard]] bool prints_batch_header() const {
+    return format_ && format_->prints_batch_header();
+  }
   /// Whether the filters let it through.
   [[nodiscard]] bool wants(const RecordView& record) const;
   void print(const RecordContext& context, std::string& out) const;

@@ -2,20 +2,20 @@
 
 namespace spool {
 
-RecordContext record_context(const Lane& lane, std::int64_t number) {
-  const RecordView& record = lane.stream->record();
-  const BatchHeader& batch = lane.stream->batch();
+RecordContext record_context(const PartitionReader& reader, std::int64_t number) {
+  const RecordView& record = reader.record();
+  const BatchHeader& batch = reader.batch();
   RecordContext context;
-  context.topic = lane.topic;
-  context.partition = lane.place.partition.value();
+  context.topic = reader.at().topic;
+  context.partition = reader.at().partition.value();
   context.record = &record;
   context.leader_epoch = batch.leader_epoch.value();
   context.producer_id = batch.producer_id;
   context.producer_epoch = batch.producer_epoch;
   context.attributes = static_cast<std::int16_t>(batch.attributes);
-  context.log_start = lane.view.log_start.value();
-  context.last_stable = lane.stable.value();
-  context.high_watermark = lane.view.log_end.value();
+  context.log_start = reader.fetcher->log_start.value();
+  context.last_stable = reader.fetcher->last_stable.value();
+  context.high_watermark = reader.fetcher->high_watermark.value();
   context.number = number;
   return context;
 }
@@ -31,10 +31,6 @@ bool print_record(const RecordContext& context, const Printer& printer, Output& 
     printer.print(context, output.text());
   }
   return true;
-}
-
-bool print_record(const Lane& lane, std::int64_t number, const Printer& printer, Output& output) {
-  return print_record(record_context(lane, number), printer, output);
 }
 
 }  // namespace spool

@@ -1,12 +1,12 @@
 #pragma once
-/// Prints the record that a lane stands at, as consume does.
+/// Prints the record that a reader stands at, as consume does.
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "consume/lane.h"
+#include "backend/partition_reader.h"
 #include "format/output.h"
 #include "format/printer.h"
 
@@ -15,13 +15,10 @@ namespace spool {
 /// A larger value is written from where it stands.
 inline constexpr std::size_t kLargeValue = std::size_t{1} << 20;
 
-/// What there is to print of the record at which the lane stands, the `number`th.
-[[nodiscard]] RecordContext record_context(const Lane& lane, std::int64_t number);
+/// What there is to print of the record at which the reader stands, the `number`th.
+[[nodiscard]] RecordContext record_context(const PartitionReader& reader, std::int64_t number);
 /// False when writing has failed.
 [[nodiscard]] bool print_record(const RecordContext& context, const Printer& printer,
-                                Output& output);
-/// `number` is of records printed, this one included. False when writing has failed.
-[[nodiscard]] bool print_record(const Lane& lane, std::int64_t number, const Printer& printer,
                                 Output& output);
 
 /// The values of the records, for a printer that prints nothing else. `before_large` is called

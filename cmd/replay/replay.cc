@@ -6,7 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "backend/time_merge.h"
 #include "consume/read_end.h"
+#include "consume/read_range.h"
+#include "format/record_output.h"
 #include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
 
@@ -28,9 +31,6 @@ constexpr std::int64_t kRecordsPerLook = 256;
 }  // namespace
 
 Result<void> Replayer::work() {
-  for (const std::string& name : options_.read.topics) {
-    TRY_ASSIGN(topics_.emplace_back(), input_.find_topic(name));
-  }
   if (options_.resume) {
     TRY_ASSIGN(book_, target_->open_book(*options_.resume));
   }
@@ -54,7 +54,7 @@ ReplayTarget::Then Replayer::saving(bool ended) {
   if (!book_) return {};
   ReplayBook::Positions next;
   for (const ReplaySource& s : sources_)
-    next.emplace_back(s.number, s.next);
+    next.emplace_back(s.number, s.done);
   return book_->saving(next, ended);
 }
 
@@ -62,9 +62,9 @@ void Replayer::show_progress() {
   if (!progress_.enabled()) return;
   Progress::Part part;
   for (const ReplaySource& s : sources_) {
-    const Offset stop = std::max(s.limit, s.start);
+    const Offset stop = std::max(s.limit(), s.start);
     part.total += stop - s.start;
-    part.done += std::min(std::max(s.next, s.start), stop) - s.start;
+    part.done += std::min(std::max(s.done, s.start), stop) - s.start;
   }
   progress_.update(target_ != nullptr ? target_->bytes() : output_.bytes(), records_, part);
 }
@@ -146,31 +146,30 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
 }
 
 /// False when the output takes nothing any more.
-Result<bool> Replayer::emit(const ReplayInput::Next& next, PartitionId partition) {
+Result<bool> Replayer::emit(ReplaySource& source, PartitionId partition) {
   if (target_ == nullptr) {
-    if (!input_.print(records_, printer_, output_)) return false;
+    if (!print_record(record_context(source, records_), printer_, output_)) return false;
     return options_.read.unbuffered ? output_.flush() : output_.flush_if_full();
   }
-  ReplaySource& source = *next.source;
-  const RecordView& record = *next.record;
+  const RecordView& record = source.record();
   if (source.needs_key && !record.key)
     return fail(Errc::kInvalid,
                 fmt::format("{}, offset {}: no key in it, and topic '{}' is compacted: the newest "
                             "record of each key stays",
-                            source.name(), record.offset.value(), target_name(source.topic)));
+                            source.name(), record.offset.value(), target_name(source.at().topic)));
   OutgoingRecord out;
   out.timestamp = options_.timestamps_now ? clock_.now() : record.timestamp;
   out.key = record.key;
   out.value = record.value;
   out.headers = options_.origin_headers ? origin_headers_.with(source, record)
                                         : std::span<const HeaderView>(*record.headers);
-  out.codec = next.codec;
+  out.codec = source.batch().codec();
   out.source_offset = record.offset;
   if (book_) {
     out.producer_id = book_->producer_id(source.number);
     if (book_->must_save(source.number, record.offset)) {
       TRY(push_out());
-      source.next = record.offset;  // nothing lies between
+      source.done = record.offset;  // nothing lies between
       TRY(target_->sync_now(saving(false)));
     }
   }
@@ -182,21 +181,20 @@ Result<bool> Replayer::emit(const ReplayInput::Next& next, PartitionId partition
   return fail(added.error());
 }
 
-Result<Replayer::Flow> Replayer::handle(const ReplayInput::Next& next) {
-  ReplaySource& source = *next.source;
-  const RecordView& record = *next.record;
+Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
+  const RecordView& record = source.record();
   changed_ = true;
-  PartitionId partition = source.partition;
+  PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
   const bool wanted =
-      printer_.wants(record) &&
-      !(book_ && book_->has(source.number, target_name(source.topic), partition, record.offset));
+      printer_.wants(record) && !(book_ && book_->has(source.number, target_name(source.at().topic),
+                                                      partition, record.offset));
   if (wanted) {
     TRY_ASSIGN(const Flow flow, wait_until_due(record.timestamp));
     if (flow == Flow::kStop) return flow;
     ++records_;
     if (left_) --*left_;
-    TRY_ASSIGN(const bool good, emit(next, partition));
+    TRY_ASSIGN(const bool good, emit(source, partition));
     if (!good) return Flow::kStop;
     if (pacer_.paces()) {
       last_record_ns_ = Pacer::now_ns();
@@ -205,20 +203,27 @@ Result<Replayer::Flow> Replayer::handle(const ReplayInput::Next& next) {
   } else if ((++looks_ & (kRecordsPerLook - 1)) == 0) {
     TRY(look_after(Pacer::now_ns()));
   }
-  source.next = record.offset + 1;
+  source.done = record.offset + 1;
   return Flow::kOn;
 }
 
 Result<void> Replayer::replay() {
+  std::vector<PartitionReader*> readers;
+  for (ReplaySource& s : sources_)
+    readers.push_back(&s);
+  TimeMerge merge(readers);
   while (!full()) {
     if (pending_signal() != 0) return {};
-    TRY_ASSIGN(const ReplayInput::Next next, input_.next());
-    if (next.source == nullptr) {
+    TRY_ASSIGN(PartitionReader* const reader, merge.next());
+    if (reader == nullptr) {
+      // The last records may have come from a new topic of the same name.
+      if (const auto deleted = consumer_.deleted_topics(true); !deleted.empty())
+        return fail(topic_deleted(*deleted.begin()));
       for (ReplaySource& s : sources_)
-        s.next = std::max(s.next, s.start);  // what was left out at the end, too
+        s.done = std::max(s.done, s.position());  // markers at the end count too
       break;
     }
-    TRY_ASSIGN(const Flow flow, handle(next));
+    TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(*reader)));
     if (flow == Flow::kStop) return {};
   }
   ended_ = true;
@@ -229,12 +234,13 @@ Result<void> Replayer::copy() {
   ReplaySource* source = nullptr;
   VerbatimCopy* now_copying = nullptr;
   VerbatimCopy copy(*ends_.store, *ends_.writer, [&]() -> Result<bool> {
-    if (now_copying->end() > source->next) {
-      source->next = now_copying->end();
+    if (now_copying->end() > source->done) {
+      source->done = now_copying->end();
       records_ = now_copying->records();
       changed_ = true;
       if (book_)
-        book_->note_appended(target_name(source->topic), source->partition, source->next, 0);
+        book_->note_appended(target_name(source->at().topic), source->at().partition, source->done,
+                             0);
     }
     TRY(look_after(Pacer::now_ns()));
     return pending_signal() == 0;
@@ -242,19 +248,23 @@ Result<void> Replayer::copy() {
   now_copying = &copy;
   for (ReplaySource& s : sources_) {
     source = &s;
-    Lane& lane = ends_.lanes->lane(s);
-    LaneBatches batches(ends_.lanes->context(), lane);
-    batches.start = s.start;
-    TRY_ASSIGN(const bool all, copy.copy(batches, s.target));
+    // Retention may have removed records while earlier partitions were copied.
+    const bool from_log_start = s.start == s.fetcher->log_start;
+    TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
+    start_at(consumer_, s, from_log_start ? s.fetcher->log_start : s.start);
+    const TopicInfo& to = target_->topic(s.target);
+    const bool rewritten = ends_.clone && s.info->id && to.id == s.info->id && to.config.compacts();
+    TRY_ASSIGN(const bool all, copy.copy(s, s.target, rewritten));
+    s.fetcher->close();
     if (!all) return {};
-    lane.finish(ends_.lanes->context());
-    s.next = std::max(s.next, copy.end());
+    s.finish();
+    s.done = std::max(s.done, copy.end());
   }
   ended_ = true;
   return {};
 }
 
-/// Stores what was taken. `good`: everything below ReplaySource::next was.
+/// Stores what was taken. `good`: everything below ReplaySource::done was.
 Result<void> Replayer::store_rest(bool good) {
   if (good) TRY(target_->flush());
   TRY(target_->sync_now(good ? saving(ended_) : ReplayTarget::Then()));
@@ -287,7 +297,9 @@ int Replayer::finish(const Result<void>& done) {
     const bool same = !done && !stored && done.error().message() == stored.error().message();
     if (!same) result = std::max(result, report(stored));
   }
-  return result != status::kOk ? result : input_.status(common_, timed_out_, records_);
+  return result != status::kOk
+             ? result
+             : read_status(options_.read, common_, ends_.damages, timed_out_, records_);
 }
 
 }  // namespace spool

@@ -1,184 +1,124 @@
-/// `spool replay`: opens both ends, whatever they are.
-
-#include <csignal>
+/// `spool replay`: opens the source and the target, each a directory or a cluster.
 
 #include <fmt/format.h>
 
-#include "backend/directory/dir_owner.h"
 #include "cli/endpoint.h"
 #include "commands.h"
+#include "consume/read_range.h"
 #include "io/posix_fs.h"
-#include "replay/cluster_clone.h"
-#include "replay/cluster_replay.h"
 #include "replay/replayer.h"
+#include "store/internal_topics.h"
 
 namespace spool {
-
 namespace {
 
-tl::unexpected<Error> into_itself(const std::string& topic) {
-  return fail(Errc::kUsage,
-              fmt::format("topic '{}' would be replayed into itself: give another topic, directory "
-                          "or cluster",
-                          topic));
+Result<void> check_renamed(const ReplayOptions& options) {
+  for (const std::string& topic : options.read.topics)
+    if (options.to_topic.value_or(topic) == topic)
+      return fail(
+          Errc::kUsage,
+          fmt::format(
+              "topic '{}' would be replayed into itself: give another topic, directory or cluster",
+              topic));
+  return {};
 }
 
-/// Where a replay goes to. `from_dir` and `from_cluster`: one of them is where it comes from.
-class Target {
- public:
-  Target(const Args& args, const ReplayOptions& options, const Common& common)
-      : args_(args), options_(options), common_(common) {}
+bool same_directory(const std::string& a, const std::string& b) {
+  const auto first = posix_fs().stat(a);
+  const auto second = posix_fs().stat(b);
+  return first && second && first->same_file(*second);
+}
 
-  /// Errc::kUsage for what can be known before anything is opened.
-  [[nodiscard]] Result<void> check(const std::string* from_dir) const {
-    if (!options_.to_target() || options_.to_servers) return {};
-    if (options_.to_dir) {
-      if (from_dir == nullptr) return {};
-      const auto from = posix_fs().stat(*from_dir);
-      const auto to = posix_fs().stat(*options_.to_dir);
-      if (!from || !to || !from->same_file(*to)) return {};
-    }
-    return check_names();
-  }
-
-  /// Opens it, and sets it in `ends`. The exit status of what failed, else 0.
-  [[nodiscard]] int open(ReplayEnds& ends, Store* from_dir, const ClusterCommon* from_cluster,
-                         ClusterInput* input) {
-    if (!options_.to_target()) return status::kOk;
-    if (options_.to_servers || (from_cluster != nullptr && !options_.to_dir))
-      return open_cluster(ends, from_dir, from_cluster, input);
-    std::signal(SIGXFSZ, SIG_IGN);  // an error like a full disk
-    ends.store = from_dir;
-    if (options_.to_dir) {
-      auto opened = Store::open_for_writing(store_options(common_), *options_.to_dir, true);
-      if (!opened) return report_open_error(opened.error(), *options_.to_dir);
-      store_ = std::move(*opened);
-      ends.store = store_.get();
-      if (input != nullptr)
-        if (const auto other =
-                check_clusters(input->client().cluster_id(), cluster_of(store_->env()));
-            !other)
-          return fail_with(other.error());
-    }
-    ends.target = ends.writer = &writer_.emplace(*ends.store);
-    return status::kOk;
-  }
-
- private:
-  [[nodiscard]] Result<void> check_names() const {
-    for (const std::string& topic : options_.read.topics)
-      if (options_.to_topic.value_or(topic) == topic) return into_itself(topic);
-    return {};
-  }
-
-  /// A directory whose server is one of the cluster has the cluster's topics.
-  [[nodiscard]] Result<void> check_clusters(const std::string& from, const std::string& to) const {
-    return from.empty() || from != to ? Result<void>() : check_names();
-  }
-
-  int open_cluster(ReplayEnds& ends, Store* from_dir, const ClusterCommon* from_cluster,
-                   ClusterInput* input) {
-    if (options_.to_servers) {
-      auto read = read_target_cluster(args_, *options_.to_servers);
-      if (!read) return usage_error("replay", read.error());
-      cluster_ = std::move(*read);
-    } else {
-      cluster_ = *from_cluster;
-    }
-    auto opened = Endpoint{cluster_->common, cluster_->settings}.open(Intent::kCreate);
-    if (!opened) return fail_with(opened.error());
-    backend_ = std::move(*opened);
-    cluster_target_ = backend_->replay_target();
-    const auto id = backend_->cluster_id();
-    if (!id) return fail_with(id.error());
-    const std::string from =
-        input != nullptr ? input->client().cluster_id() : cluster_of(from_dir->env());
-    if (const auto other = check_clusters(from, *id); !other) return fail_with(other.error());
-    ends.target = cluster_target_.get();
-    return status::kOk;
-  }
-
-  static int fail_with(const Error& error) {
-    if (pending_signal() != 0 && error.code == Errc::kCancelled) die_of(pending_signal());
-    return error.code == Errc::kUsage ? usage_error("replay", error) : report_error(error);
-  }
-
-  const Args& args_;
-  const ReplayOptions& options_;
-  const Common& common_;
-  std::unique_ptr<Store> store_;
-  std::optional<ReplayWriter> writer_;
-  std::optional<ClusterCommon> cluster_;
-  std::unique_ptr<Backend> backend_;
-  std::unique_ptr<ReplayTarget> cluster_target_;
-};
-
-/// Before anything is made for them.
-int check_topics(ReplayInput& input, const ReplayOptions& options) {
+Result<void> check_verbatim_from_cluster(const ReplayOptions& options) {
+  if (!options.to_dir)
+    return fail(Errc::kUsage,
+                "--verbatim copies to a directory: a cluster gives offsets itself (--to-dir DIR)");
+  if (options.resume)
+    return fail(
+        Errc::kUsage,
+        "--verbatim from a cluster goes on where the directory ends: --resume is not for it");
   for (const std::string& topic : options.read.topics)
-    if (const auto found = input.find_topic(topic); !found) {
-      if (pending_signal() != 0 && found.error().code == Errc::kCancelled) die_of(pending_signal());
-      return report_error(found.error());
-    }
-  return status::kOk;
+    for (const std::string& name : {topic, options.to_topic.value_or(topic)})
+      if (!check_not_state(name))
+        return fail(Errc::kUsage,
+                    fmt::format("topic '{}' is the state of brokers ('groups export' and "
+                                "'reset-offsets --from-file' copy the offsets of groups)",
+                                name));
+  return {};
+}
+
+/// The backend of --to-dir or --to-bootstrap-server.
+Result<std::unique_ptr<Backend>> open_destination(const Args& args, const ReplayOptions& options,
+                                                  const Endpoint& from, Backend& source) {
+  Endpoint to{from.common};
+  if (options.to_servers) {
+    TRY_ASSIGN(to, cluster_endpoint(args, *options.to_servers));
+  } else {
+    to.common.dir = *options.to_dir;
+  }
+  TRY_ASSIGN(auto destination, to.open(Intent::kCreate));
+  if (!from.cluster && !to.cluster) return destination;
+  // A directory that a node of the cluster serves has the cluster's topics.
+  TRY_ASSIGN(const std::string id, destination->cluster_id());
+  if (!id.empty() && source.cluster_id().value_or("") == id) TRY(check_renamed(options));
+  return destination;
+}
+
+Result<int> open_and_replay(const Args& args, const Endpoint& from, const ReplayOptions& options,
+                            const Printer& printer) {
+  const bool elsewhere = options.to_dir || options.to_servers;
+  const bool in_place = options.to_topic && !elsewhere;
+  if (options.verbatim && from.cluster) TRY(check_verbatim_from_cluster(options));
+  if (in_place ||
+      (options.to_dir && !from.cluster && same_directory(from.common.dir, *options.to_dir)))
+    TRY(check_renamed(options));
+
+  install_signals();
+  TRY_ASSIGN(const auto source, from.open(in_place ? Intent::kWrite : Intent::kRead));
+  std::int64_t damages = 0;
+  ConsumerOptions reading = consumer_options(options.read, from.common, printer, damages);
+  reading.stored = options.verbatim;
+  reading.resumable = options.resume.has_value();
+  TRY_ASSIGN(const auto consumer, source->consumer(reading));
+  ReplayEnds ends{*consumer, damages};
+  ends.clone = options.verbatim && from.cluster;
+  // Before anything is created at the destination.
+  for (const std::string& name : options.read.topics) {
+    TRY_ASSIGN(TopicInfo topic, consumer->find_topic(name));
+    TRY_ASSIGN(const auto partitions, choose_partitions(topic, options.read));
+    TRY_ASSIGN(const auto id, consumer->subscribe(topic, partitions));
+    if (from.cluster) topic.id = id;
+    if (options.to_target()) TRY(consumer->load_config(topic));
+    ends.topics.push_back(std::move(topic));
+  }
+
+  std::unique_ptr<Backend> destination;
+  if (elsewhere) {
+    TRY_ASSIGN(destination, open_destination(args, options, from, *source));
+  }
+  std::unique_ptr<ReplayTarget> target;
+  if (options.to_target()) {
+    Backend& to = elsewhere ? *destination : *source;
+    target = to.replay_target();
+    ends.target = target.get();
+    ends.store = to.store();
+    ends.writer = target->directory();
+  }
+  return Replayer(ends, options, from.common, printer, args).run();
 }
 
 }  // namespace
 
 int run_replay(const Args& args) {
-  const auto common = read_common(args);
-  if (!common) return usage_error("replay", common.error());
-  const Store::Options store_opts = store_options(*common);
-  const auto options = read_replay_options(args, store_opts.clock.now());
+  const auto from = read_endpoint("replay", args);
+  if (!from) return usage_error("replay", from.error());
+  auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
-  auto printer = Printer::make(options->read);
+  if (!options->verbatim) options->read.read_committed = from->read_committed;
+  const auto printer = Printer::make(options->read);
   if (!printer) return usage_error("replay", printer.error());
-  Target target(args, *options, *common);
-  if (const auto good = target.check(&common->dir); !good)
-    return usage_error("replay", good.error());
-  install_signals();
-  const bool one_dir = options->to_topic && !options->to_dir && !options->to_servers;
-  auto source = one_dir ? Store::open_for_writing(store_opts, common->dir, false)
-                        : Store::open(store_opts, common->dir);
-  if (!source) return report_open_error(source.error(), common->dir);
-  LaneInput input(**source, options->read, *common);
-  if (const int result = check_topics(input, *options); result != status::kOk) return result;
-  ReplayEnds ends{input};
-  ends.lanes = &input;
-  if (const int result = target.open(ends, source->get(), nullptr, nullptr); result != status::kOk)
-    return result;
-  return Replayer(ends, *options, *common, std::move(*printer), args).run();
-}
-
-int run_cluster_replay(const Args& args) {
-  const auto cluster = read_cluster_common(args);
-  if (!cluster) return usage_error("replay", cluster.error());
-  if (const auto refused = refuse_on_cluster(
-          args, {{"skip-damaged", "its servers do not give out what is damaged"}});
-      !refused)
-    return usage_error("replay", refused.error());
-  SystemClock clock;
-  auto options = read_replay_options(args, clock.now());
-  if (!options) return usage_error("replay", options.error());
-  if (options->verbatim) {
-    if (const auto good = check_clone(*options); !good) return usage_error("replay", good.error());
-    return clone_from_cluster(args, *options, *cluster);
-  }
-  options->read.read_committed = cluster->read_committed;
-  auto printer = Printer::make(options->read);
-  if (!printer) return usage_error("replay", printer.error());
-  Target target(args, *options, cluster->common);
-  if (const auto good = target.check(nullptr); !good) return usage_error("replay", good.error());
-  install_signals();
-  auto input = ClusterInput::open(*cluster, options->read);
-  if (!input)
-    return input.error().code == Errc::kUsage ? usage_error("replay", input.error())
-                                              : report_error(input.error());
-  if (const int result = check_topics(**input, *options); result != status::kOk) return result;
-  ReplayEnds ends{**input};
-  if (const int result = target.open(ends, nullptr, &*cluster, input->get()); result != status::kOk)
-    return result;
-  return Replayer(ends, *options, cluster->common, std::move(*printer), args).run();
+  const auto result = open_and_replay(args, *from, *options, *printer);
+  return result ? *result : report_failure("replay", result.error());
 }
 
 }  // namespace spool

@@ -3,9 +3,11 @@
 
 #include <fmt/format.h>
 
+#include "consume/read_range.h"
 #include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
 #include "store/internal_topics.h"
+#include "store/shared_id.h"
 
 namespace spool {
 
@@ -17,26 +19,34 @@ constexpr std::size_t kOpenAheadMax = 256;
 }  // namespace
 
 Result<void> Replayer::add_sources() {
-  for (const TopicInfo& topic : topics_) {
+  const auto resumed_at = [&](const ReplaySource& s) {
+    return book_ ? book_->known(s.at().topic, s.at().partition) : std::nullopt;
+  };
+  std::vector<PartitionReader*> fresh;
+  std::vector<PartitionReader*> resumed;
+  for (const TopicInfo& topic : ends_.topics) {
     TRY_ASSIGN(const auto partitions, choose_partitions(topic, options_.read));
     for (const PartitionId partition : partitions) {
-      ReplaySource& s = sources_.emplace_back(topic.name, partition);
-      s.compacted = topic.config.compacts();
-      const auto known = book_ ? book_->known(topic.name, partition) : std::nullopt;
-      TRY(input_.add(s, known.has_value()));
-      if (known) {
-        if (*known > s.log_end)
-          return fail(Errc::kConflict,
-                      fmt::format("{} was replayed up to offset {}, says '{}', and now ends at {}: "
-                                  "remove the file to begin anew",
-                                  s.name(), known->value(), *options_.resume, s.log_end.value()));
-        if (*known < s.start && !common_.quiet) say(gone_notice(s.name(), *known, s.start));
-        s.start = std::max(s.start, *known);
-      }
-      s.next = s.start;
-      if (!book_) continue;
-      TRY_ASSIGN(s.number, book_->add_source(topic, partition, s.start));
+      ReplaySource& s = sources_.emplace_back(consumer_, topic, partition);
+      s.info = &topic;
+      (resumed_at(s) ? resumed : fresh).push_back(&s);
     }
+  }
+  TRY(resolve_ranges(consumer_, options_.read, fresh, {}));
+  TRY(resolve_ranges(consumer_, options_.read, resumed, {.from_log_start = true}));
+  for (ReplaySource& s : sources_) {
+    if (const auto known = resumed_at(s)) {
+      if (*known > s.fetcher->high_watermark)
+        return fail(Errc::kConflict,
+                    fmt::format("{} was replayed up to offset {}, says '{}', and now ends at {}: "
+                                "remove the file to begin anew",
+                                s.name(), known->value(), *options_.resume,
+                                s.fetcher->high_watermark.value()));
+      start_at(consumer_, s, *known);
+    }
+    s.done = s.start;
+    if (!book_) continue;
+    TRY_ASSIGN(s.number, book_->add_source(*s.info, s.at().partition, s.start));
   }
   return {};
 }
@@ -47,7 +57,7 @@ Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
   TRY(options_.verbatim ? check_creatable(name) : check_not_state(name));
   const TopicInfo* model = nullptr;
   std::int32_t partitions = 1;
-  for (const TopicInfo& topic : topics_) {
+  for (const TopicInfo& topic : ends_.topics) {
     if (target_name(topic.name) != name) continue;
     if (model == nullptr) model = &topic;
     partitions = std::max(partitions, topic.partitions.back().value() + 1);
@@ -71,7 +81,7 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
   rule.partitions = target.partitions;
   const auto& all = target.partitions;
   // A foreign directory may lack some of them.
-  const bool fits = std::all_of(topics_.begin(), topics_.end(), [&](const TopicInfo& t) {
+  const bool fits = std::all_of(ends_.topics.begin(), ends_.topics.end(), [&](const TopicInfo& t) {
     return target_name(t.name) != target.name ||
            (t.partitions.back() == all.back() &&
             std::includes(all.begin(), all.end(), t.partitions.begin(), t.partitions.end()));
@@ -80,19 +90,22 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
               (options_.partitions == Partitions::kAuto && fits);
   if (!rule.keep || fits) return rule;
   for (const ReplaySource& s : sources_)
-    if (target_name(s.topic) == target.name &&
-        !std::binary_search(all.begin(), all.end(), s.partition))
+    if (target_name(s.at().topic) == target.name &&
+        !std::binary_search(all.begin(), all.end(), s.at().partition))
       return fail(Errc::kNotFound,
                   fmt::format("topic '{}' has no partition {}, where {} would go to; it has {}",
-                              target.name, s.partition.value(), s.name(), all.size()));
+                              target.name, s.at().partition.value(), s.name(), all.size()));
   return rule;
 }
 
 Result<void> Replayer::add_targets() {
-  for (const TopicInfo& topic : topics_) {
+  for (const TopicInfo& topic : ends_.topics) {
     const std::string name = target_name(topic.name);
     if (rules_.contains(name)) continue;
     TRY_ASSIGN(TopicInfo made, find_or_create(name));
+    if (ends_.clone && topic.id) {
+      TRY_ASSIGN(made, share_topic_id(*ends_.store, made, *topic.id));
+    }
     const std::size_t number = target_->add_topic(std::move(made));
     TRY_ASSIGN(PartitionRule rule, rule_for(target_->topic(number)));
     if (book_) {
@@ -101,10 +114,10 @@ Result<void> Replayer::add_targets() {
     const PartitionRule& kept = rules_[name] = std::move(rule);
     const bool compacts = target_->topic(number).config.compacts();
     for (ReplaySource& s : sources_) {
-      if (target_name(s.topic) != name) continue;
+      if (target_name(s.at().topic) != name) continue;
       s.target = number;
       // In a compacted source its end is near as well; but a cluster does not even take it.
-      s.needs_key = compacts && (ends_.writer == nullptr || !s.compacted);
+      s.needs_key = compacts && (ends_.writer == nullptr || !s.info->config.compacts());
       s.rule = &kept;
     }
   }
@@ -115,9 +128,9 @@ Result<void> Replayer::add_targets() {
 Result<void> Replayer::open_targets() {
   std::set<std::pair<std::size_t, PartitionId>> wanted;
   for (const ReplaySource& s : sources_) {
-    if (s.start >= s.limit) continue;
+    if (s.start >= s.limit()) continue;
     if (s.rule->keep) {
-      wanted.emplace(s.target, s.partition);
+      wanted.emplace(s.target, s.at().partition);
     } else {
       for (const PartitionId partition : s.rule->partitions)
         wanted.emplace(s.target, partition);

@@ -27,34 +27,6 @@ Result<TopicInfo> grow_copy(Store& target, TopicInfo topic, std::int32_t partiti
   return target.alter_topic(topic.name, grown, false);
 }
 
-LaneBatches::LaneBatches(LaneContext& context, Lane& lane) : context_(context), lane_(lane) {
-  partition = lane.place.partition;
-  log_start = lane.view.log_start;
-  log_end = lane.view.log_end;
-  start = lane.start;
-  limit = lane.limit();
-}
-
-void LaneBatches::seek(Offset from) {
-  cursor_.emplace(context_.env, lane_.place, from, std::size_t{1} << 18, context_.reader);
-}
-
-Result<std::optional<BatchView>> LaneBatches::next() {
-  for (;;) {
-    const auto step = cursor_->next();
-    if (step && *step == Cursor::Step::kEnd) {
-      lane_.told_end = lane_.told_end || cursor_->ended_unrecovered();
-      return std::optional<BatchView>();
-    }
-    if (step) return cursor_->batch();
-    if (step.error().code != Errc::kCorrupt || !context_.options.skip_damaged)
-      return fail(step.error());
-    say(step.error().message());
-    ++context_.damages;
-    cursor_->skip_damage();
-  }
-}
-
 Result<void> VerbatimCopy::open(PartitionId partition, std::size_t number) {
   appender_.reset();
   TRY_ASSIGN(appender_, writer_.appender(number, partition));
@@ -64,62 +36,62 @@ Result<void> VerbatimCopy::open(PartitionId partition, std::size_t number) {
 }
 
 /// A target that has something must be a beginning of this very source.
-Result<void> VerbatimCopy::check_continues(BatchSource& source, const PartitionPlace& place,
-                                           const PartitionView& target) {
+Result<void> VerbatimCopy::check_continues(PartitionReader& source, const PartitionPlace& place,
+                                           const PartitionView& target, bool rewritten) {
   const auto refuse = [&](const std::string& why) {
     return fail(Errc::kConflict,
                 fmt::format("{} in '{}' ends at offset {}, {}: a verbatim copy needs an empty "
                             "partition or an earlier copy of the same one",
                             place.name(), store_.root(), end_.value(), why));
   };
-  if (end_ > source.log_end)
-    return refuse(fmt::format("and the source at {}", source.log_end.value()));
-  if (end_ < source.log_start)
-    return refuse(fmt::format("and the source begins at {}", source.log_start.value()));
+  if (end_ > source.fetcher->high_watermark)
+    return refuse(fmt::format("and the source at {}", source.fetcher->high_watermark.value()));
+  if (end_ < source.fetcher->log_start)
+    return refuse(fmt::format("and the source begins at {}", source.fetcher->log_start.value()));
   // There may be nothing left to compare with.
-  if (end_ == source.log_start || source.rewritten || target.log_start == end_) return {};
+  if (end_ == source.fetcher->log_start || rewritten || target.log_start == end_) return {};
   Cursor theirs(store_.env(), place, end_ - 1);
   TRY_ASSIGN(const Cursor::Step copied, theirs.next());
-  source.seek(end_ - 1);
-  TRY_ASSIGN(const auto original, source.next());
+  TRY(source.fetcher->seek(end_ - 1, Access::kStored, 1));
+  TRY_ASSIGN(const auto original, source.fetcher->next_stored());
   if (copied == Cursor::Step::kEnd || !original) return refuse("where no batch of it ends");
   if (!same_batch(theirs.batch().bytes, original->bytes))
     return refuse("and the batch before that is another one than in the source");
   return {};
 }
 
-Result<bool> VerbatimCopy::copy(BatchSource& source, std::size_t number) {
-  TRY(open(source.partition, number));
+Result<bool> VerbatimCopy::copy(PartitionReader& source, std::size_t number, bool rewritten) {
+  TRY(open(source.at().partition, number));
   const PartitionPlace place = appender_->place();
   TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
   // What a copy had may have expired there: it goes on where that ended.
   empty_ = view.log_start == view.log_end && end_ <= source.start;
   Offset from = source.start;
   if (!empty_) {
-    TRY(check_continues(source, place, view));
+    TRY(check_continues(source, place, view, rewritten));
     writer_.note_appended(appender_, 0);  // an earlier run may have been killed before it synced
     from = end_;
   }
-  if (from < source.limit) {
+  if (from < source.limit()) {
     TRY_ASSIGN(const bool all, copy_batches(source, from));
     if (!all) return false;
   }
   if (!empty_) return true;
   // What is written there later does not get the offsets again that the source had given.
-  TRY(appender_->begin_at(std::max(source.start, source.limit)));
+  TRY(appender_->begin_at(std::max(source.start, source.limit())));
   end_ = appender_->next_offset();
   return true;
 }
 
-Result<bool> VerbatimCopy::copy_batches(BatchSource& source, Offset from) {
-  source.seek(from);
+Result<bool> VerbatimCopy::copy_batches(PartitionReader& source, Offset from) {
+  TRY(source.fetcher->seek(from, Access::kStored, 1));
   for (;;) {
     TRY_ASSIGN(const bool more, go_on_());
     if (!more) return false;
-    TRY_ASSIGN(const auto batch, source.next());
+    TRY_ASSIGN(const auto batch, source.fetcher->next_stored());
     if (!batch) return true;
     const BatchHeader& h = batch->header;
-    if (h.base_offset >= source.limit) return true;
+    if (h.base_offset >= source.limit()) return true;
     if (h.next_offset() <= from) continue;
     if (h.base_offset < end_ || (!empty_ && h.next_offset() <= source.start))
       return fail(
@@ -134,13 +106,13 @@ Result<bool> VerbatimCopy::copy_batches(BatchSource& source, Offset from) {
   }
 }
 
-Result<void> VerbatimCopy::append(const BatchSource& source, const BatchView& batch) {
+Result<void> VerbatimCopy::append(const PartitionReader& source, const BatchView& batch) {
   if (empty_ && batch.header.base_offset < source.start) {
     // What is in front of it was trimmed away, or is not asked for: it is not to be seen.
     const LogEnv& env = store_.env();
     TRY_ASSIGN(const auto operation, env.locks.begin());
     TRY_ASSIGN(const auto byte, env.locks.lock_byte("topics"));
-    TRY(set_log_start(env, appender_->place().topic, source.partition, source.start));
+    TRY(set_log_start(env, appender_->place().topic, source.at().partition, source.start));
   }
   TRY_ASSIGN(const Appender::Appended at, appender_->append_as_it_stands(batch.bytes, end_));
   empty_ = false;

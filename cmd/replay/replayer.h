@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "backend/directory/replay_writer.h"
+#include "backend/partition_reader.h"
 #include "backend/replay_target.h"
 #include "base/clock.h"
 #include "cli/context.h"
@@ -21,19 +22,30 @@
 #include "format/output.h"
 #include "format/printer.h"
 #include "replay/pacer.h"
-#include "replay/replay_input.h"
 #include "replay/replay_options.h"
 
 namespace spool {
+
+/// One partition that is replayed.
+struct ReplaySource : PartitionReader {
+  using PartitionReader::PartitionReader;
+
+  const TopicInfo* info = nullptr;
+  std::size_t target = 0;               ///< the target's number for its topic
+  bool needs_key = false;               ///< the target takes no record without one
+  const PartitionRule* rule = nullptr;  ///< chooses the target's partition
+  std::size_t number = 0;               ///< in the resume file
+  Offset done;                          ///< everything below is replayed
+};
 
 /// The headers that --origin-headers adds.
 class OriginHeaders {
  public:
   std::span<const HeaderView> with(const ReplaySource& source, const RecordView& record) {
-    texts_ = {std::to_string(source.partition.value()), std::to_string(record.offset.value()),
+    texts_ = {std::to_string(source.at().partition.value()), std::to_string(record.offset.value()),
               std::to_string(record.timestamp.value())};
     all_.assign(record.headers->begin(), record.headers->end());
-    all_.push_back({"spool.origin.topic", source.topic});
+    all_.push_back({"spool.origin.topic", source.at().topic});
     all_.push_back({"spool.origin.partition", texts_[0]});
     all_.push_back({"spool.origin.offset", texts_[1]});
     all_.push_back({"spool.origin.timestamp", texts_[2]});
@@ -47,10 +59,12 @@ class OriginHeaders {
 
 /// Where a replay reads and writes. Borrowed.
 struct ReplayEnds {
-  ReplayInput& input;
+  Consumer& consumer;
+  const std::int64_t& damages;  ///< that the consumer has skipped
+  std::vector<TopicInfo> topics = {};
+  bool clone = false;              ///< a verbatim copy that keeps the topic ids
   ReplayTarget* target = nullptr;  ///< null: records are printed
-  // Set where the input, and the target, are directories.
-  LaneInput* lanes = nullptr;
+  // Set where the target is a directory.
   ReplayWriter* writer = nullptr;
   Store* store = nullptr;  ///< the writer's
 };
@@ -58,13 +72,13 @@ struct ReplayEnds {
 class Replayer {
  public:
   Replayer(const ReplayEnds& ends, const ReplayOptions& options, const Common& common,
-           Printer printer, const Args& args)
-      : input_(ends.input),
+           const Printer& printer, const Args& args)
+      : consumer_(ends.consumer),
         target_(ends.target),
         ends_(ends),
         options_(options),
         common_(common),
-        printer_(std::move(printer)),
+        printer_(printer),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.read.raw),
         progress_(args, target_ != nullptr || stdout_is_file()),
         pacer_(options.speed) {}
@@ -82,10 +96,10 @@ class Replayer {
   [[nodiscard]] Result<void> open_targets();
   [[nodiscard]] Result<void> replay();
   [[nodiscard]] Result<void> copy();
-  [[nodiscard]] Result<Flow> handle(const ReplayInput::Next& next);
+  [[nodiscard]] Result<Flow> handle(ReplaySource& source);
   [[nodiscard]] Result<Flow> wait_until_due(TimestampMs timestamp);
   [[nodiscard]] Result<Flow> wait(std::int64_t due);
-  [[nodiscard]] Result<bool> emit(const ReplayInput::Next& next, PartitionId partition);
+  [[nodiscard]] Result<bool> emit(ReplaySource& source, PartitionId partition);
   [[nodiscard]] Result<bool> push_out();
   [[nodiscard]] Result<void> look_after(std::int64_t now);
   [[nodiscard]] ReplayTarget::Then saving(bool ended);
@@ -99,17 +113,16 @@ class Replayer {
   [[nodiscard]] static int report(const Result<void>& done);
   [[nodiscard]] int finish_output(const Result<void>& done);
 
-  ReplayInput& input_;
+  Consumer& consumer_;
   ReplayTarget* const target_;
   const ReplayEnds ends_;
   const ReplayOptions& options_;
   const Common& common_;
-  const Printer printer_;
+  const Printer& printer_;
   SystemClock clock_;
   Output output_;
   Progress progress_;
   Pacer pacer_;
-  std::vector<TopicInfo> topics_;
   std::map<std::string, PartitionRule> rules_;  ///< by target topic; addresses stay
   std::list<ReplaySource> sources_;             ///< the same
   std::unique_ptr<ReplayBook> book_;            ///< with --resume
@@ -122,7 +135,7 @@ class Replayer {
   std::int64_t last_record_ns_ = 0;
   std::int64_t looks_ = 0;
   bool changed_ = false;  ///< since the last sync
-  bool begun_ = false;    ///< everything is opened: ReplaySource::next counts
+  bool begun_ = false;    ///< everything is opened: ReplaySource::done counts
   bool ended_ = false;    ///< all that was asked for is done
   bool timed_out_ = false;
 };

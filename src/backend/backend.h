@@ -24,7 +24,7 @@ class Backend {
   virtual ~Backend() = default;
 
   // Each fails with Errc::kUsage for an option that the backend cannot honour.
-  // C[[nodiscard]] virtual Result<std::unique_ptr<Consumer>> consumer(const ConsumerOptions&) = 0;
+  [[nodiscard]] virtual Result<std::unique_ptr<Consumer>> consumer(const ConsumerOptions&) = 0;
 
   [[nodiscard]] virtual Result<std::unique_ptr<Producer>> producer(const ProducerOptions&) = 0;
 

@@ -93,7 +93,8 @@ Result<void> Transaction::commit(const Consumed* consumed) {
     }
     if (done.error().code != Errc::kUnreachable) return done;
     if (consumed != nullptr)
-      return fail(Errc::kServed, fmt::format("group '{}' is changing hands", consumed->who.group));
+      return fail(Errc::kRebalancing,
+                  fmt::format("group '{}' is changing hands", consumed->who.group));
     TRY(turns.next(done.error()));
   }
 }

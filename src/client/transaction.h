@@ -56,7 +56,7 @@ class Transaction {
   };
   /// Writes all that is held. It is let go when that succeeds; after an error nothing of it can be
   /// seen, and it may be tried again.
-  /// With a group: Errc::kServed when that is just changing hands. Errc::kConflict when it was
+  /// With a group: Errc::kRebalancing when that is just changing hands. Errc::kConflict when it was
   /// reset.
   [[nodiscard]] Result<void> commit(const Consumed* consumed = nullptr);
 

@@ -128,7 +128,7 @@ Result<void> commit_offsets_in(Connection& server, const std::string& id,
     case ErrorCode::kRebalanceInProgress:
     case ErrorCode::kCoordinatorNotAvailable:
     case ErrorCode::kNotCoordinator:
-      return fail(Errc::kServed, fmt::format("group '{}' is changing hands", who.group));
+      return fail(Errc::kRebalancing, fmt::format("group '{}' is changing hands", who.group));
     case ErrorCode::kUnknownTopicOrPartition:
       return fail(Errc::kDeleted, fmt::format("group '{}': the topic was deleted", who.group));
     default:

@@ -24,8 +24,8 @@ namespace spool::client {
                                                          const kafka::TxnProducer& producer,
                                                          bool commit);
 
-/// Commits offsets that count when the transaction does. Errc::kServed: not now, for the group is
-/// just changing hands.
+/// Commits offsets that count when the transaction does. Errc::kRebalancing: not now, for the group
+/// is just changing hands.
 [[nodiscard]] Result<void> commit_offsets_in(Connection& server, const std::string& id,
                                              const kafka::TxnProducer& producer,
                                              const Committing& who,

@@ -44,12 +44,9 @@ bool has_moved(rd_kafka_resp_err_t code) {
          code == RD_KAFKA_RESP_ERR__ASSIGNMENT_LOST || code == RD_KAFKA_RESP_ERR__FENCED;
 }
 
-Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options, Owner& owner) {
+Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
   configure_consumer(options.client, options.read_committed, 1);
-  // Where there is no group the name is never told to the cluster.
-  options.client.overrides.push_back(options.group.empty()
-                                         ? Override{"group.id", "spool", kGroupByFlagOnly}
-                                         : Override{"group.id", options.group});
+  options.client.overrides.push_back({"group.id", options.group});
   auto slot = std::make_unique<GroupReader*>(nullptr);
   options.client.owner = slot.get();
   TRY_ASSIGN(
@@ -57,7 +54,7 @@ Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options, Owner& o
       Client::open(Client::Role::kConsumer, std::move(options.client), [](rd_kafka_conf_t* conf) {
         load_rdkafka().value()->conf_set_rebalance_cb(conf, on_rebalance);
       }));
-  std::unique_ptr<GroupReader> out(new GroupReader(std::move(client), owner));
+  std::unique_ptr<GroupReader> out(new GroupReader(std::move(client)));
   *slot = out.get();
   out->self_ = std::move(slot);
   (void)out->rd_.poll_set_consumer(out->client_->handle());
@@ -72,6 +69,7 @@ Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options, Owner& o
 
 GroupReader::~GroupReader() {
   *self_ = nullptr;
+  if (pending_) (void)complete_rebalance();
   struct Ends {
     std::promise<void> left, destroyed;
   };
@@ -92,8 +90,8 @@ GroupReader::~GroupReader() {
 }
 
 Result<void> GroupReader::subscribe(const std::vector<std::string>& topics) {
-  topics_ = {topics.begin(), topics.end()};
-  client_->leave_events_to_messages();
+  const std::set<std::string> wanted(topics.begin(), topics.end());
+  if (std::exchange(topics_, wanted) != wanted) stable_ = false;
   std::map<TopicPartition, Offset> all;
   for (const std::string& topic : topics)
     all[{topic, PartitionId(RD_KAFKA_PARTITION_UA)}] = Offset(RD_KAFKA_OFFSET_INVALID);
@@ -101,16 +99,6 @@ Result<void> GroupReader::subscribe(const std::vector<std::string>& topics) {
                                    : rd_.subscribe(client_->handle(), make_list(rd_, all).get());
   if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
   return fail(error_of(rd_, code, "cannot join the group"));
-}
-
-Result<void> GroupReader::assign(const std::map<TopicPartition, Offset>& partitions) {
-  if (partitions.empty()) return {};
-  client_->leave_events_to_messages();
-  const Partitions list = make_list(rd_, partitions);
-  TRY(done(rd_.incremental_assign(client_->handle(), list.get())));
-  // A pause outlives an assignment.
-  (void)rd_.resume_partitions(client_->handle(), list.get());
-  return {};
 }
 
 /// What librdkafka says of a change of what is read.
@@ -125,91 +113,54 @@ Result<void> GroupReader::done(rd_kafka_error_t* error) const {
   return done(code);
 }
 
-void GroupReader::unassign(const std::vector<TopicPartition>& partitions) {
-  std::map<TopicPartition, Offset> all;
-  for (const TopicPartition& at : partitions)
-    all[at] = Offset(RD_KAFKA_OFFSET_INVALID);
-  // An error says that they were not assigned.
-  (void)done(rd_.incremental_unassign(client_->handle(), make_list(rd_, all).get()));
-}
-
 void GroupReader::on_rebalance(rd_kafka_t* handle, rd_kafka_resp_err_t code,
                                rd_kafka_topic_partition_list_t* partitions, void* opaque) {
   const auto* const client = static_cast<const Client*>(opaque);
   GroupReader* const self = *static_cast<GroupReader**>(client->options().owner);
-  if (self != nullptr) return self->rebalance(code, *partitions);
-  (void)client->rd().assign(handle, nullptr);
+  if (self == nullptr) return (void)client->rd().assign(handle, nullptr);
+  self->stable_ = false;
+  self->pending_ = Change{code == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, {}};
+  for (const auto& p : std::span(partitions->elems, static_cast<std::size_t>(partitions->cnt)))
+    self->pending_->partitions.push_back({p.topic, PartitionId(p.partition)});
 }
 
-/// Where the group shares out in steps (partition.assignment.strategy=cooperative-sticky) it names
-/// what changes, and one could read the rest meanwhile. Here all is left and begun anew, as with
-/// the other strategies: so what a commit was refused for comes again. Where something is given up
-/// a second call says what is left, and the group shares out once more right after it: what began
-/// in between would have to end at once, and its commits would be refused.
-void GroupReader::rebalance(rd_kafka_resp_err_t code,
-                            const rd_kafka_topic_partition_list_t& partitions) {
+/// A cooperative rebalance names only what changes, but is handled like an eager one, because
+/// commits are rejected while it runs. After a revocation it has a second round, so the assignment
+/// between the two is not read from.
+Result<void> GroupReader::complete_rebalance() {
+  const Change change = *std::exchange(pending_, std::nullopt);
   const char* const protocol = rd_.rebalance_protocol(client_->handle());
-  const bool in_steps = protocol != nullptr && std::string_view(protocol) == "COOPERATIVE";
-  const bool gains = code == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
-  const auto check = [this](const Result<void>& result) {
-    if (!result) owner_.on_failure(result.error());
-  };
-  const bool lost = rd_.assignment_lost(client_->handle()) != 0;
-  if (std::exchange(owner_has_some_, false)) owner_.on_leaving(lost);
-  if (!gains || !assigned_.empty()) {
-    const Partitions list = make_list(rd_, std::exchange(assigned_, {}));
-    check(in_steps ? done(rd_.incremental_unassign(client_->handle(), list.get()))
-                   : done(rd_.assign(client_->handle(), nullptr)));
+  const bool cooperative = protocol != nullptr && std::string_view(protocol) == "COOPERATIVE";
+  stable_ = !std::exchange(shares_again_, false) && change.gains;
+  if (!cooperative) share_.clear();
+  for (const TopicPartition& at : change.partitions) {
+    if (change.gains) share_.insert(at);
+    if (!change.gains) share_.erase(at);
+    // Unsubscribing from a topic needs no second round.
+    if (!change.gains && cooperative && !lost() && topics_.contains(at.topic)) shares_again_ = true;
   }
-  if (!in_steps) share_.clear();
-  const bool between = std::exchange(shares_again_, false);
-  for (int i = 0; i < partitions.cnt; ++i) {
-    const TopicPartition at{partitions.elems[i].topic, PartitionId(partitions.elems[i].partition)};
-    if (gains) share_.insert(at);
-    if (!gains) share_.erase(at);
-    // Topics that are left are given up without that second call.
-    if (!gains && in_steps && !lost && topics_.contains(at.topic)) shares_again_ = true;
-  }
-  if (!gains) return;
-  if (between)
-    return check(done(rd_.incremental_assign(client_->handle(), make_list(rd_, {}).get())));
-  assigned_ = owner_.on_gained({share_.begin(), share_.end()});
-  owner_has_some_ = true;
-  std::vector<TopicPartition> later;
-  for (auto& [at, offset] : assigned_)
-    if (offset == Owner::kLater) {
-      later.push_back(at);
-      offset = Offset(0);
-    }
-  const Partitions list = make_list(rd_, assigned_);
-  check(in_steps ? done(rd_.incremental_assign(client_->handle(), list.get()))
-                 : done(rd_.assign(client_->handle(), list.get())));
-  (void)rd_.resume_partitions(client_->handle(), list.get());  // a pause outlives an assignment
-  for (const TopicPartition& at : later)
-    pause(at, true);
+  const Partitions none = make_list(rd_, {});
+  if (!cooperative) return done(rd_.assign(client_->handle(), change.gains ? none.get() : nullptr));
+  return done(change.gains ? rd_.incremental_assign(client_->handle(), none.get())
+                           : rd_.incremental_unassign(client_->handle(), none.get()));
 }
 
-void GroupReader::begin(const std::map<TopicPartition, Offset>& partitions) {
-  if (partitions.empty()) return;
-  const Partitions list = make_list(rd_, partitions);
-  // Without waiting: where they are somebody else's by now, we are told so in a moment.
-  (void)rd_.seek_partitions(client_->handle(), list.get(), 0);
-  (void)rd_.resume_partitions(client_->handle(), list.get());
-}
-
-Reader::Message GroupReader::next(int timeout_ms) {
-  return {rd_.consumer_poll(client_->handle(), timeout_ms), rd_.message_destroy};
-}
-
-void GroupReader::clear_wake() const {
+Result<void> GroupReader::poll(bool released) {
   std::uint64_t count = 0;
   [[maybe_unused]] const ssize_t n = ::read(wake_fd_, &count, sizeof count);
-}
-
-void GroupReader::pause(const TopicPartition& at, bool paused) {
-  const Partitions list = make_list(rd_, {{at, Offset(RD_KAFKA_OFFSET_INVALID)}});
-  (void)(paused ? rd_.pause_partitions(client_->handle(), list.get())
-                : rd_.resume_partitions(client_->handle(), list.get()));
+  client_->leave_events_to_messages();
+  for (;;) {
+    const Reader::Message message{rd_.consumer_poll(client_->handle(), 0), rd_.message_destroy};
+    if (message != nullptr) {
+      const Error error = problem_of(rd_, *message);
+      // librdkafka reconnects, and reading reports a deleted topic.
+      if (error.code != Errc::kUnreachable && error.code != Errc::kDeleted) return fail(error);
+    } else if (pending_ && released) {
+      TRY(complete_rebalance());
+    } else {
+      return {};
+    }
+  }
 }
 
 Result<std::map<TopicPartition, Offset>> GroupReader::committed(

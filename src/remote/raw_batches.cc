@@ -43,7 +43,7 @@ Result<void> RawBatches::send(client::Connection& leader) {
   request.max_wait_ms = empty_replies_ > 0 && stable_ >= until_ ? kRefetchMs : kWaitMs;
   request.min_bytes = 1;
   request.max_bytes = bytes_;
-  request.isolation_level = 1;
+  request.isolation_level = read_committed_ ? 1 : 0;
   auto& topic = request.topics.emplace_back();
   topic.topic = topic_.name();
   topic.topic_id = topic_.id().value_or(Uuid());
@@ -72,7 +72,7 @@ Result<ErrorCode> RawBatches::receive(client::Connection& leader) {
   if (row.error_code != ErrorCode::kNone) return row.error_code;
   const auto* const records = std::get_if<Bytes>(&row.records);
   records_ = records == nullptr ? Bytes() : *records;
-  stable_ = Offset(row.last_stable_offset);
+  stable_ = Offset(read_committed_ ? row.last_stable_offset : row.high_watermark);
   aborted_.clear();
   aborting_.clear();
   if (row.aborted_transactions)

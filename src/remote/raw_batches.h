@@ -10,8 +10,8 @@
 
 namespace spool::remote {
 
-/// Only what is stable: nothing from an open transaction on. While the caller works on one reply
-/// the next one is on its way. For one thread; nobody else uses the topic meanwhile.
+/// By default only what is stable: nothing from an open transaction on. While the caller works on
+/// one reply the next one is on its way. For one thread; nobody else uses the topic meanwhile.
 class RawBatches {
  public:
   static constexpr std::int32_t kBytes = std::int32_t{4} << 20;
@@ -20,8 +20,13 @@ class RawBatches {
   /// is stable, as the leader said: at or behind it nothing is asked for. `bytes`: so many at a
   /// time, about.
   RawBatches(RawTopic& topic, PartitionId partition, Offset from, Offset until,
-             std::int32_t bytes = kBytes)
-      : topic_(topic), partition_(partition), position_(from), until_(until), bytes_(bytes) {}
+             std::int32_t bytes = kBytes, bool read_committed = true)
+      : topic_(topic),
+        partition_(partition),
+        position_(from),
+        until_(until),
+        read_committed_(read_committed),
+        bytes_(bytes) {}
   ~RawBatches();
   RawBatches(const RawBatches&) = delete;
   RawBatches& operator=(const RawBatches&) = delete;
@@ -31,6 +36,8 @@ class RawBatches {
   [[nodiscard]] Result<std::optional<BatchView>> next();
   /// The same without markers and what belongs to aborted transactions.
   [[nodiscard]] Result<std::optional<BatchView>> next_committed();
+  /// After the last batch that was returned or skipped.
+  [[nodiscard]] Offset position() const { return position_; }
 
  private:
   struct Aborted {
@@ -47,6 +54,7 @@ class RawBatches {
   const PartitionId partition_;
   Offset position_;
   const Offset until_;
+  const bool read_committed_;
   std::int32_t bytes_;
   Bytes records_;                    ///< of the last reply; borrowed from the connection
   std::size_t at_ = 0;               ///< in records_

@@ -183,8 +183,9 @@ Reader::Message Reader::next_of(const TopicPartition& at, int timeout_ms) {
   const auto found = topics_.find(at.topic);
   if (found == topics_.end()) return {nullptr, rd_.message_destroy};
   const std::int32_t p = at.partition.value();
-  Message out{rd_.consume(found->second.handle, p, kSoonMs), rd_.message_destroy};
-  if (out != nullptr) return out;
+  Message out{rd_.consume(found->second.handle, p, std::min(kSoonMs, timeout_ms)),
+              rd_.message_destroy};
+  if (out != nullptr || timeout_ms == 0) return out;
   // When enough was read ahead, librdkafka 2.0 looks again after a second, whatever was taken
   // since, or when it has something else to do with the server.
   std::int64_t first = 0;

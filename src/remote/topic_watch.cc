@@ -23,22 +23,18 @@ constexpr std::chrono::milliseconds kWatchAgain{100};
 
 }  // namespace
 
-TopicWatch::TopicWatch(const Client::Options& options) : settings_(options.settings) {
+TopicWatch::TopicWatch(const Client::Options& options, bool enabled) : settings_(options.settings) {
+  if (!enabled) return;
   auto connecting = own_connections(options, "topics are watched");
   if (!connecting) return;
   connecting->timeout_ms = kWatchAnswerMs;
   connecting_ = std::move(*connecting);
 }
 
-bool TopicWatch::hears() {
-  const std::lock_guard guard(mutex_);
-  return server_ != nullptr;
-}
-
 std::optional<Uuid> TopicWatch::add(const std::string& topic, std::optional<Uuid> id) {
   const std::lock_guard guard(mutex_);
   topics_[topic] = {id, id.has_value()};
-  look();
+  if (!id) look();
   return topics_[topic].id;
 }
 
@@ -88,6 +84,9 @@ void TopicWatch::look() {
   const std::int64_t now = steady_ms();
   // Brokers close idle connections and those whose SASL session has expired.
   if (reused && now - looked_ms_ < kWatchAnswerMs) return look();
+  // A slow cluster gets more time, so that the check does not fail for ever.
+  if (now - looked_ms_ >= connecting_->timeout_ms)
+    connecting_->timeout_ms = std::min(2 * connecting_->timeout_ms, 8 * kWatchAnswerMs);
   next_try_ms_ = now + kWatchPause * (now - looked_ms_);
 }
 

@@ -21,11 +21,8 @@ namespace spool::remote {
 class TopicWatch {
  public:
   /// Of the options it is settings and give_up that count.
-  explicit TopicWatch(const Client::Options& options);
-
-  /// Whether a server answers. Never so where our own connections cannot do what the properties
-  /// say: no topic is found deleted then.
-  [[nodiscard]] bool hears();
+  /// Unless it is `enabled`, no topic is ever found deleted.
+  TopicWatch(const Client::Options& options, bool enabled);
 
   /// Watches the topic that has this name now, or had it when it was found to have `id`. Its id,
   /// where the cluster tells.

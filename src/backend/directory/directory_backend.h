@@ -14,7 +14,7 @@ class DirectoryBackend final : public Backend {
   DirectoryBackend(std::unique_ptr<Store> store, Store::Options options, bool verbose)
       : store_(std::move(store)), options_(std::move(options)), verbose_(verbose) {}
 
-  // CResult<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
+  Result<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
 
   Result<std::unique_ptr<Producer>> producer(const ProducerOptions& options) override;
 

@@ -40,7 +40,7 @@ class KafkaBackend final : public Backend {
   KafkaBackend(remote::Client::Options options, NativeClient native, std::string scratch_dir,
                std::optional<std::int64_t> idle_timeout_ms = {});
 
-  // CResult<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
+  Result<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
 
   Result<std::unique_ptr<Producer>> producer(const ProducerOptions& options) override;
 

@@ -60,8 +60,8 @@ class GroupSeat {
 
   /// Whether the records below an offset are synced by who takes the commit. Any thread.
   [[nodiscard]] bool syncs() const;
-  /// Commits; durable on return. Errc::kServed: not now, for the group is just changing hands, or
-  /// what these are of is lost; look() will tell. `still` is asked whether the topics are there,
+  /// Commits; durable on return. Errc::kRebalancing: not now, for the group is just changing hands,
+  /// or what these are of is lost; look() will tell. `still` is asked whether the topics are there,
   /// and its error returned, where that decides. Any thread, one at a time.
   [[nodiscard]] Result<void> commit(const std::vector<OffsetChange>& changes,
                                     const std::function<Result<void>()>& still);

@@ -1,4 +1,4 @@
-#include "consume/group_seat.h"
+#include "backend/directory/group_seat.h"
 
 #include <algorithm>
 #include <unistd.h>
@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/context.h"
+#include "backend/signals.h"
 #include "client/dir_server.h"
 #include "client/group_calls.h"
 #include "client/local_server.h"
@@ -324,7 +324,7 @@ int GroupSeat::due_in_ms() const {
 
 tl::unexpected<Error> GroupSeat::not_now() {
   look_now_ = true;
-  return fail(Errc::kServed, fmt::format("group '{}' is changing hands", group_));
+  return fail(Errc::kRebalancing, fmt::format("group '{}' is changing hands", group_));
 }
 
 Result<void> GroupSeat::commit(const std::vector<OffsetChange>& changes,
@@ -348,7 +348,8 @@ Result<void> GroupSeat::commit_here(const Names& names, const std::vector<Offset
 /// What it means that a commit to the files went so.
 Result<void> GroupSeat::judge_here(const Names& names, Result<void> done) {
   if (done) return done;
-  if (done.error().code == Errc::kServed) return not_now();
+  if (done.error().code == Errc::kServed || done.error().code == Errc::kRebalancing)
+    return not_now();
   if (done.error().code != Errc::kConflict) return done;
   // A cluster's node was here, and nobody else may write to its directory: the next one takes it.
   if (met_server_ && store_.env().fs.stat(join_path(store_.root(), "spool.quorum")))
@@ -381,7 +382,8 @@ Result<void> GroupSeat::commit_in(client::Transaction& transaction,
       still};
   auto done = transaction.commit(&consumed);
   if (here) return judge_here(names, std::move(done));
-  if (!done && done.error().code == Errc::kServed) return not_now();
+  if (!done && (done.error().code == Errc::kServed || done.error().code == Errc::kRebalancing))
+    return not_now();
   return done;
 }
 

@@ -1,0 +1,58 @@
+#pragma once
+/// Where `consume` delivers records: to standard output, or to the commands of --exec.
+
+#include <memory>
+
+#include "backend/backend.h"
+#include "cli/context.h"
+#include "consume/subscription.h"
+#include "format/output.h"
+#include "format/printer.h"
+
+namespace spool {
+
+/// What the loop shares with its sink.
+struct SinkContext {
+  const ConsumeOptions& options;
+  const Common& common;
+  const Printer& printer;
+  Output& output;
+  const Delivery& delivery;
+  Committer& committer;
+  Subscription& subscription;
+  std::int64_t records = 0;      ///< delivered so far
+  std::int64_t activity_ms = 0;  ///< of the last record or acknowledgement, for --timeout
+};
+
+/// For the loop's thread. A sink tells the Committer which records count as consumed.
+class Sink {
+ public:
+  virtual ~Sink() = default;
+
+  /// Takes the partition's current record. With `bulk` no record needs to be seen by the loop, and
+  /// the sink may take the rest of the batch too. False when writing has failed.
+  [[nodiscard]] virtual bool deliver(ConsumedPartition& partition, bool bulk) = 0;
+  /// Takes many batches straight from the segment files. False if it took none.
+  [[nodiscard]] virtual bool deliver_segments(ConsumedPartition& /*partition*/) { return false; }
+  [[nodiscard]] virtual bool accepts(const ConsumedPartition& /*partition*/) const { return true; }
+  /// Whether work is under way that keeps this assignment from being released.
+  [[nodiscard]] virtual bool busy(int /*id*/) const { return false; }
+  /// Whether the loop may end.
+  [[nodiscard]] virtual bool idle() const { return true; }
+  /// Resolves a commit whose outcome is unknown, before committed offsets are read.
+  [[nodiscard]] virtual Result<void> settle() { return {}; }
+
+  /// Makes progress without blocking.
+  [[nodiscard]] virtual Result<void> poll() = 0;
+  virtual void prepare_wait(WaitSet& wait) = 0;
+  /// Completes what was delivered. `clean`: the loop ended without an error.
+  [[nodiscard]] virtual Result<void> finish(bool clean) = 0;
+};
+
+/// How long a final commit is retried while the group rebalances.
+inline constexpr std::int64_t kFinalCommitMs = 10'000;
+
+[[nodiscard]] std::unique_ptr<Sink> make_stdout_sink(SinkContext& context);
+[[nodiscard]] Result<std::unique_ptr<Sink>> make_exec_sink(SinkContext& context, Backend& backend);
+
+}  // namespace spool

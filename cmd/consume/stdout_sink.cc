@@ -1,0 +1,188 @@
+/// Prints records, marks where each ends in the output, and reads --ack-fd.
+
+#include <algorithm>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "consume/ack_fd.h"
+#include "consume/print_run.h"
+#include "consume/sink.h"
+#include "format/record_output.h"
+
+namespace spool {
+namespace {
+
+constexpr int kAckPollMs = 50;
+
+class StdoutSink final : public Sink {
+ public:
+  explicit StdoutSink(SinkContext& context)
+      : context_(context),
+        output_(context.output),
+        committer_(context.committer),
+        marks_(context.options.group.rule() != CommitRule::kNever),
+        mark_each_(marks_ && context.delivery.is_pipe()),
+        plain_(context.printer.plain() && !context.options.group.ack_fd &&
+               !context.options.unbuffered),
+        run_(context.printer, output_, [this](Offset next, std::size_t bytes) {
+          mark(*run_partition_, next, bytes);
+          committer_.publish();
+        }) {
+    if (context.options.group.ack_fd) acks_.emplace(*context.options.group.ack_fd);
+  }
+
+  bool deliver(ConsumedPartition& p, bool bulk) override {
+    const RecordView& record = p.record();
+    if (record.value && record.value->size() > kLargeValue) committer_.publish();
+    if (!print_record(record_context(p, ++context_.records), context_.printer, output_))
+      return false;
+    mark(p, record.offset + 1);
+    if (!pass_on(context_.options.unbuffered)) return false;
+    return !bulk || !plain_ || print_rest_of_batch(p);
+  }
+
+  bool deliver_segments(ConsumedPartition& p) override {
+    if (!plain_ || mark_each_ || output_.escapes() || p.until_time) return false;
+    RecordStream* const stream = p.segments();
+    if (stream == nullptr) return false;
+    run_partition_ = &p;
+    const std::int64_t records = run_.print(*stream, p.limit());
+    context_.records += records;
+    return records > 0;
+  }
+
+  Result<void> poll() override { return acks_ ? read_acks() : Result<void>(); }
+  void prepare_wait(WaitSet& wait) override {
+    if (acks_ && !acks_->at_end()) wait.add(acks_->fd());
+  }
+
+  Result<void> finish(bool clean) override {
+    committer_.publish();
+    if (output_.finish()) return clean && acks_ ? await_acks() : Result<void>();
+    // If this fails too, the next run prints those records again.
+    if (context_.options.group.rule() == CommitRule::kWritten) (void)count_partly_written();
+    return {};
+  }
+
+ private:
+  /// The records below `next` end where the output will be after `more` bytes.
+  void mark(ConsumedPartition& p, Offset next, std::size_t more = 0) {
+    p.delivered = next;
+    if (marks_)
+      committer_.mark(p.id, next,
+                      output_.bytes() + static_cast<std::int64_t>(output_.pending() + more));
+  }
+  /// Marks are published before their bytes, so the committer can map consumed output to offsets.
+  bool pass_on(bool now) {
+    now = now || output_.pending() >= Output::kFullBytes;
+    if (now || committer_.crowded()) committer_.publish();
+    return !now || output_.flush();
+  }
+  bool print_rest_of_batch(ConsumedPartition& p);
+  Result<void> count_partly_written();
+  Result<void> read_acks();
+  Result<void> await_acks();
+
+  SinkContext& context_;
+  Output& output_;
+  Committer& committer_;
+  const bool marks_;
+  const bool mark_each_;  ///< a pipe's reader may stop at any record
+  const bool plain_;
+  PrintRun run_;
+  ConsumedPartition* run_partition_ = nullptr;
+  std::optional<AckReader> acks_;
+};
+
+bool StdoutSink::print_rest_of_batch(ConsumedPartition& p) {
+  RecordIterator* const records = p.rest_of_batch();
+  // Offsets are counted rather than read, which is wrong in a compacted batch.
+  const bool gaps = p.batch().count != p.batch().last_offset_delta + 1;
+  if (records == nullptr || (gaps && context_.options.group.commits())) return true;
+  const Offset first = p.delivered;
+  Offset next = first;
+  const bool good = print_values(
+      *records, context_.printer, output_,
+      [&] {
+        mark(p, next);
+        committer_.publish();
+      },
+      [&] {
+        next += 1;
+        if (!mark_each_ && output_.pending() < Output::kFullBytes) return true;
+        mark(p, next);
+        return pass_on(false);
+      });
+  context_.records += next - first;
+  if (good) mark(p, next);
+  return good;
+}
+
+/// A write failed among records that share one mark. Those that were written whole are consumed.
+Result<void> StdoutSink::count_partly_written() {
+  const auto torn = committer_.torn();
+  ConsumedPartition* const p =
+      torn && plain_ && !mark_each_ ? context_.subscription.find(torn->lane) : nullptr;
+  if (p == nullptr) return {};
+  p->end = std::min(p->end, p->delivered);
+  TRY(p->open(std::max(torn->from, p->start), Access::kMerged, 1));
+  for (std::int64_t left = torn->bytes;;) {
+    TRY_ASSIGN(const bool got, p->next());
+    if (!got) return {};
+    left -= std::ssize(p->record().value.value_or(context_.printer.null_marker())) + 1;
+    if (left < 0) return {};
+    committer_.done(p->id, p->record().offset + 1);
+  }
+}
+
+Result<void> StdoutSink::read_acks() {
+  TRY_ASSIGN(const auto acks, acks_->read());
+  if (!acks.empty()) context_.activity_ms = steady_ms();
+  for (const auto& [at, offset] : acks) {
+    ConsumedPartition* const p = context_.subscription.find(at);
+    if (p == nullptr || offset < p->start) continue;  // from an earlier assignment
+    if (offset >= p->delivered) {
+      if (offset < context_.subscription.delivered_before(at)) continue;
+      return fail(Errc::kInvalid, fmt::format("--ack-fd: {} {} {} was not printed yet", at.topic,
+                                              at.partition.value(), offset.value()));
+    }
+    p->processed = std::max(p->processed, offset + 1);
+    committer_.done(p->id, p->processed);
+    context_.subscription.consume_skipped(*p);
+  }
+  return {};
+}
+
+Result<void> StdoutSink::await_acks() {
+  ::close(STDOUT_FILENO);  // the reader may wait for end of file before its last acknowledgement
+  context_.activity_ms = steady_ms();
+  const auto& timeout = context_.common.timeout_ms;
+  for (;;) {
+    TRY(read_acks());
+    TRY(committer_.commit_now());
+    const auto open = std::ranges::count_if(context_.subscription.partitions(), [](const auto& p) {
+      return p.owned() && p.in_flight();
+    });
+    if (open == 0) return {};
+    const bool ended = acks_->at_end();
+    if (ended || (timeout && steady_ms() - context_.activity_ms >= *timeout))
+      return fail(
+          ended ? Errc::kCancelled : Errc::kTimeout,
+          fmt::format("--ack-fd {}, and {} partition{} not acknowledged to the end",
+                      ended ? "ended" : "says nothing more", open, open == 1 ? " is" : "s are"));
+    if (pending_signal() != 0) return {};
+    WaitSet wait{{}, kAckPollMs};
+    wait.add(signal_fd());
+    wait.add(acks_->fd());
+    wait.wait();
+  }
+}
+
+}  // namespace
+
+std::unique_ptr<Sink> make_stdout_sink(SinkContext& context) {
+  return std::make_unique<StdoutSink>(context);
+}
+
+}  // namespace spool

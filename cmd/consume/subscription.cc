@@ -1,0 +1,411 @@
+#include "consume/subscription.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "consume/read_range.h"
+#include "io/posix_fs.h"
+
+namespace spool {
+namespace {
+
+constexpr int kMissingRetryMs = 250;  ///< for a missing topic, or a partition without a leader
+constexpr int kOthersPollMs = 100;    ///< between checks of what other members have committed
+/// In an urgent rebalance, a downstream process that stalls this long is not waited for.
+constexpr int kRevokeStallMs = 5000;
+
+}  // namespace
+
+Subscription::Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer)
+    : consumer_(consumer),
+      options_(options),
+      group_(options.group),
+      committer_(committer),
+      began_(SystemClock().now()) {}
+
+std::vector<PartitionReader*> Subscription::readers(const std::string& topic) {
+  std::vector<PartitionReader*> out;
+  for (ConsumedPartition& p : partitions_)
+    if (p.at().topic == topic) out.push_back(&p);
+  return out;
+}
+
+std::vector<ConsumedPartition*> Subscription::in_state(State state) {
+  std::vector<ConsumedPartition*> out;
+  for (ConsumedPartition& p : partitions_)
+    if (p.state == state) out.push_back(&p);
+  return out;
+}
+
+ConsumedPartition* Subscription::find(const TopicPartition& at) {
+  const auto found = index_.find(at);
+  return found != index_.end() && found->second->owned() ? found->second : nullptr;
+}
+
+ConsumedPartition* Subscription::find(int id) {
+  ConsumedPartition* const p = find(by_id_[static_cast<std::size_t>(id)]);
+  return p != nullptr && p->id == id ? p : nullptr;
+}
+
+Result<void> Subscription::discover() {
+  next_discovery_ms_ = steady_ms() + kMissingRetryMs;
+  for (const std::string& name : options_.topics) {
+    const auto known = topics_.find(name);
+    if (known != topics_.end() && options_.partitions) continue;
+    const auto topic = consumer_.find_topic(name);
+    if (known != topics_.end()) {
+      // Reading reports a topic that was deleted or cannot be reached.
+      if (!topic || (topic->id && known->second.id && topic->id != known->second.id) ||
+          topic->partitions.size() <= known->second.partitions.size())
+        continue;
+    } else if (!topic) {
+      if (topic.error().code == Errc::kNotFound && options_.retry) continue;
+      return fail(topic.error());
+    }
+    TRY(add_partitions(*topic));
+  }
+  discovered_ = true;
+  return {};
+}
+
+Result<void> Subscription::add_partitions(const TopicInfo& topic) {
+  TRY_ASSIGN(const auto chosen, choose_partitions(topic, options_));
+  topics_[topic.name] = topic;
+  std::vector<ConsumedPartition*> added;
+  for (const PartitionId partition : chosen) {
+    ConsumedPartition*& p = index_[{topic.name, partition}];
+    if (p != nullptr) continue;
+    added.push_back(p = &partitions_.emplace_back(consumer_, topic, partition));
+    p->explicit_start =
+        !discovered_ && (start_is_given(options_, partition) || options_.tail || options_.from_nth);
+    if (!group_.name) p->state = State::kAssigned;
+  }
+  TRY(resolve(added));
+  TRY_ASSIGN(const auto id, consumer_.subscribe(topic, chosen));
+  const std::lock_guard guard(mutex_);
+  if (id) topic_ids_[topic.name] = *id;
+  return {};
+}
+
+/// -n needs all partitions at once.
+bool Subscription::may_defer() const {
+  return options_.follow && !draining_ && (discovered_ || !(options_.tail || options_.from_nth));
+}
+
+void Subscription::note_unavailable(ConsumedPartition& p) {
+  next_start_ms_ = steady_ms() + kMissingRetryMs;
+  if (!std::exchange(p.deferred, true))
+    consumer_.options.notice(
+        p.name() + ": the partition has no leader at the moment; it is read when it has one");
+}
+
+Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partitions) {
+  RangeQuery query;
+  query.offsets = {group_.name ? !options_.follow : group_.commits(), may_defer()};
+  if (discovered_) query.began = began_;
+  for (const bool explicit_start : {true, false}) {
+    std::vector<PartitionReader*> some;
+    for (ConsumedPartition* p : partitions)
+      if (!p->resolved && p->explicit_start == explicit_start) some.push_back(p);
+    query.from_log_start = !explicit_start;
+    TRY(resolve_ranges(consumer_, options_, some, query));
+  }
+  for (ConsumedPartition* p : partitions) {
+    if (p->resolved) continue;
+    p->resolved = p->fetcher->available;
+    if (draining_) p->end = p->fetcher->last_stable;
+  }
+  return {};
+}
+
+Result<void> Subscription::check_deleted() {
+  for (const std::string& topic : consumer_.deleted_topics(false))
+    TRY(on_deleted(topic, topic_deleted(topic)));
+  return {};
+}
+
+Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
+  if (!options_.retry) return fail(error);
+  consumer_.options.notice(error.message());
+  partitions_.remove_if([&](ConsumedPartition& p) {
+    if (p.at().topic != topic) return false;
+    unassign(p);
+    index_.erase(p.at());
+    return true;
+  });
+  consumer_.unsubscribe(topic);
+  topics_.erase(topic);
+  next_discovery_ms_ = 0;
+  const std::lock_guard guard(mutex_);
+  topic_ids_.erase(topic);
+  return {};
+}
+
+Result<void> Subscription::poll() {
+  TRY_ASSIGN(const bool changed, consumer_.poll());
+  const bool missing = topics_.size() < options_.topics.size();
+  if (!draining_ && (changed || (missing && steady_ms() >= next_discovery_ms_))) TRY(discover());
+  TRY(poll_group());
+  return check_deleted();
+}
+
+Result<void> Subscription::poll_group() {
+  TRY_ASSIGN(const auto change, consumer_.poll_group());
+  if (!change) return {};
+  urgent_ = change->urgent;
+  drop_lost(change->lost);
+  for (const TopicPartition& at : change->assigned) {
+    if (!index_.contains(at)) {  // the group has seen a new partition first
+      TopicInfo grown = topics_.at(at.topic);
+      while (grown.partitions.back() < at.partition)
+        grown.partitions.push_back(grown.partitions.back() + 1);
+      TRY(add_partitions(grown));
+    }
+    index_.at(at)->state = State::kAssigned;
+    next_start_ms_ = 0;
+  }
+  const std::set<TopicPartition> revoking(change->revoking.begin(), change->revoking.end());
+  for (ConsumedPartition& p : partitions_) {
+    if (!revoking.contains(p.at())) {
+      if (p.state == State::kRevoking) p.state = State::kReading;
+    } else if (p.state == State::kReading) {
+      p.state = State::kRevoking;
+      committer_.end_lane(p.id);
+      revoking_progress_ms_ = steady_ms();
+    } else if (p.state == State::kAssigned) {
+      unassign(p);
+      consumer_.release({p.at()});
+    }
+  }
+  return {};
+}
+
+void Subscription::unassign(ConsumedPartition& p) {
+  if (p.owned()) {
+    committer_.publish();
+    committer_.drop(p.id);
+    if (group_.commit == CommitRule::kNever) p.uncommitted = p.delivered;
+    Offset& before = delivered_before_[p.at()];
+    before = std::max(before, p.delivered);
+  }
+  p.close();
+  p.state = State::kUnassigned;
+}
+
+void Subscription::drop_lost(const std::vector<TopicPartition>& lost) {
+  if (lost.empty()) return;
+  committer_.publish();
+  std::vector<std::string> uncommitted;
+  for (const TopicPartition& at : lost) {
+    if (!index_.contains(at)) continue;
+    ConsumedPartition& p = *index_.at(at);
+    if (p.owned() && !committer_.settled(p.id)) uncommitted.push_back(p.name());
+    unassign(p);
+  }
+  if (!uncommitted.empty())
+    consumer_.options.notice(
+        fmt::format("group '{}' has given these to others: {}; what was printed of them last is "
+                    "not committed, and is read again",
+                    *group_.name, fmt::join(uncommitted, ", ")));
+  consumer_.release(lost);
+}
+
+Result<void> Subscription::release_revoked(const std::function<bool(int id)>& busy) {
+  const auto revoking = in_state(State::kRevoking);
+  if (revoking.empty()) return {};
+  TRY(committer_.commit_now());
+  std::int64_t left = committer_.untaken();
+  for (const ConsumedPartition* p : revoking)
+    left += p->delivered - p->processed;
+  if (std::exchange(revoking_left_, left) != left) revoking_progress_ms_ = steady_ms();
+  const bool stalled = urgent_ && steady_ms() - revoking_progress_ms_ >= kRevokeStallMs;
+  std::vector<TopicPartition> released;
+  for (const ConsumedPartition* p : revoking)
+    if (!busy(p->id) && (stalled || committer_.settled(p->id))) released.push_back(p->at());
+  drop_lost(released);
+  return {};
+}
+
+Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedPartition*>& wanted,
+                                                 bool stable) {
+  if (group_.offsets_file) return read_offsets_file(posix_fs(), *group_.offsets_file, topic_ids_);
+  if (!group_.name) return PartitionOffsets();
+  std::vector<TopicPartition> names;
+  for (const ConsumedPartition* p : wanted)
+    names.push_back(p->at());
+  return consumer_.committed(names, stable);
+}
+
+/// Sets the start. True if that offset is to be committed even if no record follows.
+Result<bool> Subscription::choose_start(ConsumedPartition& p, std::optional<Offset> committed) {
+  const Fetcher& log = *p.fetcher;
+  if (std::exchange(p.explicit_start, false)) return true;
+  if (committed && *committed <= log.high_watermark) {
+    start_at(consumer_, p, *committed);
+    return false;
+  }
+  const std::string why =
+      committed     ? fmt::format("the committed offset {} is behind the end, which is {}",
+                                  committed->value(), log.high_watermark.value())
+      : group_.name ? fmt::format("group '{}' has no offset for it", *group_.name)
+                    : fmt::format("'{}' has no offset for it", group_.offsets_file.value_or(""));
+  if (group_.reset == ResetPolicy::kError)
+    return fail(
+        Errc::kOutOfRange,
+        fmt::format("{}: {} (--reset error); 'spool reset-offsets' sets one", p.name(), why));
+  const bool latest = group_.reset == ResetPolicy::kLatest;
+  p.start = latest ? log.last_stable : log.log_start;
+  if (latest && p.deferred) {
+    TRY_ASSIGN(const auto then, consumer_.offsets_for_time({p.fetcher.get()}, began_));
+    p.start = then.at(p.at());
+  }
+  if (committed)
+    consumer_.options.notice(
+        fmt::format("{}: {}; reading starts at {}", p.name(), why, p.start.value()));
+  // Without a commit the next run would start at a later end, and skip the records between.
+  return latest;
+}
+
+bool Subscription::has_assigned() const {
+  return std::ranges::any_of(partitions_,
+                             [](const auto& p) { return p.state == State::kAssigned; });
+}
+
+Result<void> Subscription::start_assigned() {
+  if (steady_ms() < next_start_ms_) return {};
+  const auto assigned = in_state(State::kAssigned);
+  TRY_ASSIGN(const auto offsets, committed(assigned, true));
+  for (ConsumedPartition* p : assigned)
+    if (!p->resolved) note_unavailable(*p);
+  TRY(resolve(assigned));
+  // Other members may have committed beyond the end that this process saw first.
+  if (group_.name)
+    TRY(consumer_.load_offsets(
+        fetchers_of(assigned),
+        {options_.follow || group_.reset == ResetPolicy::kLatest, may_defer()}));
+  const Access access =
+      options_.follow || group_.name || group_.exec ? Access::kInterleaved : Access::kSequential;
+  for (ConsumedPartition* p : assigned) {
+    if (!p->resolved || !p->fetcher->available) {
+      note_unavailable(*p);
+      continue;
+    }
+    std::optional<Offset> offset = p->uncommitted;
+    if (!offset && offsets.contains(p->at())) offset = offsets.at(p->at());
+    TRY_ASSIGN(const bool commit_start, choose_start(*p, offset));
+    {
+      const std::lock_guard guard(mutex_);
+      p->id = static_cast<int>(by_id_.size());
+      by_id_.push_back(p->at());
+    }
+    p->state = State::kReading;
+    p->delivered = p->processed = p->start;
+    if (commit_start) committer_.done(p->id, p->start);
+    TRY(p->open(p->start, access, topics_.at(p->at().topic).partitions.size()));
+  }
+  return {};
+}
+
+Result<void> Subscription::stop_following() {
+  draining_ = true;
+  next_start_ms_ = 0;
+  for (const std::string& topic : consumer_.deleted_topics(true))
+    TRY(on_deleted(topic, topic_deleted(topic)));
+  TRY(discover());
+  std::vector<PartitionReader*> all;
+  for (ConsumedPartition& p : partitions_)
+    all.push_back(&p);
+  TRY(consumer_.load_offsets(fetchers_of(all), {true, false}));
+  for (PartitionReader* reader : all) {
+    reader->end = reader->fetcher->last_stable;
+    reader->fetcher->ready = true;
+  }
+  return {};
+}
+
+Result<bool> Subscription::exhausted() {
+  for (const ConsumedPartition& p : partitions_)
+    if (p.state != State::kUnassigned && (p.state != State::kReading || !p.finished)) return false;
+  if (topics_.size() < options_.topics.size() && !draining_) return false;
+  const auto others = in_state(State::kUnassigned);
+  if (others.empty()) return true;
+  if (draining_) return consumer_.fully_assigned();
+  for (const ConsumedPartition* p : others)
+    if (options_.follow && !end_is_given(options_, p->at().partition)) return false;
+  // Without commits, members cannot see each other's progress.
+  if (group_.commit == CommitRule::kNever) return consumer_.fully_assigned();
+  if (steady_ms() < next_others_ms_) return false;
+  next_others_ms_ = steady_ms() + kOthersPollMs;
+  return others_finished(others);
+}
+
+Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>& others) {
+  for (ConsumedPartition* p : others) {
+    // The user wants this process to read it again, whatever the group has committed.
+    if (p->explicit_start && !consumer_.fully_assigned()) return false;
+    if (p->explicit_start && options_.partitions) return false;
+    if (p->limit() != kNoLimit) continue;
+    const Offset start = p->start;
+    TRY(resolve_ranges(consumer_, options_, {p}, {{true, true}, true}));
+    p->start = start;
+    if (p->limit() == kNoLimit) return false;
+  }
+  TRY(committer_.commit_now(Extent::kPrinted));  // the other members wait for this one, too
+  TRY_ASSIGN(const auto offsets, committed(others, false));
+  for (ConsumedPartition* p : others) {
+    if (offsets.contains(p->at()) && offsets.at(p->at()) >= p->limit()) continue;
+    // Nothing is committed for a partition that has nothing to read, except by --reset.
+    if (group_.reset != ResetPolicy::kEarliest && !consumer_.fully_assigned()) return false;
+    TRY(consumer_.load_offsets({p->fetcher.get()}, {false, true}));
+    if (p->fetcher->log_start < p->limit()) return false;
+  }
+  return true;
+}
+
+void Subscription::prepare_wait(WaitSet& wait) {
+  consumer_.prepare_wait(wait);
+  if (topics_.size() < options_.topics.size() || has_assigned()) wait.at_most(kMissingRetryMs);
+  if (!group_.name) return;
+  if (!options_.follow || next_others_ms_ > steady_ms()) wait.at_most(kOthersPollMs);
+  if (!in_state(State::kRevoking).empty()) wait.at_most(Committer::kPipeTickMs);
+}
+
+void Subscription::consume_skipped(ConsumedPartition& p) {
+  if (!group_.commits() || !p.caught_up || p.position() <= p.start) return;
+  if (group_.commit != CommitRule::kReported) {
+    committer_.mark_skipped(p.id, p.position());
+  } else if (!p.in_flight()) {
+    committer_.done(p.id, p.position());
+  }
+}
+
+Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Producer* transaction) {
+  PartitionOffsets offsets;
+  Consumer::CommitTarget target{transaction};
+  {
+    const std::lock_guard guard(mutex_);
+    for (const LaneCommit& c : commits)
+      offsets[by_id_[static_cast<std::size_t>(c.lane)]] = c.next;
+    if (group_.offsets_file)
+      target.store = [this, ids = topic_ids_](const PartitionOffsets& changes) {
+        return update_offsets_file(posix_fs(), *group_.offsets_file, changes, ids);
+      };
+  }
+  if (group_.offsets_file && group_.name) {
+    TRY_ASSIGN(const std::string file, name_of_file(posix_fs(), *group_.offsets_file));
+    target.store_lock = "offsets-file " + file;
+  }
+  while (!offsets.empty()) {
+    auto done = consumer_.commit(offsets, target);
+    if (done || done.error().code != Errc::kDeleted || transaction != nullptr) return done;
+    const auto deleted = consumer_.deleted_topics(false);
+    if (std::erase_if(offsets, [&](const auto& o) { return deleted.contains(o.first.topic); }) == 0)
+      return done;
+  }
+  return {};
+}
+
+}  // namespace spool

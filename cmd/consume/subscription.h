@@ -1,0 +1,123 @@
+#pragma once
+/// The topics and partitions of one `consume`: which exist, which are assigned to this process,
+/// where each starts, and where their offsets are committed.
+
+#include <list>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backend/partition_reader.h"
+#include "consume/commit_rule.h"
+#include "consume/consume_options.h"
+#include "consume/offsets_file.h"
+
+namespace spool {
+
+/// A selected partition, whether or not the group has assigned it to this process.
+struct ConsumedPartition : PartitionReader {
+  using PartitionReader::PartitionReader;
+
+  enum class State : std::uint8_t {
+    kUnassigned,
+    kAssigned,  ///< its start offset is not known yet
+    kReading,
+    kRevoking,  ///< released once all that was delivered is committed
+  };
+  State state = State::kUnassigned;
+  [[nodiscard]] bool owned() const { return state >= State::kReading; }
+  /// Whether --exec or --ack-fd have yet to confirm a record.
+  [[nodiscard]] bool in_flight() const { return processed < delivered; }
+
+  int id = -1;       ///< for the Committer; each assignment gets a new one
+  Offset delivered;  ///< after the last record that was printed or queued for a command
+  Offset processed;  ///< after the last record that --exec or --ack-fd confirmed
+
+  bool resolved = false;        ///< its range is known
+  bool deferred = false;        ///< it had no leader when the command began
+  bool explicit_start = false;  ///< the options give its start, and that has not been used yet
+  std::optional<Offset> uncommitted;  ///< where it was released under --commit never
+};
+
+/// For one thread, except for commit().
+class Subscription {
+ public:
+  /// Borrows everything.
+  Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer);
+
+  [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
+  [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);
+  /// Null unless the partition is owned.
+  [[nodiscard]] ConsumedPartition* find(const TopicPartition& at);
+  [[nodiscard]] ConsumedPartition* find(int id);
+  /// After the last record that an earlier assignment of the partition delivered.
+  [[nodiscard]] Offset delivered_before(const TopicPartition& at) { return delivered_before_[at]; }
+
+  /// Looks for the topics, and for partitions that they have gained.
+  [[nodiscard]] Result<void> discover();
+  /// Applies the backend's news: new data, added and deleted topics, rebalances.
+  [[nodiscard]] Result<void> poll();
+  [[nodiscard]] Result<void> poll_group();
+  /// Whether start_assigned() has work to do.
+  [[nodiscard]] bool has_assigned() const;
+  /// Begins to read newly assigned partitions.
+  [[nodiscard]] Result<void> start_assigned();
+  /// Releases revoked partitions that are committed and not `busy`.
+  [[nodiscard]] Result<void> release_revoked(const std::function<bool(int id)>& busy);
+  /// Returns the error, or with --retry waits for a new topic of that name.
+  [[nodiscard]] Result<void> on_deleted(std::string topic, const Error& error);
+  /// Ends each partition where its log ends now.
+  [[nodiscard]] Result<void> stop_following();
+  /// Whether all records up to the ends were consumed, by this process or by other members.
+  [[nodiscard]] Result<bool> exhausted();
+  void prepare_wait(WaitSet& wait);
+
+  /// Counts markers and filtered records up to the reader's position as consumed.
+  void consume_skipped(ConsumedPartition& partition);
+  /// Leaves out deleted topics; a transaction that has one fails with Errc::kDeleted.
+  [[nodiscard]] Result<void> commit(const std::vector<LaneCommit>& commits,
+                                    Producer* transaction = nullptr);
+
+ private:
+  using State = ConsumedPartition::State;
+
+  [[nodiscard]] Result<void> add_partitions(const TopicInfo& topic);
+  [[nodiscard]] Result<void> resolve(const std::vector<ConsumedPartition*>& partitions);
+  [[nodiscard]] Result<void> check_deleted();
+  [[nodiscard]] Result<PartitionOffsets> committed(const std::vector<ConsumedPartition*>& wanted,
+                                                   bool stable);
+  [[nodiscard]] Result<bool> choose_start(ConsumedPartition& partition,
+                                          std::optional<Offset> committed);
+  [[nodiscard]] Result<bool> others_finished(const std::vector<ConsumedPartition*>& others);
+  [[nodiscard]] std::vector<ConsumedPartition*> in_state(State state);
+  [[nodiscard]] bool may_defer() const;
+  void note_unavailable(ConsumedPartition& partition);
+  void drop_lost(const std::vector<TopicPartition>& lost);
+  void unassign(ConsumedPartition& partition);
+
+  Consumer& consumer_;
+  const ConsumeOptions& options_;
+  const GroupOptions& group_;
+  Committer& committer_;
+  const TimestampMs began_;
+  std::map<std::string, TopicInfo> topics_;  ///< those that exist
+  std::list<ConsumedPartition> partitions_;  ///< in the order of reading
+  std::map<TopicPartition, ConsumedPartition*> index_;
+  PartitionOffsets delivered_before_;
+  bool discovered_ = false;  ///< what is found from now on is new, and is read from its start
+  bool draining_ = false;    ///< after stop_following()
+  bool urgent_ = false;      ///< as in the last rebalance
+  std::int64_t revoking_progress_ms_ = 0;
+  std::int64_t revoking_left_ = 0;
+  std::int64_t next_discovery_ms_ = 0;
+  std::int64_t next_start_ms_ = 0;
+  std::int64_t next_others_ms_ = 0;
+
+  std::mutex mutex_;  ///< guards changes of the members below, which commit() reads
+  std::vector<TopicPartition> by_id_;
+  TopicIds topic_ids_;
+};
+
+}  // namespace spool

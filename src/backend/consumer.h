@@ -1,0 +1,210 @@
+#pragma once
+/// The read side of a backend: one Fetcher for each partition, and a Consumer for what they share,
+/// which is metadata, waiting, group membership and commits.
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <limits>
+#include <map>
+#include <memory>
+#include <optional>
+#include <poll.h>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "group/offset_store.h"
+#include "log/lookup.h"
+#include "log/record_stream.h"
+#include "store/store.h"
+
+namespace spool {
+
+class Producer;
+
+inline constexpr Offset kNoLimit{std::numeric_limits<std::int64_t>::max()};
+
+using PartitionOffsets = std::map<TopicPartition, Offset>;
+
+[[nodiscard]] inline Error topic_deleted(const std::string& topic) {
+  return {Errc::kDeleted, 0, "topic '" + topic + "' was deleted"};
+}
+
+struct ConsumerOptions {
+  bool read_committed = true;
+  bool control = false;       ///< transaction markers are returned as records
+  bool skip_damaged = false;  ///< damage is reported, counted and skipped
+  bool follow = false;
+  bool batch_headers = false;  ///< the caller uses codec, producer id or epochs of batches
+  bool stored = false;         ///< the caller copies batches with Access::kStored
+  bool few_records = false;    ///< a hint: small fetches will do
+  bool resumable = false;      ///< offsets outlive the command, in a group or a file
+  std::optional<std::string> group = {};
+  bool static_assignment = false;  ///< commits to the group without sharing partitions
+  bool commits = false;            ///< to the group
+  /// A call that blocks fails with Errc::kTimeout after this long without data.
+  std::optional<std::int64_t> timeout_ms = {};
+  std::function<void(const std::string&)> notice = {};
+  std::function<void(const std::string&)> on_damage = {};
+};
+
+/// How a partition will be read, so that the backend can choose how to fetch it.
+enum class Access : std::uint8_t {
+  kSequential,   ///< to a known end; other partitions may wait meanwhile
+  kInterleaved,  ///< in turns with other partitions; next() never blocks
+  kMerged,       ///< record by record beside other partitions; next() blocks
+  kStored,       ///< through next_stored()
+};
+
+/// Reads one partition batch by batch. Commands use it through PartitionReader.
+class Fetcher {
+ public:
+  explicit Fetcher(TopicPartition partition) : at(std::move(partition)) {}
+  virtual ~Fetcher() = default;
+  Fetcher(const Fetcher&) = delete;
+  Fetcher& operator=(const Fetcher&) = delete;
+
+  const TopicPartition at;
+  // As of the last Consumer::load_offsets().
+  Offset log_start;
+  Offset last_stable;  ///< the high watermark, where open transactions were not looked for
+  Offset high_watermark;
+  bool available = true;  ///< false: the partition has no leader, and the offsets are unknown
+  /// Whether next() may have something new. The backend sets it and the caller clears it.
+  bool ready = true;
+
+  /// Starts reading at `from`. About `peers` partitions share the read-ahead memory.
+  [[nodiscard]] virtual Result<void> seek(Offset from, Access access, std::size_t peers) = 0;
+  /// Releases files, memory and fetches until the next seek().
+  virtual void close() = 0;
+  /// Between batches: releases what next() can cheaply get again.
+  virtual void park() {}
+  /// The memory that close() would release; 0 where reopening is too slow to be worth it.
+  [[nodiscard]] virtual std::size_t reclaimable_bytes() const { return 0; }
+
+  enum class Status : std::uint8_t {
+    kRecords,
+    kPending,          ///< records exist and have not arrived yet
+    kEnd,              ///< no more records for now
+    kOpenTransaction,  ///< no more records until the transaction of `header` ends
+  };
+  /// Borrowed until the next call.
+  struct Batch {
+    Status status = Status::kEnd;
+    const BatchHeader* header = nullptr;
+    const RecordView* first = nullptr;
+    RecordIterator* rest = nullptr;  ///< the caller drains it before the next call
+  };
+  /// The next batch that a consumer may see. The log is known to reach `end`, unless that is
+  /// kNoLimit, so that an earlier end is an error. Errc::kCorrupt, Errc::kDeleted.
+  [[nodiscard]] virtual Result<Batch> next(Offset end) = 0;
+  /// The next batch byte for byte, markers and aborted records included; nullopt at the end.
+  [[nodiscard]] virtual Result<std::optional<BatchView>> next_stored() = 0;
+  /// Between batches: everything below this offset was returned or skipped.
+  [[nodiscard]] virtual Offset position() const = 0;
+  /// The caller has read up to the high watermark.
+  virtual void reached_log_end() {}
+  /// For bulk readers of the segment files; null where there are none.
+  [[nodiscard]] virtual RecordStream* segments() { return nullptr; }
+
+  /// Offers the stable records that may be among the newest `count` of the topic.
+  [[nodiscard]] virtual Result<void> scan_newest(std::int64_t count, RecordTimes& times) = 0;
+  /// Extends scan_newest() to all records that are newer than `oldest`. False if it had them all.
+  [[nodiscard]] virtual Result<bool> widen_scan(const RecordTime& /*oldest*/) { return false; }
+
+  [[nodiscard]] std::string name() const {
+    return at.topic + "-" + std::to_string(at.partition.value());
+  }
+};
+
+/// The descriptors and the deadline of one poll(2).
+struct WaitSet {
+  std::vector<pollfd> fds;
+  int timeout_ms = -1;
+
+  void add(int fd) { fds.push_back({fd, POLLIN, 0}); }
+  void at_most(std::int64_t ms) {
+    if (timeout_ms < 0 || ms < timeout_ms)
+      timeout_ms = static_cast<int>(std::clamp<std::int64_t>(ms, 0, INT32_MAX));
+  }
+  void wait() { (void)::poll(fds.data(), fds.size(), timeout_ms); }
+};
+
+/// For one thread, except where a call says otherwise. It must outlive its fetchers.
+class Consumer {
+ public:
+  explicit Consumer(ConsumerOptions given) : options(std::move(given)) {}
+  virtual ~Consumer() = default;
+  Consumer(const Consumer&) = delete;
+  Consumer& operator=(const Consumer&) = delete;
+
+  const ConsumerOptions options;
+
+  /// Name, id and partitions; the configs may be unknown. Errc::kNotFound.
+  [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
+  /// Adds the configs that are set for the topic, if they may be read.
+  [[nodiscard]] virtual Result<void> load_config(TopicInfo& /*topic*/) { return {}; }
+  /// Watches the topic for deletion, and joins the group for these partitions. Called again when
+  /// the topic grows. Returns the id that tells it from a later topic of the same name, if known.
+  [[nodiscard]] virtual Result<std::optional<Uuid>> subscribe(
+      const TopicInfo& topic, const std::vector<PartitionId>& partitions) = 0;
+  virtual void unsubscribe(const std::string& topic) = 0;
+  /// Subscribed topics that were found deleted. `confirm` allows no stale answer.
+  [[nodiscard]] virtual std::set<std::string> deleted_topics(bool confirm) = 0;
+
+  [[nodiscard]] virtual std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic,
+                                                         PartitionId partition) = 0;
+  struct OffsetsQuery {
+    bool last_stable = false;  ///< must be exact, which costs a search in a directory
+    bool may_defer = false;    ///< a partition without a leader is unavailable, not an error
+  };
+  [[nodiscard]] virtual Result<void> load_offsets(const std::vector<Fetcher*>& fetchers,
+                                                  OffsetsQuery query) = 0;
+  /// The first record of each at or after `time`, else its end.
+  [[nodiscard]] virtual Result<PartitionOffsets> offsets_for_time(
+      const std::vector<Fetcher*>& fetchers, TimestampMs time) = 0;
+
+  /// Marks fetchers ready, without blocking. True if topics or partitions may have been added.
+  [[nodiscard]] virtual Result<bool> poll() = 0;
+  /// Adds what to wait for before the next poll() and poll_group().
+  virtual void prepare_wait(WaitSet& wait) = 0;
+
+  struct Rebalance {
+    std::vector<TopicPartition> assigned;
+    std::vector<TopicPartition> revoking;  ///< all that are to be committed, then released
+    std::vector<TopicPartition> lost;      ///< to be released at once; nothing can be committed
+    /// The whole group waits for the release, so a stalled pipeline must not hold it up.
+    bool urgent = false;
+  };
+  /// Changes of the assignment, without blocking; nullopt when there is no news.
+  [[nodiscard]] virtual Result<std::optional<Rebalance>> poll_group() = 0;
+  /// Whether poll_group() should be called before more is read.
+  [[nodiscard]] virtual bool rebalance_due() { return false; }
+  virtual void release(const std::vector<TopicPartition>& partitions) = 0;
+  /// Whether this member has its whole share.
+  [[nodiscard]] virtual bool fully_assigned() const = 0;
+  /// Tells `groups describe` how long the output has been stalled; 0: it is not. Any thread.
+  virtual void report_blocked(std::int64_t /*for_ms*/) {}
+
+  /// The group's offsets. `stable` waits for open transactions that commit any of them. Without
+  /// it, offsets that cannot be fetched at the moment are left out.
+  [[nodiscard]] virtual Result<PartitionOffsets> committed(
+      const std::vector<TopicPartition>& partitions, bool stable) = 0;
+  /// Where a commit goes: to the group by default.
+  struct CommitTarget {
+    Producer* transaction = nullptr;  ///< of the same backend; its records are committed too
+    /// Stores the offsets instead of the group.
+    std::function<Result<void>(const PartitionOffsets&)> store = {};
+    std::string store_lock = {};  ///< names the store, where group members share it
+  };
+  /// Durable on return, as are the records below the offsets. Any thread, one call at a time.
+  /// Errc::kRebalancing: try again after poll_group(). Errc::kDeleted: deleted_topics() has one of
+  /// the topics, and the other offsets are to be committed again.
+  [[nodiscard]] virtual Result<void> commit(const PartitionOffsets& offsets,
+                                            const CommitTarget& target) = 0;
+  /// Leaves the group. Errc::kConflict if a coordinator rejected the last commit.
+  [[nodiscard]] virtual Result<void> close() = 0;
+};
+
+}  // namespace spool

@@ -1,0 +1,251 @@
+/// The Consumer of a directory. GroupSeat follows the group when a broker starts or stops.
+
+#include <algorithm>
+#include <mutex>
+
+#include <fmt/format.h>
+
+#include "backend/directory/directory_backend.h"
+#include "backend/directory/directory_fetcher.h"
+#include "backend/directory/group_seat.h"
+#include "backend/directory/server_options.h"
+#include "backend/producer.h"
+#include "client/local_server.h"
+#include "group/data_sync.h"
+#include "log/appender.h"
+
+namespace spool {
+namespace {
+
+/// A little more than a broker waits before it aborts the transaction of a dead producer.
+constexpr std::int64_t kUnstableOffsetsMaxMs = 70'000;
+constexpr int kUnstableOffsetsPollMs = 20;
+
+class DirectoryConsumer final : public Consumer {
+ public:
+  DirectoryConsumer(DirectoryBackend& backend, ConsumerOptions given)
+      : Consumer(std::move(given)),
+        store_(*backend.store()),
+        reads_(backend, options),
+        offsets_(store_),
+        sync_(store_.env()) {
+    if (options.group) member_.emplace(store_, offsets_, *options.group, options.static_assignment);
+  }
+  Result<void> may_commit() { return offsets_.may_commit(); }
+
+  Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }
+
+  Result<std::optional<Uuid>> subscribe(const TopicInfo& topic,
+                                        const std::vector<PartitionId>& partitions) override {
+    if (subscribed_.insert(topic.name).second) {
+      warn_of_missing_replicas(topic, partitions);
+      if (member_) TRY(member_->join(topic, partitions));
+    } else if (member_) {
+      member_->set_partitions(topic.name, partitions);
+    }
+    if (!options.resumable) return topic.id;
+    const std::lock_guard guard(mutex_);
+    for (const PartitionId p : partitions)
+      places_.try_emplace({topic.name, p}, store_.place(topic, p));
+    if (topic.id || topic.partitions.empty()) return topic.id;
+    return read_topic_id(store_.env().fs, store_.place(topic, topic.partitions.front()).dir);
+  }
+
+  void unsubscribe(const std::string& topic) override {
+    subscribed_.erase(topic);
+    if (member_) member_->leave(topic);
+    const std::lock_guard guard(mutex_);
+    deleted_.erase(topic);
+    std::erase_if(places_, [&](const auto& entry) { return entry.first.topic == topic; });
+  }
+
+  /// Only what a commit found: a fetcher never reads files of a later topic.
+  std::set<std::string> deleted_topics(bool /*confirm*/) override {
+    const std::lock_guard guard(mutex_);
+    return deleted_;
+  }
+
+  std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override {
+    return std::make_unique<DirectoryFetcher>(reads_, store_.place(topic, partition));
+  }
+
+  Result<void> load_offsets(const std::vector<Fetcher*>& fetchers, OffsetsQuery query) override {
+    for (Fetcher* f : fetchers)
+      TRY(static_cast<DirectoryFetcher*>(f)->load_offsets(query.last_stable));
+    return {};
+  }
+
+  Result<PartitionOffsets> offsets_for_time(const std::vector<Fetcher*>& fetchers,
+                                            TimestampMs time) override {
+    PartitionOffsets out;
+    for (Fetcher* f : fetchers) {
+      TRY_ASSIGN(out[f->at], static_cast<DirectoryFetcher*>(f)->offset_at(time));
+    }
+    return out;
+  }
+
+  Result<bool> poll() override { return reads_.poll(); }
+
+  void prepare_wait(WaitSet& wait) override {
+    reads_.prepare_wait(wait);
+    if (!member_) return;
+    member_->watch();
+    member_->add_fds(wait.fds);
+    wait.at_most(member_->due_in_ms());
+  }
+
+  Result<std::optional<Rebalance>> poll_group() override {
+    if (member_) member_->after_wake();
+    if (!rebalance_due()) return std::nullopt;
+    TRY_ASSIGN(GroupSeat::Change change, member_->look());
+    return Rebalance{std::move(change.gained), std::move(change.give_up), std::move(change.lost)};
+  }
+  bool rebalance_due() override { return member_ && member_->due_in_ms() <= 0; }
+  void release(const std::vector<TopicPartition>& partitions) override {
+    member_->release(partitions);
+  }
+  bool fully_assigned() const override { return !member_ || member_->settled(); }
+  void report_blocked(std::int64_t for_ms) override {
+    if (member_)
+      member_->set_blocked(for_ms == 0 ? TimestampMs(0) : store_.env().clock.now() - for_ms);
+  }
+
+  Result<PartitionOffsets> committed(const std::vector<TopicPartition>& partitions,
+                                     bool stable) override {
+    if (stable) TRY(await_transactions(partitions));
+    TRY_ASSIGN(const auto group, offsets_.group(*options.group));
+    PartitionOffsets out;
+    if (group)
+      for (const auto& [at, value] : group->offsets)
+        out[at] = value.offset;
+    return out;
+  }
+
+  Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override;
+
+  Result<void> close() override {
+    if (member_) member_->end();
+    offsets_.close();
+    return {};
+  }
+
+ private:
+  void warn_of_missing_replicas(const TopicInfo& topic, const std::vector<PartitionId>& partitions);
+  Result<void> await_transactions(const std::vector<TopicPartition>& partitions);
+  Result<void> check_exists(const PartitionPlace& place);
+  const PartitionPlace& place(const TopicPartition& at) {
+    const std::lock_guard guard(mutex_);
+    return places_.at(at);
+  }
+
+  Store& store_;
+  DirectoryReads reads_;
+  OffsetStore offsets_;
+  DataSync sync_;
+  std::optional<GroupSeat> member_;
+  std::set<std::string> subscribed_;
+  std::mutex mutex_;  ///< guards the members below, which commit() uses
+  std::map<TopicPartition, PartitionPlace> places_;
+  std::set<std::string> deleted_;
+};
+
+/// The directory of one cluster node only has the partitions that the node replicates.
+void DirectoryConsumer::warn_of_missing_replicas(const TopicInfo& topic,
+                                                 const std::vector<PartitionId>& partitions) {
+  const LogEnv& env = store_.env();
+  if (!env.fs.stat(join_path(env.root, "spool.quorum"))) return;
+  const auto missing = std::ranges::find_if(
+      partitions, [&](PartitionId p) { return !env.fs.stat(store_.place(topic, p).dir); });
+  if (missing != partitions.end())
+    options.notice(
+        fmt::format("'{}' is of one node of a cluster and has nothing of {}-{}: read with -b what "
+                    "the others have",
+                    env.root, topic.name, missing->value()));
+}
+
+/// The previous owner of a partition may have died in a transaction that commits its offset.
+Result<void> DirectoryConsumer::await_transactions(const std::vector<TopicPartition>& partitions) {
+  for (const std::int64_t since = steady_ms();;) {
+    TRY_ASSIGN(const auto open, offsets_.undecided(*options.group));
+    const auto unstable =
+        std::ranges::find_if(partitions, [&](const auto& at) { return open.contains(at); });
+    if (unstable == partitions.end()) return {};
+    TRY_ASSIGN(const int ended, client::end_abandoned(store_, server_options()));
+    if (ended > 0) continue;
+    TRY_ASSIGN(const bool served, client::is_served(store_.env().fs, store_.root()));
+    if (!served) {
+      // A transaction that a stopped broker left open does not count until the broker is back.
+      TRY_ASSIGN(const auto all, client::TxnLog(store_).all());
+      if (std::ranges::none_of(all, [](const auto& one) {
+            return client::txn_slot_of(one.first) && one.second.record.open();
+          }))
+        return {};
+    }
+    if (steady_ms() - since > kUnstableOffsetsMaxMs || signal_overdue())
+      return fail(
+          Errc::kConflict,
+          fmt::format("group '{}': a transaction that commits an offset of {}-{} does not "
+                      "end; 'spool topics describe {}' shows it",
+                      *options.group, unstable->topic, unstable->partition.value(), kOffsetsTopic));
+    (void)::poll(nullptr, 0, kUnstableOffsetsPollMs);
+  }
+}
+
+Result<void> DirectoryConsumer::check_exists(const PartitionPlace& place) {
+  if (place.confirm) {
+    auto there = place.confirm();
+    if (there || there.error().code != Errc::kDeleted) return there;
+  } else if (const auto folder = store_.env().fs.stat(place.dir);
+             folder || folder.error().code != Errc::kNotFound) {
+    return {};
+  }
+  const std::lock_guard guard(mutex_);
+  deleted_.insert(place.topic);
+  return fail(topic_deleted(place.topic));
+}
+
+Result<void> DirectoryConsumer::commit(const PartitionOffsets& offsets,
+                                       const CommitTarget& target) {
+  if (target.store || !member_->syncs())
+    for (const auto& [at, offset] : offsets)
+      if (auto synced = sync_.sync(place(at), offset); !synced) {
+        TRY(check_exists(place(at)));
+        return synced;
+      }
+  // An offset of a deleted topic would apply to a later topic of the same name.
+  const auto topics_exist = [&]() -> Result<void> {
+    std::string_view checked;
+    for (const auto& [at, offset] : offsets)
+      if (std::exchange(checked, at.topic) != at.topic && place(at).confirm)
+        TRY(check_exists(place(at)));
+    return {};
+  };
+  if (target.store) {
+    std::optional<DirLocks::ByteLock> lock;
+    if (!target.store_lock.empty()) {
+      TRY_ASSIGN(lock, store_.env().locks.lock_byte(target.store_lock));
+    }
+    TRY(topics_exist());
+    return target.store(offsets);
+  }
+  std::vector<OffsetChange> changes;
+  for (const auto& [at, offset] : offsets)
+    changes.push_back({at, offset, ""});
+  if (target.transaction == nullptr) return member_->commit(changes, topics_exist);
+  TransactionOffsets consumed;
+  consumed.commit_local = [&](client::Transaction& transaction) {
+    return member_->commit_in(transaction, changes, topics_exist);
+  };
+  return target.transaction->commit_transaction(&consumed);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Consumer>> DirectoryBackend::consumer(const ConsumerOptions& options) {
+  auto out = std::make_unique<DirectoryConsumer>(*this, options);
+  // Records that can never be committed would be printed again by every run.
+  if (options.commits) TRY(out->may_commit());
+  return out;
+}
+
+}  // namespace spool

@@ -1,0 +1,181 @@
+#include "backend/directory/directory_fetcher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "backend/directory/server_options.h"
+#include "client/txn_files.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kChunkMin = std::size_t{8} << 10;
+constexpr std::size_t kChunkMax = std::size_t{256} << 10;
+constexpr std::size_t kChunksTotal = std::size_t{8} << 20;
+/// Reading ahead takes three chunks for each partition, so it is only done for a few.
+constexpr std::size_t kReadAheadPeersMax = 4;
+constexpr int kUnwatchedPollMs = 50;
+/// How often to check whether the producer of an open transaction has died.
+constexpr int kAbandonedCheckMs = 500;
+constexpr int kRootToken = -1;
+
+}  // namespace
+
+DirectoryReads::DirectoryReads(DirectoryBackend& backend, const ConsumerOptions& options)
+    : backend_(backend),
+      env_(backend.store()->env()),
+      options_(options),
+      watcher_(options.follow && !backend.store()->shared_host_fs()) {
+  root_watched_ = watcher_.add(env_.root, kRootToken);
+  if (options.follow && watcher_.fd() < 0 && backend.verbose())
+    options.notice(fmt::format("looking for new records every {} ms: {}", kUnwatchedPollMs,
+                               watcher_.problem()));
+}
+
+bool DirectoryReads::poll() {
+  using Watch = DirectoryFetcher::Watch;
+  if (!options_.follow || steady_ms() < next_poll_ms_) return false;
+  next_poll_ms_ = steady_ms() + kUnwatchedPollMs;
+  bool overflow = watcher_.fd() < 0;
+  const auto tokens = overflow ? std::vector<int>() : watcher_.drain(overflow);
+  const auto changed = [&](int token) { return overflow || std::ranges::count(tokens, token) > 0; };
+  const bool root = !root_watched_ || changed(kRootToken);
+  for (const auto& [token, f] : followed_) {
+    if (f->watch_ == Watch::kRoot && !root) continue;
+    if (f->watch_ != Watch::kFolder || f->blocked_ || changed(token)) f->ready = true;
+    if (f->watch_ != Watch::kFolder) f->watch();
+  }
+  return root;
+}
+
+void DirectoryReads::prepare_wait(WaitSet& wait) {
+  next_poll_ms_ = 0;
+  wait.add(watcher_.fd());
+  if (options_.follow && !root_watched_) wait.at_most(kUnwatchedPollMs);
+  for (const auto& [token, f] : followed_) {
+    if (f->watch_ == DirectoryFetcher::Watch::kNone) wait.at_most(kUnwatchedPollMs);
+    if (f->blocked_) wait.at_most(kAbandonedCheckMs);
+  }
+}
+
+/// Ends transactions whose producers have died; whether there were any. Failures are left for
+/// writers to report, since a reader may have no right to write.
+bool DirectoryReads::abort_abandoned() {
+  if (steady_ms() < next_abort_ms_) return false;
+  next_abort_ms_ = steady_ms() + kAbandonedCheckMs;
+  const auto store = Store::open_for_writing(backend_.store_options(), env_.root, false);
+  return store && client::end_abandoned(**store, server_options()).value_or(0) > 0;
+}
+
+DirectoryFetcher::DirectoryFetcher(DirectoryReads& reads, PartitionPlace place)
+    : Fetcher({place.topic, place.partition}),
+      reads_(reads),
+      env_(reads.env_),
+      options_(reads.options_),
+      place_(std::move(place)),
+      token_(reads.next_token_++) {}
+
+Result<void> DirectoryFetcher::load_offsets(bool find_last_stable) {
+  TRY_ASSIGN(view_, view_partition(env_, place_));
+  log_start = view_.log_start;
+  last_stable = high_watermark = view_.log_end;
+  if (!find_last_stable || !options_.read_committed) return {};
+  do {
+    TRY_ASSIGN(last_stable, last_stable_offset(env_, place_, log_start, high_watermark));
+  } while (last_stable < high_watermark && reads_.abort_abandoned());
+  return {};
+}
+
+void DirectoryFetcher::watch() {
+  watch_ = reads_.watcher_.add(place_.dir, token_) ? Watch::kFolder : Watch::kNone;
+  if (watch_ == Watch::kFolder || !reads_.root_watched_) return;
+  const auto folder = env_.fs.stat(place_.dir);
+  if (!folder && folder.error().code == Errc::kNotFound) watch_ = Watch::kRoot;
+}
+
+Result<void> DirectoryFetcher::seek(Offset from, Access access, std::size_t peers) {
+  chunk_bytes_ = std::clamp(kChunksTotal / peers, kChunkMin, kChunkMax);
+  Executor* const ahead = peers <= kReadAheadPeersMax ? &reads_.read_ahead_ : nullptr;
+  if (access == Access::kStored) {
+    stored_ = std::make_unique<Cursor>(env_, place_, from, chunk_bytes_, ahead);
+    return {};
+  }
+  if (options_.follow && access != Access::kMerged) {
+    reads_.followed_[token_] = this;
+    watch();  // before the first read, so that no append is missed
+  }
+  stream_.emplace(env_, place_, from,
+                  RecordStream::Options{options_.read_committed, options_.control, chunk_bytes_,
+                                        ahead, last_stable});
+  return {};
+}
+
+void DirectoryFetcher::close() {
+  reads_.followed_.erase(token_);
+  stream_.reset();
+  stored_.reset();
+}
+
+std::size_t DirectoryFetcher::reclaimable_bytes() const {
+  return chunk_bytes_ + static_cast<std::size_t>(stream_->batch().size());
+}
+
+/// Returns the error, unless it is damage that the user asked to skip.
+Result<void> DirectoryFetcher::tolerate(const Error& error) const {
+  if (error.code != Errc::kCorrupt || !options_.skip_damaged) return fail(error);
+  options_.on_damage(error.message());
+  return {};
+}
+
+Result<Fetcher::Batch> DirectoryFetcher::next(Offset end) {
+  using Step = RecordStream::Step;
+  while (position() < end) {
+    const auto step = stream_->next();
+    blocked_ = step && *step == Step::kUndecided;
+    if (blocked_ && reads_.abort_abandoned()) continue;
+    if (const std::int64_t gone = stream_->take_gone(); gone > 0)
+      options_.notice(
+          fmt::format("{}: {} records were deleted before they were read", name(), gone));
+    if (!step) {
+      TRY(tolerate(step.error()));
+      stream_->skip_damage();
+      continue;
+    }
+    if (*step == Step::kRecord)
+      return Batch{Status::kRecords, &stream_->batch(), &stream_->record(),
+                   stream_->rest_of_batch()};
+    if (blocked_) return Batch{Status::kOpenTransaction, &stream_->batch()};
+    if (stream_->ended_unrecovered()) {
+      reported_end_ = true;  // by the stream
+    } else if (end != kNoLimit && position() < end) {
+      return fail(
+          Errc::kCorrupt,
+          fmt::format(
+              "'{}' is damaged: offsets {} to {} were there when reading began, and are gone",
+              place_.dir, position().value(), end.value() - 1));
+    }
+    break;
+  }
+  return Batch{};
+}
+
+Result<std::optional<BatchView>> DirectoryFetcher::next_stored() {
+  auto step = stored_->next();
+  for (; !step; step = stored_->next()) {
+    TRY(tolerate(step.error()));
+    stored_->skip_damage();
+  }
+  if (*step != Cursor::Step::kEnd) return stored_->batch();
+  reported_end_ = reported_end_ || stored_->ended_unrecovered();
+  return std::nullopt;
+}
+
+/// After a power cut a torn batch is the normal end: all acknowledged records precede it.
+void DirectoryFetcher::reached_log_end() {
+  if (view_.ends_at_damage && !std::exchange(reported_end_, true))
+    options_.notice(unrecovered_end(place_, view_.log_end));
+}
+
+}  // namespace spool

@@ -1,0 +1,307 @@
+/// The Consumer of a cluster. Group membership has its own librdkafka instance, which fetches
+/// nothing, so records are read the same way with and without a group.
+
+#include <algorithm>
+#include <atomic>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "backend/kafka/kafka_fetcher.h"
+#include "backend/producer.h"
+#include "remote/admin.h"
+#include "remote/group_reader.h"
+#include "remote/retry.h"
+#include "remote/transactions.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kNewPartitionsMs = 5000;
+/// A commit is retried this long while the coordinator does not know a topic that exists.
+constexpr std::int64_t kUnknownTopicMs = 10'000;
+constexpr int kUnknownTopicPollMs = 50;
+
+class KafkaConsumer final : public Consumer {
+ public:
+  KafkaConsumer(KafkaBackend& backend, ConsumerOptions given,
+                std::unique_ptr<remote::GroupReader> group)
+      : Consumer(std::move(given)),
+        backend_(backend),
+        reads_(backend, options),
+        group_(std::move(group)) {}
+
+  Result<TopicInfo> find_topic(const std::string& name) override;
+  Result<void> load_config(TopicInfo& topic) override;
+  Result<std::optional<Uuid>> subscribe(const TopicInfo& topic,
+                                        const std::vector<PartitionId>& partitions) override;
+  void unsubscribe(const std::string& topic) override {
+    reads_.forget(topic);
+    topics_.erase(topic);
+    resubscribe_ = true;
+    std::erase_if(owned_, [&](const TopicPartition& at) { return at.topic == topic; });
+  }
+  std::set<std::string> deleted_topics(bool confirm) override {
+    if (!reads_.needs_watch() && !options.follow && !options.resumable) return {};
+    return reads_.watch.deleted(confirm ? 0 : KafkaReads::kWatchMs);
+  }
+
+  std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override {
+    return std::make_unique<KafkaFetcher>(reads_, topic, partition);
+  }
+  Result<void> load_offsets(const std::vector<Fetcher*>& fetchers, OffsetsQuery query) override;
+  Result<PartitionOffsets> offsets_for_time(const std::vector<Fetcher*>& fetchers,
+                                            TimestampMs time) override {
+    // Negative times mean "start" and "end" in the protocol.
+    return list_offsets(fetchers, std::max<std::int64_t>(time.value(), 0), options.read_committed);
+  }
+
+  Result<bool> poll() override {
+    TRY(reads_.poll());
+    return options.follow && steady_ms() >= next_metadata_ms_;
+  }
+  void prepare_wait(WaitSet& wait) override {
+    reads_.prepare_wait(wait);
+    if (!group_) return;
+    wait.add(group_->wake_fd());
+    if (resubscribe_ || (owned_.empty() && group_->revoking())) wait.at_most(0);
+  }
+
+  Result<std::optional<Rebalance>> poll_group() override;
+  void release(const std::vector<TopicPartition>& partitions) override {
+    for (const TopicPartition& at : partitions)
+      owned_.erase(at);
+  }
+  bool fully_assigned() const override {
+    return !group_ || (!resubscribe_ && (options.static_assignment || group_->stable()));
+  }
+  Result<PartitionOffsets> committed(const std::vector<TopicPartition>& partitions,
+                                     bool stable) override {
+    // The coordinator answers nothing on this connection until the join has completed.
+    if (!stable && !fully_assigned()) return PartitionOffsets();
+    return group_->committed(partitions);
+  }
+  Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override;
+  Result<void> close() override {
+    group_.reset();
+    if (!rejected_) return {};
+    return fail(Errc::kConflict,
+                "the members of the group have changed: what was printed last is not committed, "
+                "and comes again");
+  }
+
+ private:
+  Result<PartitionOffsets> list_offsets(const std::vector<Fetcher*>& fetchers, std::int64_t when,
+                                        bool stable) {
+    std::vector<TopicPartition> partitions;
+    for (const Fetcher* f : fetchers)
+      if (f->available) partitions.push_back(f->at);
+    return backend_.list_offsets(partitions, when, stable);
+  }
+  Result<TopicInfo> metadata(const std::string& name);
+  Result<void> query_offsets(const std::vector<Fetcher*>& fetchers);
+  Result<void> note_commit(Result<void> done);
+
+  KafkaBackend& backend_;
+  KafkaReads reads_;
+  std::unique_ptr<remote::GroupReader> group_;
+  std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
+  std::set<TopicPartition> owned_;                          ///< assigned, and not yet released
+  bool resubscribe_ = false;
+  std::int64_t next_metadata_ms_ = 0;
+  std::atomic<bool> rejected_{false};  ///< the last commit was
+  std::atomic<bool> fenced_{false};    ///< a commit was rejected since the revocation began
+};
+
+Result<TopicInfo> KafkaConsumer::metadata(const std::string& name) {
+  TRY_ASSIGN(remote::Reader* const reader, reads_.shared_reader());
+  const auto found = reader->client().metadata(name);
+  next_metadata_ms_ = steady_ms() + kNewPartitionsMs;
+  if (!found) return fail(found.error());
+  return topic_info(found->topics.front());
+}
+
+Result<TopicInfo> KafkaConsumer::find_topic(const std::string& name) {
+  // A short read is over before librdkafka would have started.
+  if (options.stored || (backend_.capabilities().fast_paths && !options.follow && !group_)) {
+    backend_.set_native_optional();
+    if (options.stored) backend_.set_native_required(options.timeout_ms);
+    const auto topic = backend_.native_topic(name);
+    if (topic) {
+      TopicInfo out;
+      out.name = name;
+      out.id = (*topic)->id();
+      out.partitions = (*topic)->partitions();
+      return out;
+    }
+    const Errc code = topic.error().code;
+    if (options.stored && code == Errc::kCancelled && !backend_.options().give_up())
+      return fail(Errc::kTimeout,
+                  fmt::format("the cluster did not respond for {} ms", *options.timeout_ms));
+    if (options.stored || code == Errc::kNotFound) return fail(topic.error());
+  }
+  return metadata(name);
+}
+
+Result<void> KafkaConsumer::load_config(TopicInfo& topic) {
+  const auto overrides = [&]() -> Result<remote::Properties> {
+    if (options.stored) {
+      backend_.set_native_required(options.timeout_ms);
+      TRY_ASSIGN(const auto native, backend_.native_topic(topic.name));
+      return native->configs();
+    }
+    TRY_ASSIGN(remote::Client* const client, backend_.client());
+    TRY_ASSIGN(const auto all, remote::Admin(*client).topic_configs(topic.name));
+    remote::Properties out;
+    for (const auto& [name, config] : all)
+      if (config.of_topic) out.emplace_back(name, config.value);
+    return out;
+  }();
+  if (!overrides && overrides.error().code != Errc::kDenied) return fail(overrides.error());
+  topic.config_known = overrides.has_value();
+  if (!overrides && options.stored)
+    options.notice(overrides.error().message() + ": the copy has the defaults");
+  for (const auto& [name, value] : overrides.value_or(remote::Properties()))
+    if (const auto set = topic.config.set(name, value); !set && options.stored)
+      options.notice(fmt::format("{}={} is not copied: {}", name, value, set.error().message()));
+  return {};
+}
+
+Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
+                                                     const std::vector<PartitionId>& partitions) {
+  resubscribe_ = true;
+  // librdkafka delays the join until it has the topic's metadata.
+  if (group_) (void)group_->client().metadata(topic.name);
+  if (!topics_.insert_or_assign(topic.name, partitions).second) {
+    backend_.forget_topic(topic.name);  // it has more partitions now
+    return std::nullopt;
+  }
+  const auto id = reads_.watch.add(topic.name, topic.id);
+  const std::string risk =
+      "cannot detect that a topic is deleted and created again, which may skip records";
+  if (!id && (options.follow || options.resumable) && backend_.native_or_warn(risk))
+    options.notice(fmt::format("{}: the cluster returned no id for topic '{}'", risk, topic.name));
+  return id;
+}
+
+Result<void> KafkaConsumer::query_offsets(const std::vector<Fetcher*>& fetchers) {
+  TRY_ASSIGN(const auto starts, list_offsets(fetchers, remote::kAtStart, false));
+  // In this order, so that a record that has just arrived is not taken for an open transaction.
+  TRY_ASSIGN(const auto highs, list_offsets(fetchers, remote::kAtEnd, false));
+  TRY_ASSIGN(const auto ends,
+             options.read_committed ? list_offsets(fetchers, remote::kAtEnd, true) : highs);
+  for (Fetcher* f : fetchers) {
+    if (!f->available) continue;
+    f->log_start = starts.at(f->at);
+    f->last_stable = std::max({ends.at(f->at), f->log_start, f->last_stable});
+    f->high_watermark = std::max(highs.at(f->at), f->last_stable);
+  }
+  return {};
+}
+
+Result<void> KafkaConsumer::load_offsets(const std::vector<Fetcher*>& fetchers,
+                                         OffsetsQuery query) {
+  std::map<std::string, TopicInfo> topics;
+  for (Fetcher* f : fetchers) {
+    f->available = true;
+    if (!query.may_defer) continue;
+    if (!topics.contains(f->at.topic))
+      topics[f->at.topic] = metadata(f->at.topic).value_or(TopicInfo());
+    const auto& replicas = topics.at(f->at.topic).replicas;
+    f->available = replicas.contains(f->at.partition) && replicas.at(f->at.partition).leader >= 0;
+  }
+  // A long-running command outlasts a leader election.
+  if (!query.may_defer && (options.follow || options.stored))
+    return remote::with_retries(backend_.options(), [&] { return query_offsets(fetchers); });
+  auto done = query_offsets(fetchers);
+  if (done || !query.may_defer ||
+      (done.error().code != Errc::kUnreachable && done.error().code != Errc::kNotFound))
+    return done;
+  for (Fetcher* f : fetchers)
+    f->available = false;
+  return {};
+}
+
+Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
+  if (!group_) return std::nullopt;
+  std::set<TopicPartition> chosen;
+  if (std::exchange(resubscribe_, false)) {
+    std::vector<std::string> names;
+    for (const auto& [name, partitions] : topics_) {
+      names.push_back(name);
+      for (const PartitionId p : partitions)
+        chosen.insert({name, p});
+    }
+    if (!options.static_assignment) TRY(group_->subscribe(names));
+  }
+  if (!group_->revoking()) fenced_ = false;
+  TRY(group_->poll(owned_.empty()));
+
+  Rebalance change;
+  change.urgent = true;
+  if (group_->revoking()) {
+    (group_->lost() || fenced_ ? change.lost : change.revoking)
+        .assign(owned_.begin(), owned_.end());
+    return change;
+  }
+  if (!fully_assigned()) return std::nullopt;
+  for (const TopicPartition& at : options.static_assignment ? chosen : group_->assignment())
+    if (topics_.contains(at.topic) && owned_.insert(at).second) change.assigned.push_back(at);
+  if (change.assigned.empty()) return std::nullopt;
+  rejected_ = false;
+  (void)reads_.watch.deleted(0);  // the group may have seen first that a topic was created again
+  return change;
+}
+
+Result<void> KafkaConsumer::note_commit(Result<void> done) {
+  // A static assignment is rejected for as long as the group has members.
+  rejected_ = !done && done.error().code == Errc::kConflict && !options.static_assignment;
+  if (!rejected_) return done;
+  fenced_ = true;
+  return fail(Errc::kRebalancing, done.error().context);
+}
+
+Result<void> KafkaConsumer::commit(const PartitionOffsets& offsets, const CommitTarget& target) {
+  for (const std::int64_t since = steady_ms();;) {
+    // An offset of a deleted topic would apply to a later topic of the same name.
+    const auto deleted = reads_.watch.deleted(0);
+    for (const auto& [at, offset] : offsets)
+      if (deleted.contains(at.topic)) return fail(topic_deleted(at.topic));
+    if (target.store) return target.store(offsets);
+    if (target.transaction != nullptr) {
+      TransactionOffsets consumed;
+      consumed.add_remote = [&](remote::Transactions& transactions) {
+        return note_commit(transactions.add_offsets(*group_, offsets));
+      };
+      return target.transaction->commit_transaction(&consumed);
+    }
+    auto done = note_commit(group_->commit(offsets));
+    if (done || done.error().code != Errc::kNotFound || steady_ms() - since > kUnknownTopicMs)
+      return done;
+    (void)::poll(nullptr, 0, kUnknownTopicPollMs);
+  }
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Consumer>> KafkaBackend::consumer(const ConsumerOptions& options) {
+  if (options.skip_damaged)
+    return fail(Errc::kUsage,
+                "--skip-damaged is for directories, not for a cluster: brokers do not return "
+                "corrupt batches");
+  if (options.control)
+    return fail(Errc::kUsage,
+                "--control is for directories, not for a cluster: librdkafka does not show "
+                "transaction markers");
+  if (options.stored) TRY(require_native("replay --verbatim"));
+  if (options.batch_headers)
+    (void)native_or_warn("the format's batch attributes, producer ids and epochs are unknown");
+  std::unique_ptr<remote::GroupReader> group;
+  if (options.group) {
+    TRY_ASSIGN(group,
+               remote::GroupReader::open({options_, *options.group, options.read_committed}));
+  }
+  return std::make_unique<KafkaConsumer>(*this, options, std::move(group));
+}
+
+}  // namespace spool

@@ -1,0 +1,416 @@
+#include "backend/kafka/kafka_fetcher.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "backend/signals.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kCollectedBatchBytes = std::size_t{32} << 10;
+/// No more is taken from librdkafka's shared queue while a partition has this much waiting.
+constexpr std::size_t kBacklogBytes = std::size_t{256} << 10;
+/// A partition whose backlog has not moved for this long makes way for the others.
+constexpr std::int64_t kBacklogStallMs = 200;
+constexpr std::size_t kFetchedBatchMax = std::size_t{1} << 30;
+/// Enough for a few records, which may be all that the command wants.
+constexpr std::int32_t kFirstFetchBytes = std::int32_t{64} << 10;
+constexpr int kFetchTickMs = 100;
+/// A new leader may not know for this long how far its log reaches.
+constexpr std::int64_t kShortLogMs = 30'000;
+/// How far -n searches back in a partition for records that are out of timestamp order.
+constexpr std::int64_t kWidenMax = 100'000;
+constexpr std::size_t kScanPeers = 16;
+// fetch.wait.max.ms. A partition's first fetch waits for the broker's answer to the one before.
+constexpr int kFollowWaitMs = 500;
+constexpr int kBoundedWaitMs = 20;
+constexpr int kScanWaitMs = 1;
+
+}  // namespace
+
+KafkaReads::KafkaReads(KafkaBackend& backend, const ConsumerOptions& options)
+    : watch(backend.options(), backend.capabilities().native()),
+      backend_(backend),
+      options_(options),
+      fast_path_(backend.capabilities().fast_paths) {}
+
+Result<remote::Reader*> KafkaReads::open(std::unique_ptr<remote::Reader>& reader, std::size_t peers,
+                                         int wait_ms) {
+  if (!reader) {
+    remote::Reader::Options how{backend_.options(), options_.read_committed, peers, wait_ms};
+    if (options_.group)  // -g replaces it without a warning
+      std::erase_if(how.client.settings.properties,
+                    [](const auto& p) { return p.first == "group.id"; });
+    TRY_ASSIGN(reader, remote::Reader::open(std::move(how)));
+    view_.emplace(reader->client().rd());
+  }
+  return reader.get();
+}
+
+Result<remote::Reader*> KafkaReads::shared_reader() {
+  return open(shared_, 1, options_.follow ? kFollowWaitMs : kBoundedWaitMs);
+}
+
+void KafkaReads::forget(const std::string& topic) {
+  watch.remove(topic);
+  backend_.forget_topic(topic);
+  std::erase_if(known_topics_, [&](const auto& known) { return known.first == topic; });
+}
+
+void KafkaReads::seal() {
+  if (builder_.empty()) return;
+  const MutableBytes batch = *builder_.seal(Codec::kNone, nullptr);
+  place_batch(batch, building_->fetched_ - builder_.count(), Epoch(-1));
+  if (append_time_) set_append_time(batch, *append_time_);
+  building_->enqueue(batch);
+  builder_.reset();
+}
+
+/// May run inside a librdkafka callback, so it must not call anything that waits.
+void KafkaReads::receive(KafkaFetcher& f, const rd_kafka_message_t& message) {
+  using remote::Arrival;
+  if (f.error_) return;
+  f.ready = true;
+  const Offset offset(message.offset);
+  const Arrival arrival = remote::arrival_of(message);
+  f.at_eof_ = arrival == Arrival::kEnd;
+  if (arrival != Arrival::kRecord) {
+    seal();
+    if (arrival == Arrival::kEnd) f.fetched_ = std::max(f.fetched_, offset);
+    if (arrival == Arrival::kGone) f.error_ = Error{Errc::kOutOfRange, 0, {}};
+    if (arrival == Arrival::kProblem)
+      f.error_ = remote::problem_of(f.reader_->client().rd(), message);
+    return;
+  }
+  if (offset < f.fetched_) return;
+  const RecordView& record = view_->of(message);
+  const auto append_time = view_->append_time() ? std::optional(record.timestamp) : std::nullopt;
+  if (building_ != &f || offset != f.fetched_ || append_time != append_time_ ||
+      builder_.size() >= kCollectedBatchBytes)
+    seal();
+  building_ = &f;
+  append_time_ = append_time;
+  builder_.add(record.timestamp, record.key, record.value, *record.headers);
+  f.fetched_ = offset + 1;
+}
+
+/// Whether more may be taken from the shared queue. A partition that the caller is not reading,
+/// because a command works on it, is stopped rather than left to starve the others.
+bool KafkaReads::make_room() {
+  const bool starving = std::ranges::any_of(open_, [](const auto& f) { return !f.second->ready; });
+  bool room = true;
+  for (const auto& [number, f] : open_) {
+    if (!f->backlogged()) continue;
+    if (f->stalled_since_ms_ == 0) f->stalled_since_ms_ = steady_ms();
+    if (!starving || steady_ms() - f->stalled_since_ms_ < kBacklogStallMs) {
+      room = false;
+      continue;
+    }
+    f->stop_fetching();
+    for (; f->queue_.size() > 1 && f->queued_bytes_ > kBacklogBytes; f->queue_.pop_back()) {
+      f->queued_bytes_ -= f->queue_.back().size();
+      f->fetched_ = BatchHeader::decode(f->queue_.back().data()).base_offset;
+    }
+  }
+  return room;
+}
+
+/// The native client has no long poll over several partitions, so it follows by asking for ends.
+Result<void> KafkaReads::poll_native_ends() {
+  if (steady_ms() < next_ends_ms_) return {};
+  std::vector<TopicPartition> idle;
+  for (const auto& [number, f] : open_)
+    if (f->client_ == KafkaFetcher::Client::kNativeRequired && !f->ready) idle.push_back(f->at);
+  const auto ends = backend_.list_offsets(idle, remote::kAtEnd, options_.read_committed);
+  next_ends_ms_ = steady_ms() + kFetchTickMs;
+  if (!ends) return ends.error().code == Errc::kDenied ? fail(ends.error()) : Result<void>();
+  for (const auto& [number, f] : open_)
+    if (ends->contains(f->at) && ends->at(f->at) > f->fetched_) {
+      f->last_stable = ends->at(f->at);
+      f->high_watermark = std::max(f->high_watermark, f->last_stable);
+      f->ready = true;
+    }
+  return {};
+}
+
+Result<void> KafkaReads::poll() {
+  if (options_.follow && options_.batch_headers) TRY(poll_native_ends());
+  for (const auto& [number, f] : open_)
+    if (f->short_since_ms_ >= 0) f->ready = true;
+  if (!shared_ || !make_room()) return {};
+  shared_->clear_wake();
+  auto last = open_.end();
+  shared_->poll([&](const rd_kafka_message_t& message, int number) {
+    if (last == open_.end() || last->first != number) last = open_.find(number);
+    if (last != open_.end()) receive(*last->second, message);
+  });
+  seal();
+  return {};
+}
+
+void KafkaReads::prepare_wait(WaitSet& wait) {
+  const bool full =
+      std::ranges::any_of(open_, [](const auto& f) { return f.second->backlogged(); });
+  if (shared_ && !full) wait.add(shared_->wake_fd());
+  wait.at_most(full || options_.batch_headers ? kFetchTickMs : kWatchMs);
+}
+
+Result<void> KafkaFetcher::seek(Offset from, Access access, std::size_t peers) {
+  if (access == Access::kStored && native_ && from == fetched_) return {};
+  close();
+  access_ = access;
+  peers_ = peers;
+  position_ = from;
+  fetched_ = std::min(from, high_watermark);  // a broker rejects an offset beyond its log
+  reads_.open_[number_ = reads_.next_number_++] = this;
+  if (access == Access::kStored ||
+      (reads_.options_.batch_headers && reads_.backend_.capabilities().native())) {
+    client_ = Client::kNativeRequired;
+  } else if (access == Access::kSequential && reads_.fast_path_) {
+    client_ = Client::kNativeOptional;
+  } else {
+    client_ = Client::kLibrdkafka;
+    return start_librdkafka();
+  }
+  return {};
+}
+
+void KafkaFetcher::stop_fetching() {
+  if (reader_ != nullptr) std::exchange(reader_, nullptr)->stop(at);
+  native_.reset();
+  topic_.reset();
+  error_.reset();
+  at_eof_ = false;
+  if (reads_.pipelining_ != this) return;
+  reads_.pipelining_ = nullptr;
+  for (const auto& [number, f] : reads_.open_)
+    f->ready = true;
+}
+
+void KafkaFetcher::close() {
+  stop_fetching();
+  reads_.open_.erase(number_);
+  records_.reset();
+  queue_.clear();
+  queued_bytes_ = 0;
+  short_since_ms_ = -1;
+  current_.shrink(0);
+  scratch_.shrink(0);
+}
+
+void KafkaFetcher::enqueue(Bytes batch) {
+  queue_.emplace_back().append(batch);
+  queued_bytes_ += batch.size();
+}
+
+bool KafkaFetcher::backlogged() const {
+  return reader_ != nullptr && queued_bytes_ > kBacklogBytes;
+}
+
+Error KafkaFetcher::interrupted() const {
+  if (pending_signal() != 0) return {Errc::kCancelled, 0, "cancelled"};
+  return {Errc::kTimeout, 0,
+          fmt::format("{}: the cluster returned no records for {} ms", name(),
+                      reads_.options_.timeout_ms.value_or(0))};
+}
+
+Result<void> KafkaFetcher::start_librdkafka() {
+  const bool merged = access_ == Access::kMerged;
+  TRY_ASSIGN(remote::Reader* const reader,
+             merged
+                 ? reads_.open(reads_.merged_, peers_, scan_start_ ? kScanWaitMs : kBoundedWaitMs)
+                 : reads_.shared_reader());
+  if (reads_.known_topics_.emplace(at.topic, reader).second) (void)reads_.watch.deleted(0);
+  TRY(reader->start(at, fetched_, number_, merged));
+  reader_ = reader;
+  return {};
+}
+
+/// In a merge, waits until something is queued or `end` is reached.
+Result<void> KafkaFetcher::fetch_librdkafka(Offset end) {
+  if (reader_ == nullptr) TRY(start_librdkafka());
+  const auto& timeout = reads_.options_.timeout_ms;
+  for (const std::int64_t since = steady_ms(); queue_.empty() && !error_ && fetched_ < end;) {
+    if (at_eof_ && end != kNoLimit) TRY(check_short_log());
+    if (access_ != Access::kMerged) return {};
+    if (pending_signal() != 0 || (timeout && steady_ms() - since > *timeout))
+      return fail(interrupted());
+    for (int wait_ms = kFetchTickMs; queue_.empty() && fetched_ < end; wait_ms = 0) {
+      const auto message = reader_->next_of(at, wait_ms);
+      if (message == nullptr) break;
+      reads_.receive(*this, *message);
+    }
+    reads_.seal();
+    TRY(reads_.watch.check(KafkaReads::kWatchMs));
+  }
+  return {};
+}
+
+/// A sequential reader pipelines its fetches and borrows the connection's buffer. Any other one
+/// shares the connection, so it fetches one response and queues a copy.
+KafkaFetcher::MaybeBatch KafkaFetcher::fetch_native(Offset end) {
+  KafkaBackend& backend = reads_.backend_;
+  if (client_ == Client::kNativeRequired) {
+    backend.set_native_required(reads_.options_.timeout_ms);
+  } else {
+    backend.set_native_optional();
+  }
+  const bool stored = access_ == Access::kStored;
+  const bool pipelined = stored || access_ == Access::kSequential;
+  const Offset until = pipelined ? end : fetched_ + 1;
+  if (!native_) {
+    TRY_ASSIGN(topic_, backend.native_topic(at.topic));
+    if (topic_id_ && topic_->id() != topic_id_) return fail(topic_deleted(at.topic));
+    const auto share =
+        remote::RawBatches::kBytes / static_cast<std::int32_t>(pipelined ? 1 : peers_);
+    native_.emplace(
+        *topic_, at.partition, fetched_, until,
+        reads_.options_.few_records ? kFirstFetchBytes : std::max(share, kFirstFetchBytes),
+        reads_.options_.read_committed);
+    if (pipelined) reads_.pipelining_ = this;
+  }
+  for (;;) {
+    TRY_ASSIGN(const auto batch, stored ? native_->next() : native_->next_committed());
+    fetched_ = native_->position();
+    if (!batch) break;
+    if (pipelined) return batch;
+    enqueue(batch->bytes);
+  }
+  if (fetched_ < until) fetched_ = end;  // the rest was compacted away
+  stop_fetching();
+  return std::nullopt;
+}
+
+Result<void> KafkaFetcher::check_short_log() {
+  if (short_since_ms_ < 0) short_since_ms_ = steady_ms();
+  if (steady_ms() - short_since_ms_ < kShortLogMs) return {};
+  return fail(Errc::kOutOfRange,
+              fmt::format("{}: offset {} is gone, which was there when reading began", name(),
+                          fetched_.value()));
+}
+
+/// The broker does not have the offset: retention removed it, or a new leader is catching up.
+Result<void> KafkaFetcher::skip_deleted() {
+  if (reads_.watch.deleted(0).contains(at.topic)) return fail(topic_deleted(at.topic));
+  TRY_ASSIGN(const auto starts, reads_.backend_.list_offsets({at}, remote::kAtStart, false));
+  if (starts.at(at) <= fetched_) {
+    (void)::poll(nullptr, 0, kFetchTickMs);
+    return pending_signal() != 0 ? fail(interrupted()) : check_short_log();
+  }
+  reads_.options_.notice(fmt::format("{}: {} records were deleted before they were read", name(),
+                                     starts.at(at) - fetched_));
+  fetched_ = starts.at(at);
+  return {};
+}
+
+KafkaFetcher::MaybeBatch KafkaFetcher::next_batch(Offset end) {
+  while (queue_.empty()) {
+    position_ = std::max(position_, fetched_);
+    if (fetched_ >= end) return std::nullopt;
+    if (const auto error = error_) {
+      stop_fetching();
+      if (error->code != Errc::kOutOfRange) return fail(*error);
+      TRY(skip_deleted());
+    } else if (client_ == Client::kLibrdkafka) {
+      TRY(fetch_librdkafka(end));
+      if (access_ != Access::kMerged) return std::nullopt;
+    } else if (client_ == Client::kNativeOptional && !reads_.fast_path_) {
+      stop_fetching();
+      client_ = Client::kLibrdkafka;
+    } else if (fetched_ >= last_stable || (reads_.pipelining_ != nullptr && !native_)) {
+      return std::nullopt;
+    } else if (auto batch = fetch_native(std::min(end, last_stable))) {
+      if (*batch) return batch;
+    } else if (client_ == Client::kNativeOptional && batch.error().code != Errc::kDeleted &&
+               pending_signal() == 0) {
+      reads_.fast_path_ = false;
+    } else {
+      error_ = batch.error().code == Errc::kCancelled ? interrupted() : batch.error();
+    }
+  }
+  current_ = std::move(queue_.front());
+  queue_.pop_front();
+  queued_bytes_ -= current_.size();
+  stalled_since_ms_ = 0;
+  return BatchView{BatchHeader::decode(current_.data()), current_.bytes()};
+}
+
+Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
+  while (!records_ || records_->ok()) {
+    TRY_ASSIGN(const auto batch, next_batch(end));
+    if (!batch)
+      return Batch{position_ < std::min(end, last_stable) ? Status::kPending : Status::kEnd};
+    short_since_ms_ = -1;
+    header_ = batch->header;
+    auto opened = open_records(*batch, reads_.decompressor_, kFetchedBatchMax, scratch_);
+    if (!opened)
+      return fail(opened.error().code,
+                  fmt::format("{}: cannot read the batch at offset {}: {}", name(),
+                              header_.base_offset.value(), opened.error().message()));
+    records_ = std::move(*opened);
+    const Offset from = std::exchange(position_, std::max(position_, header_.next_offset()));
+    while (const RecordView* const record = records_->next())
+      if (record->offset >= from) return Batch{Status::kRecords, &header_, record, &*records_};
+  }
+  position_ = header_.base_offset;
+  return fail(Errc::kCorrupt,
+              fmt::format("{}: the batch of offsets {} to {} is malformed", name(),
+                          header_.base_offset.value(), header_.last_offset().value()));
+}
+
+Result<std::optional<BatchView>> KafkaFetcher::next_stored() {
+  auto batch = fetch_native(last_stable);
+  if (!batch && batch.error().code == Errc::kCancelled) return fail(interrupted());
+  return batch;
+}
+
+/// Offers the records of [from, to) and returns their number.
+Result<std::int64_t> KafkaFetcher::scan(Offset from, Offset to, RecordTimes& times) {
+  std::int64_t count = 0;
+  if (from >= to) return count;
+  TRY(seek(from, Access::kMerged, kScanPeers));
+  while (position_ < to) {
+    TRY_ASSIGN(const Batch batch, next(to));
+    for (const RecordView* r = batch.first; r != nullptr && r->offset < to;
+         r = batch.rest->next()) {
+      if (times.wants(r->timestamp)) times.offer({r->timestamp, at.partition, r->offset});
+      ++count;
+    }
+  }
+  close();
+  return count;
+}
+
+/// A broker's time index cannot be searched backwards, so this scans the last `count` records.
+Result<void> KafkaFetcher::scan_newest(std::int64_t count, RecordTimes& times) {
+  if (scan_start_) {
+    TRY(scan(*scan_start_, last_stable, times));
+    return {};
+  }
+  scan_start_ = last_stable;
+  // Offsets may have gaps, so it may take several steps back.
+  for (std::int64_t step = count; count > 0 && *scan_start_ > log_start; step *= 2) {
+    const Offset to = *scan_start_;
+    scan_start_ = to - std::min(step, to - log_start);
+    TRY_ASSIGN(const std::int64_t found, scan(*scan_start_, to, times));
+    count -= found;
+  }
+  return {};
+}
+
+Result<bool> KafkaFetcher::widen_scan(const RecordTime& oldest) {
+  if (std::exchange(widened_, true) || *scan_start_ <= log_start) return false;
+  // Among records of the same time, those of the higher partition count as newer.
+  const std::int64_t time = std::clamp<std::int64_t>(oldest.timestamp.value(), 0, INT64_MAX - 1) +
+                            (at.partition > oldest.partition ? 0 : 1);
+  TRY_ASSIGN(const auto first,
+             reads_.backend_.list_offsets({at}, time, reads_.options_.read_committed));
+  if (first.at(at) >= *scan_start_) return false;
+  scan_start_ = std::max(first.at(at), *scan_start_ - kWidenMax);
+  return true;
+}
+
+}  // namespace spool

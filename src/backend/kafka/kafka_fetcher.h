@@ -1,0 +1,125 @@
+#pragma once
+/// Reads a partition of a cluster. The native client returns stored batches; librdkafka returns
+/// single messages, which are collected into batches here.
+
+#include <deque>
+#include <memory>
+#include <optional>
+
+#include "backend/consumer.h"
+#include "backend/kafka/kafka_backend.h"
+#include "record/builder.h"
+#include "remote/raw_batches.h"
+#include "remote/reader.h"
+#include "remote/topic_watch.h"
+
+namespace spool {
+
+class KafkaFetcher;
+
+/// What the fetchers of one consumer share.
+class KafkaReads {
+ public:
+  KafkaReads(KafkaBackend& backend, const ConsumerOptions& options);
+
+  /// The librdkafka instance whose partitions share one queue, opened on first use.
+  [[nodiscard]] Result<remote::Reader*> shared_reader();
+  /// Whether librdkafka has read anything. It would not notice a topic being created again.
+  [[nodiscard]] bool needs_watch() const { return !known_topics_.empty(); }
+  void forget(const std::string& topic);
+  [[nodiscard]] Result<void> poll();
+  void prepare_wait(WaitSet& wait);
+
+  remote::TopicWatch watch;
+  static constexpr int kWatchMs = 1000;
+
+ private:
+  friend class KafkaFetcher;
+  [[nodiscard]] Result<remote::Reader*> open(std::unique_ptr<remote::Reader>& reader,
+                                             std::size_t peers, int wait_ms);
+  [[nodiscard]] Result<void> poll_native_ends();
+  [[nodiscard]] bool make_room();
+  void receive(KafkaFetcher& fetcher, const rd_kafka_message_t& message);
+  void seal();
+
+  KafkaBackend& backend_;
+  const ConsumerOptions& options_;
+  std::unique_ptr<remote::Reader> shared_;
+  std::unique_ptr<remote::Reader> merged_;  ///< has a queue for each partition
+  std::set<std::pair<std::string, remote::Reader*>> known_topics_;
+  std::optional<remote::MessageView> view_;
+  std::map<int, KafkaFetcher*> open_;  ///< by the number that messages come with
+  int next_number_ = 0;
+  bool fast_path_;                      ///< until it fails once
+  KafkaFetcher* pipelining_ = nullptr;  ///< has a native fetch outstanding; the others wait
+  std::int64_t next_ends_ms_ = 0;
+  Decompressor decompressor_;
+  // The batch that messages are being collected into.
+  BatchBuilder builder_;
+  KafkaFetcher* building_ = nullptr;
+  std::optional<TimestampMs> append_time_;
+};
+
+class KafkaFetcher final : public Fetcher {
+ public:
+  KafkaFetcher(KafkaReads& reads, const TopicInfo& topic, PartitionId partition)
+      : Fetcher({topic.name, partition}), reads_(reads), topic_id_(topic.id) {}
+  ~KafkaFetcher() override { close(); }
+
+  Result<void> seek(Offset from, Access access, std::size_t peers) override;
+  void close() override;
+  Result<Batch> next(Offset end) override;
+  Result<std::optional<BatchView>> next_stored() override;
+  Offset position() const override { return position_; }
+  Result<void> scan_newest(std::int64_t count, RecordTimes& times) override;
+  Result<bool> widen_scan(const RecordTime& oldest) override;
+
+ private:
+  friend class KafkaReads;
+  enum class Client : std::uint8_t {
+    kLibrdkafka,
+    kNativeOptional,  ///< the fast path: librdkafka takes over at the first problem
+    kNativeRequired,  ///< stored batches or their headers are needed
+  };
+  using MaybeBatch = Result<std::optional<BatchView>>;
+
+  [[nodiscard]] MaybeBatch next_batch(Offset end);
+  [[nodiscard]] MaybeBatch fetch_native(Offset end);
+  [[nodiscard]] Result<void> fetch_librdkafka(Offset end);
+  [[nodiscard]] Result<void> start_librdkafka();
+  void stop_fetching();
+  void enqueue(Bytes batch);
+  [[nodiscard]] bool backlogged() const;
+  [[nodiscard]] Result<void> skip_deleted();
+  [[nodiscard]] Result<void> check_short_log();
+  [[nodiscard]] Error interrupted() const;
+  [[nodiscard]] Result<std::int64_t> scan(Offset from, Offset to, RecordTimes& times);
+
+  KafkaReads& reads_;
+  const std::optional<Uuid> topic_id_;
+  Access access_ = Access::kSequential;
+  Client client_ = Client::kLibrdkafka;
+  std::size_t peers_ = 1;
+  int number_ = -1;
+  Offset position_;
+  Offset fetched_;  ///< after the last batch in `queue_`
+
+  std::shared_ptr<remote::RawTopic> topic_;
+  std::optional<remote::RawBatches> native_;
+  remote::Reader* reader_ = nullptr;  ///< while librdkafka fetches the partition
+  std::deque<Buffer> queue_;
+  std::size_t queued_bytes_ = 0;
+  std::int64_t stalled_since_ms_ = 0;  ///< since when the backlog has not moved; 0: it just did
+  std::optional<Error> error_;         ///< follows the queue
+  bool at_eof_ = false;
+  std::int64_t short_since_ms_ = -1;  ///< since when the leader has had less than it once had
+
+  Buffer current_;
+  Buffer scratch_;
+  BatchHeader header_;
+  std::optional<RecordIterator> records_;
+  std::optional<Offset> scan_start_;
+  bool widened_ = false;
+};
+
+}  // namespace spool

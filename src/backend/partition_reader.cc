@@ -1,0 +1,79 @@
+#include "backend/partition_reader.h"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace spool {
+
+Result<void> PartitionReader::open(Offset from, Access access, std::size_t peers) {
+  close();
+  position_ = from;
+  finished = caught_up = false;
+  if (from >= limit()) {
+    finish();
+    return {};
+  }
+  TRY(fetcher->seek(from, access, peers));
+  open_ = fetcher->ready = true;
+  return {};
+}
+
+void PartitionReader::close() {
+  if (!open_) return;
+  position_ = position();
+  batch_ = {};
+  open_ = false;
+  fetcher->close();
+}
+
+void PartitionReader::park() {
+  if (!open_ || !between_batches()) return;
+  batch_ = {};
+  fetcher->park();
+}
+
+RecordStream* PartitionReader::segments() {
+  if (!open_ || !between_batches()) return nullptr;
+  batch_ = {};
+  return fetcher->segments();
+}
+
+Offset PartitionReader::position() const {
+  const bool ask = open_ && between_batches();
+  return std::min(ask ? std::max(position_, fetcher->position()) : position_, limit());
+}
+
+void PartitionReader::finish() {
+  finished = caught_up = true;
+  const Offset log_end = fetcher->high_watermark;
+  if (limit() >= log_end && !(until_is_offset && until <= log_end)) fetcher->reached_log_end();
+}
+
+void PartitionReader::report_open_transaction(Offset first) {
+  if (std::exchange(reported_transaction_, true)) return;
+  options_.notice(
+      fmt::format("{}: a transaction is open from offset {} on; nothing behind it is shown{}",
+                  name(), first.value(), options_.follow ? " until it ends" : ""));
+}
+
+Result<bool> PartitionReader::next_batch() {
+  using Status = Fetcher::Status;
+  if (position() < limit()) {
+    batch_ = {};
+    TRY_ASSIGN(batch_, fetcher->next(end == kNoLimit ? kNoLimit : limit()));
+    if (batch_.status == Status::kRecords) {
+      bytes_ += batch().size();
+      record_ = batch_.first;
+      return accept();
+    }
+    if (batch_.status == Status::kOpenTransaction) report_open_transaction(batch().base_offset);
+    fetcher->ready = false;
+    caught_up = batch_.status != Status::kPending;
+    if (position() < limit() && (end == kNoLimit || !caught_up)) return false;
+  }
+  finish();
+  return false;
+}
+
+}  // namespace spool

@@ -1,0 +1,51 @@
+#pragma once
+/// Several partitions in timestamp order, each of them in offset order.
+
+#include <list>
+#include <optional>
+#include <queue>
+#include <vector>
+
+#include "backend/partition_reader.h"
+
+namespace spool {
+
+/// Not thread-safe. Borrows the readers, which need a `start` and an `end`, and keeps only as many
+/// of them open as descriptors and memory allow.
+class TimeMerge {
+ public:
+  /// Skips records that are older than `oldest`.
+  explicit TimeMerge(std::vector<PartitionReader*> readers, std::optional<RecordTime> oldest = {});
+
+  /// The reader that stands at the next record; null at the end.
+  [[nodiscard]] Result<PartitionReader*> next();
+
+ private:
+  struct Open {
+    PartitionReader* reader;
+    std::size_t bytes;
+  };
+  struct Head {
+    RecordTime record;
+    PartitionReader* reader;
+    bool operator>(const Head& other) const { return record > other.record; }
+  };
+
+  [[nodiscard]] Result<void> advance(PartitionReader& reader);
+  void account(PartitionReader& reader);
+
+  std::vector<PartitionReader*> unopened_;
+  const std::optional<RecordTime> oldest_;
+  const std::size_t open_max_;
+  PartitionReader* current_ = nullptr;
+  std::priority_queue<Head, std::vector<Head>, std::greater<>> heads_;
+  std::list<Open> open_;  ///< least recently used first
+  std::size_t open_bytes_ = 0;
+};
+
+/// Moves the `start` of each reader of one topic to its first record among the topic's newest
+/// `count`. Returns the oldest of those records, or nullopt if the topic has no others.
+[[nodiscard]] Result<std::optional<RecordTime>> start_at_newest(
+    const std::vector<PartitionReader*>& readers, std::int64_t count);
+
+}  // namespace spool
