@@ -232,7 +232,9 @@ Result<Tail> scan_tail(const LogEnv& env, const PartitionPlace& place, Offset ba
                                     .rot_below = recovery_point,
                                     .still_dense = place.still_dense},
                                    expected, indexes, tail, nullptr));
-  if (torn && tail.next_offset >= recovery_point) TRY(cut(env, place, {}, tail));
+  // A replica fetches the records again. Its cut file tells the controller that it may lack some.
+  if (torn && (place.replicated || tail.next_offset >= recovery_point))
+    TRY(cut(env, place, {}, tail));
   return tail;
 }
 
