@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 
 #include "cli/child.h"
-#include "cli/cluster.h"
 #include "cli/complete.h"
 #include "cli/context.h"
+#include "cli/endpoint.h"
 #include "cli/help.h"
 #include "cli/hints.h"
 #include "cli/upkeep_process.h"

@@ -4,10 +4,35 @@
 
 #include "backend/directory/directory_backend.h"
 #include "backend/kafka/kafka_backend.h"
-#include "cli/cluster.h"
+#include "cli/values.h"
+#include "io/posix_fs.h"
 
 namespace spool {
 namespace {
+
+constexpr std::size_t kSettingsBytesMax = std::size_t{1} << 20;
+
+std::optional<std::string> default_settings_file() {
+  if (const auto file = environment("SPOOL_CONFIG")) return file;
+  if (const auto config = environment("XDG_CONFIG_HOME")) return *config + "/spool/config";
+  if (const auto home = environment("HOME")) return *home + "/.config/spool/config";
+  return std::nullopt;
+}
+
+Result<void> read_settings_file(const Args& args, remote::Settings& out) {
+  const auto given = args.value("command-config");
+  const auto profile = args.value("profile");
+  const auto path = given ? given : default_settings_file();
+  if (!path) {
+    if (!profile) return {};
+    return fail(Errc::kUsage, "no file has profiles: give --command-config, or set SPOOL_CONFIG");
+  }
+  const auto text = read_file(posix_fs(), *path, kSettingsBytesMax);
+  const bool may_lack = !given && !profile && !environment("SPOOL_CONFIG");
+  if (!text && text.error().code == Errc::kNotFound && may_lack) return {};
+  if (!text) return fail(Errc::kUsage, text.error().message());
+  return remote::read_settings(*text, *path, profile, out);
+}
 
 Result<NativeClient> read_native_client() {
   const std::string value = environment("SPOOL_NATIVE_CLIENT").value_or("auto");
@@ -23,9 +48,16 @@ Result<NativeClient> read_native_client() {
 Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
   if (cluster) {
     TRY_ASSIGN(const NativeClient native, read_native_client());
-    return std::make_unique<KafkaBackend>(ClusterCommon{common, *cluster}.client(), native,
-                                          environment("TMPDIR").value_or("/tmp"),
-                                          common.timeout_ms);
+    remote::Client::Options client;
+    client.settings = *cluster;
+    client.tell = [quiet = common.quiet](const std::string& text) {
+      if (!quiet) say(text);
+    };
+    client.log = common.verbose;
+    client.give_up = [] { return pending_signal() != 0; };
+    if (common.timeout_ms) client.reach_ms = *common.timeout_ms;
+    return std::make_unique<KafkaBackend>(
+        std::move(client), native, environment("TMPDIR").value_or("/tmp"), common.timeout_ms);
   }
   const Store::Options options = store_options(common);
   auto store = mode == Intent::kRead
@@ -35,19 +67,73 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
   return std::make_unique<DirectoryBackend>(std::move(*store), options, common.verbose);
 }
 
+Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
+  std::string_view by;
+  for (const std::string_view name : {"profile", "command-config", "bootstrap-server"})
+    if (args.has(name)) by = name;
+  if (command == "serve") {
+    if (by.empty() && !args.has("property")) return false;
+    return fail(Errc::kUsage,
+                fmt::format("serve puts a directory on the network: --{} is not for it",
+                            by.empty() ? "property" : by));
+  }
+  if (args.has("dir")) {
+    // How the target is reached, then.
+    if (args.has("to-bootstrap-server") && by != "bootstrap-server") return false;
+    if (by.empty() && args.has("property")) by = "property";
+    if (by.empty()) return false;
+    return fail(Errc::kUsage,
+                fmt::format("--dir is a directory, and --{} a cluster's: give one", by));
+  }
+  if (!by.empty()) return true;
+  if (environment("SPOOL_BOOTSTRAP_SERVER")) {
+    if (!environment("SPOOL_DIR")) return true;
+    return fail(Errc::kUsage,
+                "SPOOL_DIR and SPOOL_BOOTSTRAP_SERVER are both set: give -d or -b, or unset one");
+  }
+  if (args.has("property") && !args.has("to-bootstrap-server"))
+    return fail(Errc::kUsage, "--property is for a cluster, and none is named: give -b");
+  return false;
+}
+
 Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
-  if (on_cluster) {
-    TRY_ASSIGN(const ClusterCommon cluster, read_cluster_common(args));
-    return Endpoint{cluster.common, cluster.settings, cluster.read_committed};
-  }
+  if (on_cluster) return cluster_endpoint(args, args.value("bootstrap-server"));
   TRY_ASSIGN(const Common common, read_common(args));
   return Endpoint{common, std::nullopt, args.value("isolation-level") != "read_uncommitted"};
 }
 
-Result<Endpoint> cluster_endpoint(const Args& args, const std::string& servers) {
-  TRY_ASSIGN(const ClusterCommon cluster, read_target_cluster(args, servers));
-  return Endpoint{cluster.common, cluster.settings, cluster.read_committed};
+Result<Endpoint> cluster_endpoint(const Args& args, const std::optional<std::string>& servers) {
+  Endpoint out;
+  remote::Settings& settings = out.cluster.emplace();
+  out.common.quiet = args.has("quiet");
+  out.common.verbose = args.has("verbose");
+  if (const auto text = args.value("timeout")) {
+    TRY_ASSIGN(out.common.timeout_ms, parse_duration_ms(*text));
+  }
+  TRY(read_settings_file(args, settings));
+  // The environment beats the default config file, but not one that the command line names.
+  const bool named =
+      args.has("profile") || (args.has("command-config") && !settings.servers.empty());
+  if (const auto set = environment("SPOOL_BOOTSTRAP_SERVER"); set && !named)
+    settings.servers = *set;
+  for (const std::string& text : args.list("property")) {
+    TRY_ASSIGN(auto property, remote::parse_property(text));
+    settings.set(std::move(property.first), std::move(property.second));
+  }
+  TRY_ASSIGN(out.read_committed,
+             remote::resolve_read_committed(settings, args.value("isolation-level")));
+  if (servers) settings.servers = *servers;
+  if (settings.servers.empty())
+    return fail(Errc::kUsage, "no cluster: give -b HOST:PORT, or bootstrap.servers in the profile");
+  TRY(remote::resolve_servers(settings));
+  return out;
+}
+
+int print_properties() {
+  const auto text = remote::describe_properties();
+  if (!text) return report_error(text.error());
+  return print_out(*text);
 }
 
 int report_failure(std::string_view command, const Error& error) {

@@ -23,10 +23,15 @@ struct Endpoint {
   [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
 };
 
+/// Whether the options or the environment name a cluster. Errc::kUsage if that is ambiguous.
+[[nodiscard]] Result<bool> asks_for_cluster(std::string_view command, const Args& args);
 /// Reads the options, the environment and the client config file. Errc::kUsage.
 [[nodiscard]] Result<Endpoint> read_endpoint(std::string_view command, const Args& args);
-/// The cluster at `servers`, with the command's client properties.
-[[nodiscard]] Result<Endpoint> cluster_endpoint(const Args& args, const std::string& servers);
+/// The cluster at `servers`, or else the one that the client properties name.
+[[nodiscard]] Result<Endpoint> cluster_endpoint(const Args& args,
+                                                const std::optional<std::string>& servers);
+/// `-X list`. Returns the exit status.
+[[nodiscard]] int print_properties();
 
 /// Reports an error and returns its exit status. A usage error also points to the help, and an
 /// operation that a signal cancelled ends the process by that signal.

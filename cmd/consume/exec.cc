@@ -11,7 +11,7 @@
 
 #include "backend/signals.h"
 #include "cli/child.h"
-#include "client/held_batches.h"
+#include "io/nameless_file.h"
 
 namespace spool {
 
@@ -40,7 +40,7 @@ bool ExecPool::runs(int lane) const {
 Result<void> ExecPool::start(int lane, std::string input, Offset first, Offset next) {
   int output = -1;
   if (keep_in_) {
-    TRY_ASSIGN(output, client::open_nameless(*keep_in_));
+    TRY_ASSIGN(output, open_nameless(*keep_in_));
   }
   std::array<int, 2> ends{-1, -1};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail(system_error(errno, "cannot make a pipe"));

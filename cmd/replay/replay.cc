@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/producer.h"
 #include "backend/time_merge.h"
 #include "consume/read_end.h"
 #include "consume/read_range.h"
@@ -154,9 +155,8 @@ Result<bool> Replayer::emit(ReplaySource& source, PartitionId partition) {
   const RecordView& record = source.record();
   if (source.needs_key && !record.key)
     return fail(Errc::kInvalid,
-                fmt::format("{}, offset {}: no key in it, and topic '{}' is compacted: the newest "
-                            "record of each key stays",
-                            source.name(), record.offset.value(), target_name(source.at().topic)));
+                fmt::format("{}, offset {}: {}", source.name(), record.offset.value(),
+                            missing_key(target_name(source.at().topic)).context));
   OutgoingRecord out;
   out.timestamp = options_.timestamps_now ? clock_.now() : record.timestamp;
   out.key = record.key;

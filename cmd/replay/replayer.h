@@ -13,7 +13,6 @@
 #include <unistd.h>
 #include <vector>
 
-#include "backend/directory/replay_writer.h"
 #include "backend/partition_reader.h"
 #include "backend/replay_target.h"
 #include "base/clock.h"

@@ -10,8 +10,4 @@ Error record_too_large(const OutgoingRecord& record, std::string_view topic) {
                       record.contents().bytes(), topic)};
 }
 
-Result<std::unique_ptr<ReplayTarget>> open_replay_target(Backend& backend) {
-  return backend.replay_target();
-}
-
 }  // namespace spool

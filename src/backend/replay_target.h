@@ -79,6 +79,4 @@ class ReplayTarget {
   [[nodiscard]] virtual std::int64_t bytes() const = 0;
 };
 
-[[nodiscard]] Result<std::unique_ptr<ReplayTarget>> open_replay_target(Backend& backend);
-
 }  // namespace spool

@@ -7,7 +7,7 @@
 #include <unistd.h>
 #include <utility>
 
-#include "io/fs.h"
+#include "io/nameless_file.h"
 
 namespace spool::client {
 
@@ -16,17 +16,6 @@ namespace {
 constexpr std::size_t kMemoryMax = std::size_t{4} << 20;
 
 }  // namespace
-
-Result<int> open_nameless(const std::string& dir) {
-  int fd = ::open(dir.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-  if (fd >= 0) return fd;
-  // Not every file system knows files without a name.
-  std::string path = join_path(dir, "spool.held-XXXXXX");
-  fd = ::mkostemp(path.data(), O_CLOEXEC);
-  if (fd < 0) return fail(system_error(errno, "cannot make a file in '" + dir + "'"));
-  ::unlink(path.c_str());
-  return fd;
-}
 
 void HeldBatches::clear() {
   held_.clear();

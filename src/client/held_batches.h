@@ -13,9 +13,6 @@
 
 namespace spool::client {
 
-/// A file without a name in `dir`, for reading and writing; closed in programs that are started.
-[[nodiscard]] Result<int> open_nameless(const std::string& dir);
-
 /// Not thread-safe.
 class HeldBatches {
  public:

@@ -426,14 +426,6 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   return out;
 }
 
-Result<std::map<TopicPartition, Offset>> Client::end_offsets(
-    const std::vector<TopicPartition>& partitions) {
-  std::vector<std::pair<TopicPartition, std::int64_t>> wanted;
-  for (const TopicPartition& at : partitions)
-    wanted.emplace_back(at, kAtEnd);
-  return with_retries(options_, [&] { return list_offsets(wanted); });
-}
-
 Result<std::string> describe_properties() {
   TRY_ASSIGN(const Rdkafka* const rd, load_rdkafka());
   char* text = nullptr;

@@ -96,9 +96,6 @@ class Client {
   /// read_uncommitted. A partition without a leader is waited for, some seconds.
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
       const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted);
-  /// list_offsets() at kAtEnd, waiting up to `reach_ms` for a leader election.
-  [[nodiscard]] Result<std::map<TopicPartition, Offset>> end_offsets(
-      const std::vector<TopicPartition>& partitions);
 
   /// Why the cluster is not reached, where that is certain: refused, unknown, not let in.
   [[nodiscard]] std::optional<Error> refusal();

@@ -28,26 +28,4 @@ using OffsetsFound = std::map<TopicPartition, Offset>;
                                                        bool stable,
                                                        const std::function<void()>& alive);
 
-/// Borrows the client. For one thread.
-class OffsetFinder {
- public:
-  explicit OffsetFinder(Client& client) : client_(client) {}
-
-  /// As Client::list_offsets(). Where our own connections cannot look, markers count as records.
-  [[nodiscard]] Result<OffsetsFound> list(const OffsetsWanted& wanted);
-
-  /// Where the logs end, whatever transactions are open. What cannot be asked, or not soon, is left
-  /// out.
-  [[nodiscard]] OffsetsFound log_ends(const std::vector<TopicPartition>& partitions);
-
- private:
-  [[nodiscard]] RawTopic* topic(const std::string& name);
-  [[nodiscard]] Result<OffsetsFound> log_ends_by_client(const OffsetsWanted& ends);
-
-  Client& client_;
-  std::unique_ptr<Client> uncommitted_;  ///< heeds no transactions
-  std::int64_t alive_ms_ = 0;
-  std::map<std::string, std::unique_ptr<RawTopic>> topics_;  ///< null: cannot be asked
-};
-
 }  // namespace spool::remote

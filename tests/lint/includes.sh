@@ -1,8 +1,19 @@
 #!/bin/sh
 # Includes point downwards only: cmd -> src -> lib, inside lib and src in the order below. lib
 # knows no network and no command line. Every include in quotes names a file of ours.
+#
+# Commands reach topics only through the interfaces in src/backend. The exceptions: cli/endpoint
+# opens a backend, serve runs the broker, and what works on segment files may use the directory.
 set -eu
 . tests/lint/common.sh
+if files 'cmd/*' | xargs grep -n 'rd_kafka_\|librdkafka/'; then
+	echo "cmd must not use librdkafka"
+	exit 1
+fi
+if files 'cmd/*' 'src/*' | sed 's,/[^/]*$,,' | sort | uniq -c | awk '$1 > 60' | grep .; then
+	echo "a folder may have 60 files at most"
+	exit 1
+fi
 {
 	files 'lib/*.cc' 'lib/*.h' 'src/*.cc' 'src/*.h' 'cmd/*.cc' 'cmd/*.h' | sed 's/^/file /'
 	files 'lib/*.cc' 'lib/*.h' 'src/*.cc' 'src/*.h' 'cmd/*.cc' 'cmd/*.h' |
@@ -26,12 +37,23 @@ BEGIN {
 	may["src/cluster"] = lib "src/wire src/kafka src/net "
 	may["src/broker"] = lib "src/wire src/kafka src/net src/peer src/quorum src/cluster "
 	may["src/remote"] = lib "src/wire src/kafka src/net src/client "
-	may["src/backend"] = lib "src/wire src/kafka src/net src/client src/quorum src/remote "
-	may["cmd"] = lib "src/wire src/net src/kafka src/client src/peer src/quorum src/cluster src/broker src/remote src/backend "
+	clients = lib "src/wire src/kafka src/net src/client src/backend "
+	may["src/backend"] = lib "src/client "
+	may["src/backend/directory"] = clients "src/quorum "
+	may["src/backend/kafka"] = clients "src/remote "
+	cmd = lib "src/backend cmd cmd/endpoint cmd/files "
+	may["cmd"] = cmd
+	may["cmd/files"] = cmd "src/backend/directory "
+	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/remote "
+	may["cmd/serve"] = cmd "src/net src/quorum src/broker "
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }
 function layer(path) {
+	if (path ~ /^cmd\/cli\/endpoint\./) return "cmd/endpoint"
+	if (path ~ /^cmd\/serve\//) return "cmd/serve"
+	if (path ~ /^cmd\/(topics\/topics_(compact|verify)|replay\/replay_verbatim)\./) return "cmd/files"
 	if (path ~ /^cmd\//) return "cmd"
+	if (match(path, /^src\/backend\/(directory|kafka)\//)) return substr(path, 1, RLENGTH - 1)
 	split(path, part, "/")
 	return part[1] "/" part[2]
 }
