@@ -53,7 +53,7 @@ int run_command(std::string_view name, const Args& args) {
     if (const std::string hint = property_hint(property); !hint.empty())
       return usage_error(
           name,
-          {Errc::kUsage, 0, fmt::format("'{}' is no property of librdkafka{}", property, hint)});
+          {Errc::kUsage, 0, fmt::format("'{}' is not a librdkafka property{}", property, hint)});
   const auto on_cluster = asks_for_cluster(name, args);
   if (!on_cluster) return usage_error(name, on_cluster.error());
   if (name == "produce") return run_produce(args);

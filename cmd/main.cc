@@ -13,8 +13,8 @@ int main(int argc, char** argv) {
   } catch (const std::system_error& e) {  // of the standard library: a thread that does not begin
     return spool::report_error(
         {Errc::kIo, 0,
-         fmt::format("the system gives no thread, or not enough memory: {}", e.what())});
+         fmt::format("cannot start a thread: {}; check the process and memory limits", e.what())});
   } catch (const std::bad_alloc&) {
-    return spool::report_error({Errc::kIo, 0, "there is not enough memory"});
+    return spool::report_error({Errc::kIo, 0, "out of memory"});
   }
 }

@@ -25,7 +25,7 @@ fi
 raft=0.22.1
 
 if ! command -v apt-get >/dev/null; then
-	echo "setup.sh: there is no apt-get here; install by hand: libraft-dev >= $raft $packages" >&2
+	echo "setup.sh: apt-get was not found; install these packages manually: libraft-dev >= $raft $packages" >&2
 	exit 1
 fi
 
@@ -93,7 +93,7 @@ if ! at_least "$(raft_candidate)"; then
 	END
 	$sudo apt-get update
 	if ! at_least "$(raft_candidate)"; then
-		echo "setup.sh: no libraft-dev >= $raft in $codename nor in its backports" >&2
+		echo "setup.sh: libraft-dev >= $raft is not available in $codename or its backports; install it manually" >&2
 		exit 1
 	fi
 fi

@@ -134,7 +134,8 @@ std::optional<int> end_status(int pid) {
 
 Result<void> InputCommand::start(const std::vector<std::string>& words) {
   std::array<int, 2> ends{-1, -1};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail(system_error(errno, "cannot make a pipe"));
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
+    return fail(system_error(errno, "cannot create a pipe"));
   const auto pid = spawn(words, -1, ends[1]);
   ::close(ends[1]);
   if (pid) ::dup2(ends[0], STDIN_FILENO);
@@ -168,10 +169,10 @@ Result<void> InputCommand::succeed(bool enough, std::optional<std::int64_t> time
       [&] { return pending_signal() != 0 || (timeout_ms && steady_ms() - since >= *timeout_ms); });
   stop();
   if (!ended && pending_signal() == 0)
-    return fail(Errc::kTimeout, fmt::format("'{}' does not end", name_));
+    return fail(Errc::kTimeout, fmt::format("'{}' did not exit", name_));
   const int status = ended && pending_signal() == 0 ? *ended : 128 + pending_signal();
   if (status == 0 || (enough && status == 128 + SIGPIPE)) return {};
-  return fail(Errc::kCancelled, fmt::format("'{}' ended with status {}", name_, status));
+  return fail(Errc::kCancelled, fmt::format("'{}' exited with status {}", name_, status));
 }
 
 void InputCommand::stop() {

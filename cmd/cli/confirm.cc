@@ -10,8 +10,9 @@ namespace spool {
 Result<void> may_ask(const Args& args, const std::string& what) {
   if (args.has("yes") || args.has("dry-run")) return {};
   if (::isatty(STDIN_FILENO) == 1 && ::isatty(STDERR_FILENO) == 1) return {};
-  return fail(Errc::kUsage,
-              what + " needs --yes where nobody can be asked (--dry-run shows what it would do)");
+  return fail(
+      Errc::kUsage,
+      what + " needs --yes when there is no terminal to confirm on (preview it with --dry-run)");
 }
 
 bool confirmed(const Args& args, const std::string& question) {

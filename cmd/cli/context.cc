@@ -138,7 +138,7 @@ Result<Common> read_common(const Args& args) {
   // It asks for a cluster: a directory instead would be a silent guess.
   if (environment("SPOOL_BOOTSTRAP_SERVER"))
     return fail(Errc::kUsage,
-                "SPOOL_BOOTSTRAP_SERVER is set, and this works on a directory: give --dir");
+                "SPOOL_BOOTSTRAP_SERVER is set, but this command needs a log directory: use --dir");
   if (const auto dir = environment("SPOOL_DIR")) {
     common.dir = *dir;
   } else if (const auto state = environment("XDG_STATE_HOME")) {
@@ -146,7 +146,7 @@ Result<Common> read_common(const Args& args) {
   } else if (const auto home = environment("HOME")) {
     common.dir = *home + "/.local/state/spool";
   } else {
-    return fail(Errc::kUsage, "no directory: give --dir, or set SPOOL_DIR or HOME");
+    return fail(Errc::kUsage, "no log directory: use --dir, or set SPOOL_DIR or HOME");
   }
   return common;
 }
@@ -166,7 +166,7 @@ void show_checking(const std::string& partition, std::int64_t done, std::int64_t
   const std::int64_t now = steady_ms();
   if (now < next_ms) return;
   next_ms = now + kEveryMs;
-  show_status(fmt::format("{}: checking what was not closed well: {} of {}", partition,
+  show_status(fmt::format("{}: recovering after an unclean shutdown: {} of {}", partition,
                           human_bytes(done), human_bytes(total)));
 }
 

@@ -229,7 +229,7 @@ Result<void> exclusive(const Args& args, std::initializer_list<std::string_view>
   for (const std::string_view name : names) {
     if (!args.has(name)) continue;
     if (!first.empty())
-      return fail(Errc::kUsage, fmt::format("--{} and --{} exclude each other", first, name));
+      return fail(Errc::kUsage, fmt::format("--{} and --{} cannot be used together", first, name));
     first = name;
   }
   return {};

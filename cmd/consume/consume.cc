@@ -323,8 +323,9 @@ Result<void> ConsumeLoop::commit_final(Extent extent) {
     if (steady_ms() - since > kFinalCommitMs || signal_overdue())
       return fail(
           Errc::kTimeout,
-          fmt::format("group '{}' is changing hands: what was printed last is not committed",
-                      group_.name.value_or("")));
+          fmt::format(
+              "cannot commit final offsets: group '{}' is rebalancing or changing coordinator",
+              group_.name.value_or("")));
     TRY(subscription_.poll_group());
     (void)::poll(nullptr, 0, Committer::kPipeTickMs);
   }
@@ -349,7 +350,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   if (done && committed && !options_.retry)
     for (const std::string& topic : consumer_.deleted_topics(!interrupted && !timed_out_)) {
       Error error = topic_deleted(topic);
-      if (group_.commits()) error.context += ": what was read of it last is not committed";
+      if (group_.commits()) error.context += ": its final offsets are not committed";
       done = fail(error);
     }
   const Result<void> left_group = consumer_.close();
@@ -371,8 +372,8 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   if (!written) return report_unwritten(output_);
   if (unread > 0) {
     say(
-        fmt::format("the reader took nothing for {} s: the last {} record{} not committed "
-                    "(--commit end commits what is written)",
+        fmt::format("the downstream process read nothing for {} s: the last {} record{} not "
+                    "committed (use --commit end to commit all written records)",
                     kPipeStallMs / 1000, unread, unread == 1 ? " is" : "s are"));
     return status::kFailure;
   }

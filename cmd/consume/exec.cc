@@ -43,7 +43,8 @@ Result<void> ExecPool::start(int lane, std::string input, Offset first, Offset n
     TRY_ASSIGN(output, open_nameless(*keep_in_));
   }
   std::array<int, 2> ends{-1, -1};
-  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return fail(system_error(errno, "cannot make a pipe"));
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
+    return fail(system_error(errno, "cannot create a pipe"));
   ::fcntl(ends[1], F_SETFL, O_NONBLOCK);  // of our end alone: the command's stays as usual
   const auto pid = spawn({"sh", "-c", command_}, ends[0], output);
   ::close(ends[0]);

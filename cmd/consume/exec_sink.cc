@@ -123,11 +123,11 @@ Result<void> ExecSink::collect() {
   Result<void> result;
   for (const ExecEnd& end : pool_.step()) {
     if (end.status != 0 && result)
-      result = fail(
-          Errc::kCancelled,
-          fmt::format(
-              "--exec: the command ended with status {}; {} from offset {} on is not committed",
-              end.status, jobs_.at(end.lane).partition, end.first.value()));
+      result =
+          fail(Errc::kCancelled,
+               fmt::format(
+                   "--exec: the command exited with status {}; {} is not committed from offset {}",
+                   end.status, jobs_.at(end.lane).partition, end.first.value()));
     if (end.status == 0 && to_) {
       outputs_.push_back(end);
     } else {
@@ -191,8 +191,8 @@ Result<void> ExecSink::finish(bool clean) {
     result = subscription_.poll_group();
     if (result && (steady_ms() - since > kFinalCommitMs || signal_overdue()))
       result = fail(Errc::kTimeout,
-                    "the group is changing hands: what the last commands have printed is not "
-                    "stored, and is not committed");
+                    "the group is rebalancing: the output of the last commands is not stored and "
+                    "their offsets are not committed; run again to retry");
   }
   if (to_) (void)to_->producer().close();  // all that counts is committed
   return result;

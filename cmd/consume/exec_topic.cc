@@ -64,7 +64,7 @@ Result<void> ExecTopic::hold(int output) {
     buffer.make_room(kOutputReadBytes + JsonRecordParser::kPadding);
     const ssize_t n = ::pread(output, buffer.end(), kOutputReadBytes, at);
     if (n < 0 && errno == EINTR) continue;
-    if (n < 0) return fail(system_error(errno, "cannot read what the command has printed"));
+    if (n < 0) return fail(system_error(errno, "cannot read the command's output"));
     if (n == 0 && at == 0) break;  // it has printed nothing, which is no empty record
     buffer.resize(buffer.size() + static_cast<std::size_t>(n));
     at += n;

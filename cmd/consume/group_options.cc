@@ -26,9 +26,9 @@ Result<void> read_group_options(const Args& args, GroupOptions& out) {
     return fail(Errc::kUsage, "--offsets-file needs a file");
   for (const std::string_view name : {"reset", "commit", "ack-fd"})
     if (args.has(name) && !out.commits())
-      return fail(Errc::kUsage, fmt::format("--{} goes with -g or --offsets-file", name));
+      return fail(Errc::kUsage, fmt::format("--{} requires -g or --offsets-file", name));
   if (out.stored && !out.commits())
-    return fail(Errc::kUsage, "-o stored goes with -g or --offsets-file");
+    return fail(Errc::kUsage, "-o stored requires -g or --offsets-file");
   if (out.commits()) TRY(exclusive(args, {"group", "tail"}));
   if (out.commits()) TRY(exclusive(args, {"offsets-file", "tail"}));
   TRY(exclusive(args, {"exec", "ack-fd"}));
@@ -43,13 +43,13 @@ Result<void> read_group_options(const Args& args, GroupOptions& out) {
                : commit == "never" ? CommitRule::kNever
                                    : CommitRule::kWritten;
   out.exec = args.value("exec");
-  if (args.has("batch") && !out.exec) return fail(Errc::kUsage, "--batch goes with --exec");
+  if (args.has("batch") && !out.exec) return fail(Errc::kUsage, "--batch requires --exec");
   if (const auto n = args.value("batch")) {
     TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
   }
   out.to = args.value("to");
   if (out.to) {
-    if (!out.exec || !out.name) return fail(Errc::kUsage, "--to goes with -g and --exec");
+    if (!out.exec || !out.name) return fail(Errc::kUsage, "--to requires -g and --exec");
     TRY(exclusive(args, {"to", "offsets-file"}));
     TRY(check_topic_name(*out.to));
   }

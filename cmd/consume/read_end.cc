@@ -6,12 +6,12 @@ namespace spool {
 
 void say_damages(const ConsumeOptions& options, std::int64_t damages, bool and_more) {
   if (and_more && !options.skip_damaged)
-    return say("--skip-damaged prints what is behind the damage, too");
+    return say("use --skip-damaged to read the records after the damage");
   if (damages == 0) return;
   const std::string_view times = damages == 1 ? "time" : "times";
-  say(and_more
-          ? fmt::format("damage was met {} more {}", damages, times)
-          : fmt::format("damage was met {} {}; what did not read was left out", damages, times));
+  say(and_more ? fmt::format("found damaged data {} more {}", damages, times)
+               : fmt::format("found damaged data {} {}; unreadable records were skipped", damages,
+                             times));
 }
 
 int read_status(const ConsumeOptions& options, const Common& common, std::int64_t damages,

@@ -40,14 +40,14 @@ void set_range(Consumer& consumer, const ConsumeOptions& options, const OffsetSp
       reader.until = stop;
       reader.until_is_offset = bounds.until->kind == Bound::Kind::kOffset;
       if (const auto hint = time_hint(stop.value()); stop > log.last_stable && !hint.empty())
-        notice(fmt::format("{}: the end asked for is offset {}{}", log.name(), stop.value(), hint));
+        notice(fmt::format("{}: the requested end is offset {}{}", log.name(), stop.value(), hint));
     }
   }
   start_at(consumer, reader, offset_of(bounds.from.value_or(Bound{}), log, by_time));
   // A follower can wait for records that an open transaction hides.
   const Offset last = options.follow ? log.high_watermark : log.last_stable;
   if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {
-    notice(fmt::format("{}: offset {} is behind the end, which is {}{}", log.name(),
+    notice(fmt::format("{}: offset {} is beyond the log end offset {}{}", log.name(),
                        reader.start.value(), last.value(), time_hint(reader.start.value())));
     if (!options.follow) reader.start = last;
   }
@@ -101,7 +101,7 @@ Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
 void start_at(Consumer& consumer, PartitionReader& reader, Offset offset) {
   const Offset first = reader.fetcher->log_start;
   if (offset < first)
-    consumer.options.notice(fmt::format("{}: offsets {} to {} are gone; reading starts at {}",
+    consumer.options.notice(fmt::format("{}: offsets {} to {} were deleted; reading starts at {}",
                                         reader.name(), offset.value(), first.value() - 1,
                                         first.value()));
   reader.start = std::max(offset, first);

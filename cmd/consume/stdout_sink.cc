@@ -167,10 +167,9 @@ Result<void> StdoutSink::await_acks() {
     if (open == 0) return {};
     const bool ended = acks_->at_end();
     if (ended || (timeout && steady_ms() - context_.activity_ms >= *timeout))
-      return fail(
-          ended ? Errc::kCancelled : Errc::kTimeout,
-          fmt::format("--ack-fd {}, and {} partition{} not acknowledged to the end",
-                      ended ? "ended" : "says nothing more", open, open == 1 ? " is" : "s are"));
+      return fail(ended ? Errc::kCancelled : Errc::kTimeout,
+                  fmt::format("--ack-fd {}, and {} partition{} not fully acknowledged",
+                              ended ? "ended" : "timed out", open, open == 1 ? " is" : "s are"));
     if (pending_signal() != 0) return {};
     WaitSet wait{{}, kAckPollMs};
     wait.add(signal_fd());

@@ -99,7 +99,8 @@ void Subscription::note_unavailable(ConsumedPartition& p) {
   next_start_ms_ = steady_ms() + kMissingRetryMs;
   if (!std::exchange(p.deferred, true))
     consumer_.options.notice(
-        p.name() + ": the partition has no leader at the moment; it is read when it has one");
+        p.name() +
+        ": the partition has no leader at the moment; reading starts once one is elected");
 }
 
 Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partitions) {
@@ -207,8 +208,8 @@ void Subscription::drop_lost(const std::vector<TopicPartition>& lost) {
   }
   if (!uncommitted.empty())
     consumer_.options.notice(
-        fmt::format("group '{}' has given these to others: {}; what was printed of them last is "
-                    "not committed, and is read again",
+        fmt::format("group '{}' rebalanced and reassigned {}; the last records printed are not "
+                    "committed and will be delivered again",
                     *group_.name, fmt::join(uncommitted, ", ")));
   consumer_.release(lost);
 }
@@ -248,14 +249,15 @@ Result<bool> Subscription::choose_start(ConsumedPartition& p, std::optional<Offs
     return false;
   }
   const std::string why =
-      committed     ? fmt::format("the committed offset {} is behind the end, which is {}",
-                                  committed->value(), log.high_watermark.value())
-      : group_.name ? fmt::format("group '{}' has no offset for it", *group_.name)
-                    : fmt::format("'{}' has no offset for it", group_.offsets_file.value_or(""));
+      committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
+                              committed->value(), log.high_watermark.value())
+      : group_.name
+          ? fmt::format("group '{}' has no offset for this partition", *group_.name)
+          : fmt::format("'{}' has no offset for this partition", group_.offsets_file.value_or(""));
   if (group_.reset == ResetPolicy::kError)
-    return fail(
-        Errc::kOutOfRange,
-        fmt::format("{}: {} (--reset error); 'spool reset-offsets' sets one", p.name(), why));
+    return fail(Errc::kOutOfRange,
+                fmt::format("{}: {} (--reset error); set an offset with 'spool reset-offsets'",
+                            p.name(), why));
   const bool latest = group_.reset == ResetPolicy::kLatest;
   p.start = latest ? log.last_stable : log.log_start;
   if (latest && p.deferred) {

@@ -34,15 +34,16 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
       if (args.has(name))
         return fail(
             Errc::kUsage,
-            fmt::format("--{} goes with --to-topic, --to-dir or --to-bootstrap-server", name));
+            fmt::format("--{} requires --to-topic, --to-dir or --to-bootstrap-server", name));
     return {};
   }
   for (const std::string_view name :
        {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "unbuffered", "raw"})
     if (args.has(name))
-      return fail(Errc::kUsage, fmt::format("--{} says how to print, and a target is given: "
-                                            "nothing is printed",
-                                            name));
+      return fail(
+          Errc::kUsage,
+          fmt::format("--{} formats printed records and cannot be used with a replay target",
+                      name));
   return {};
 }
 
@@ -50,10 +51,10 @@ Result<void> check_verbatim(const Args& args) {
   for (const std::string_view name : {"speed", "timestamps", "partitions", "origin-headers",
                                       "count", "key", "header", "grep", "isolation-level"})
     if (args.has(name) && !(name == "speed" && args.value(name) == "max"))
-      return fail(Errc::kUsage,
-                  fmt::format("--verbatim copies whole batches as they are: --{} does not go with "
-                              "it",
-                              name));
+      return fail(
+          Errc::kUsage,
+          fmt::format("--verbatim copies whole batches unchanged and cannot be used with --{}",
+                      name));
   return {};
 }
 
@@ -89,11 +90,12 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   if (out.verbatim) {
     TRY(check_verbatim(args));
     if (out.to_servers)
-      return fail(
-          Errc::kUsage,
-          "--verbatim copies to a directory: a cluster gives offsets itself (--to-dir DIR)");
+      return fail(Errc::kUsage,
+                  "--verbatim cannot copy to a cluster, because brokers assign their own offsets; "
+                  "use --to-dir DIR");
     if (out.to_topic && out.read.topics.size() > 1)
-      return fail(Errc::kUsage, "--verbatim keeps offsets: one topic only goes to --to-topic");
+      return fail(Errc::kUsage,
+                  "--verbatim preserves offsets, so --to-topic accepts only one source topic");
     out.read.read_committed = false;  // whatever there is
   }
   return out;

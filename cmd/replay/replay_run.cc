@@ -15,11 +15,9 @@ namespace {
 Result<void> check_renamed(const ReplayOptions& options) {
   for (const std::string& topic : options.read.topics)
     if (options.to_topic.value_or(topic) == topic)
-      return fail(
-          Errc::kUsage,
-          fmt::format(
-              "topic '{}' would be replayed into itself: give another topic, directory or cluster",
-              topic));
+      return fail(Errc::kUsage, fmt::format("topic '{}' would be replayed into itself: choose "
+                                            "another topic, directory or cluster",
+                                            topic));
   return {};
 }
 
@@ -32,17 +30,18 @@ bool same_directory(const std::string& a, const std::string& b) {
 Result<void> check_verbatim_from_cluster(const ReplayOptions& options) {
   if (!options.to_dir)
     return fail(Errc::kUsage,
-                "--verbatim copies to a directory: a cluster gives offsets itself (--to-dir DIR)");
+                "--verbatim cannot copy to a cluster, because brokers assign their own offsets; "
+                "use --to-dir DIR");
   if (options.resume)
     return fail(
         Errc::kUsage,
-        "--verbatim from a cluster goes on where the directory ends: --resume is not for it");
+        "--verbatim from a cluster always resumes at the target's log end offset; omit --resume");
   for (const std::string& topic : options.read.topics)
     for (const std::string& name : {topic, options.to_topic.value_or(topic)})
       if (!check_not_state(name))
         return fail(Errc::kUsage,
-                    fmt::format("topic '{}' is the state of brokers ('groups export' and "
-                                "'reset-offsets --from-file' copy the offsets of groups)",
+                    fmt::format("cannot replay internal topic '{}'; copy group offsets with "
+                                "'groups export' and 'reset-offsets --from-file'",
                                 name));
   return {};
 }

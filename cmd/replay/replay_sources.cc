@@ -38,8 +38,8 @@ Result<void> Replayer::add_sources() {
     if (const auto known = resumed_at(s)) {
       if (*known > s.fetcher->high_watermark)
         return fail(Errc::kConflict,
-                    fmt::format("{} was replayed up to offset {}, says '{}', and now ends at {}: "
-                                "remove the file to begin anew",
+                    fmt::format("{} was replayed up to offset {} according to '{}', but now ends "
+                                "at {}: remove the file to start over",
                                 s.name(), known->value(), *options_.resume,
                                 s.fetcher->high_watermark.value()));
       start_at(consumer_, s, *known);
@@ -93,7 +93,7 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
     if (target_name(s.at().topic) == target.name &&
         !std::binary_search(all.begin(), all.end(), s.at().partition))
       return fail(Errc::kNotFound,
-                  fmt::format("topic '{}' has no partition {}, where {} would go to; it has {}",
+                  fmt::format("topic '{}' has no partition {} to receive {}; it has {}",
                               target.name, s.at().partition.value(), s.name(), all.size()));
   return rule;
 }

@@ -45,18 +45,19 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const Partit
                             place.name(), store_.root(), end_.value(), why));
   };
   if (end_ > source.fetcher->high_watermark)
-    return refuse(fmt::format("and the source at {}", source.fetcher->high_watermark.value()));
+    return refuse(fmt::format("but the source ends at {}", source.fetcher->high_watermark.value()));
   if (end_ < source.fetcher->log_start)
-    return refuse(fmt::format("and the source begins at {}", source.fetcher->log_start.value()));
+    return refuse(fmt::format("but the source starts at {}", source.fetcher->log_start.value()));
   // There may be nothing left to compare with.
   if (end_ == source.fetcher->log_start || rewritten || target.log_start == end_) return {};
   Cursor theirs(store_.env(), place, end_ - 1);
   TRY_ASSIGN(const Cursor::Step copied, theirs.next());
   TRY(source.fetcher->seek(end_ - 1, Access::kStored, 1));
   TRY_ASSIGN(const auto original, source.fetcher->next_stored());
-  if (copied == Cursor::Step::kEnd || !original) return refuse("where no batch of it ends");
+  if (copied == Cursor::Step::kEnd || !original)
+    return refuse("which is not a batch boundary in the source");
   if (!same_batch(theirs.batch().bytes, original->bytes))
-    return refuse("and the batch before that is another one than in the source");
+    return refuse("but its last batch differs from the source");
   return {};
 }
 
@@ -97,8 +98,7 @@ Result<bool> VerbatimCopy::copy_batches(PartitionReader& source, Offset from) {
       return fail(
           Errc::kConflict,
           fmt::format(
-              "{} in '{}' ends at offset {}, and the copy would go on with the "
-              "batch of {} to {}{}",
+              "{} in '{}' ends at offset {}, but the next batch to copy has offsets {} to {}{}",
               appender_->place().name(), store_.root(), end_.value(), h.base_offset.value(),
               h.last_offset().value(),
               h.base_offset < end_ ? "" : fmt::format(", not at {}", source.start.value())));

@@ -82,7 +82,7 @@ Result<void> preview_reset(Admin& admin, LogEnds& ends, const ResetOptions& opti
   if (options.export_csv || quiet) return {};
   TRY_ASSIGN(const auto group, admin.describe_group(plan.group));
   if (group && group->active())
-    say(fmt::format("group '{}' has living members ({}): --execute will refuse{}", plan.group,
+    say(fmt::format("group '{}' has active members ({}): --execute will refuse{}", plan.group,
                     group->member_names(),
                     admin.features().force_and_undo ? ", or need --force" : ""));
   return {};

@@ -161,7 +161,7 @@ Result<int> LogDump::run(Fs& fs) {
     const BatchHeader& h = reader_->view().header;
     if (h.base_offset < due_)
       damaged(reader_->batch_position(), h.base_offset, h.last_offset(),
-              fmt::format("the base offset is {}, and {} is the least", h.base_offset.value(),
+              fmt::format("the base offset is {}, expected at least {}", h.base_offset.value(),
                           due_.value()));
     due_ = std::max(due_, h.next_offset());
     out_.item(batch_item(h, reader_->batch_position(), true));
@@ -182,12 +182,12 @@ Result<bool> LogDump::on_bad() {
     out_.item(batch_item(header, at, false));
   if (!found) {
     say_here(at, due_, Offset(-1),
-             fmt::format("the last {} bytes hold no whole batch", st.size - at), "ends");
+             fmt::format("the last {} bytes are not a complete batch", st.size - at), "ends");
     return false;
   }
   const Offset behind = found->header.base_offset;
   damaged(at, due_, behind - 1,
-          fmt::format("{} bytes do not read, and whole batches follow", found->position - at));
+          fmt::format("{} unreadable bytes are followed by valid batches", found->position - at));
   due_ = behind;
   reader_->seek(found->position);
   return true;

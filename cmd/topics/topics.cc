@@ -62,7 +62,7 @@ Result<const TopicsAction*> find_action(const Args& args) {
     if (!args.has(o.name) || o.actions.empty()) continue;
     const std::string padded = fmt::format(" {} ", o.actions);
     if (padded.find(fmt::format(" {} ", name)) == std::string::npos)
-      return fail(Errc::kUsage, fmt::format("--{} does not go with {}", o.name, name));
+      return fail(Errc::kUsage, fmt::format("--{} cannot be used with {}", o.name, name));
   }
   return action;
 }
@@ -188,9 +188,8 @@ int run_topics(const Args& args) {
     if (!endpoint.cluster) return action->run_on_files(call);
     return fail(
         Errc::kUsage,
-        fmt::format(
-            "{} reads the files of a directory, and a cluster's servers keep their own: give --dir",
-            action->name));
+        fmt::format("{} needs access to the log files and cannot run on a cluster: use --dir",
+                    action->name));
   };
   const auto result = run();
   return result ? *result : report_topics_error(result.error());

@@ -28,7 +28,7 @@ Table open_transactions_table(const std::vector<OpenTransaction>& open, bool as_
 }
 
 Result<int> topics_abort(TopicsCall& call) {
-  if (call.words.size() != 1) return fail(Errc::kUsage, "abort takes a topic");
+  if (call.words.size() != 1) return fail(Errc::kUsage, "abort needs exactly one topic");
   TRY(check_partitions_option(call));
   std::optional<std::int64_t> first;
   if (const auto n = call.args.value("start-offset")) {
@@ -43,12 +43,12 @@ Result<int> topics_abort(TopicsCall& call) {
   std::erase_if(open, [&](const OpenTransaction& t) { return first && t.first != Offset(*first); });
   const bool as_text = call.format == TableFormat::kText;
   if (open.empty() && !call.common.quiet)
-    say(fmt::format("topic '{}' has no such transaction that is open", call.words.front()));
+    say(fmt::format("topic '{}' has no matching open transaction", call.words.front()));
   if (open.empty() && as_text) return status::kOk;
   const int printed = print_out(format_table(open_transactions_table(open, as_text), call.format));
   if (printed != status::kOk || call.args.has("dry-run") || open.empty()) return printed;
   if (!confirmed(call.args,
-                 fmt::format("end {} transaction{}?", open.size(), open.size() == 1 ? "" : "s")))
+                 fmt::format("abort {} transaction{}?", open.size(), open.size() == 1 ? "" : "s")))
     return status::kFailure;
   for (const OpenTransaction& t : open)
     if (const auto ended = call.admin->abort_transaction(t); !ended) call.failed(ended.error());

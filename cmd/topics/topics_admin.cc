@@ -21,7 +21,8 @@ Result<TopicChange> read_change(const TopicsCall& call) {
   for (const std::string& pair : call.args.list("config")) {
     const std::size_t equals = pair.find('=');
     if (equals == std::string::npos)
-      return fail(Errc::kUsage, fmt::format("a config is NAME=VALUE, not {}", in_quotes(pair)));
+      return fail(Errc::kUsage,
+                  fmt::format("a config must be NAME=VALUE, not {}", in_quotes(pair)));
     const std::string name = pair.substr(0, equals);
     TRY_ASSIGN(std::string value, plain_config_value(name, pair.substr(equals + 1)));
     if (!call.endpoint.cluster) TRY(validate_topic_config(name, value));
@@ -72,7 +73,8 @@ Result<int> topics_create(TopicsCall& call) {
     if (factor != "1" && factor != "-1")
       return fail(
           Errc::kUsage,
-          fmt::format("a directory keeps one copy: --replication-factor 1, not {}", factor));
+          fmt::format("a directory holds one replica: --replication-factor must be 1, not {}",
+                      factor));
   }
   TRY_ASSIGN(const std::int64_t replicas, read_number("replication-factor", factor, -1, INT16_MAX));
   for (const std::string& name : call.words)
@@ -101,7 +103,7 @@ Result<int> topics_alter(TopicsCall& call) {
   if (call.words.empty()) return fail(Errc::kUsage, "no topic to alter");
   TRY_ASSIGN(const TopicChange change, read_change(call));
   if (change.set.empty() && change.erase.empty() && !change.partitions)
-    return fail(Errc::kUsage, "nothing to alter: give --config, --delete-config or --partitions");
+    return fail(Errc::kUsage, "nothing to alter: use --config, --delete-config or --partitions");
   TRY(call.open(Intent::kWrite));
   TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
   const bool dry_run = call.args.has("dry-run");
@@ -131,9 +133,8 @@ Result<int> topics_delete(TopicsCall& call) {
   std::vector<TopicInfo> topics;
   for (const TopicInfo& topic : found) {
     if (is_internal_topic(topic.name) && !call.args.has("internal")) {
-      call.failed(
-          {Errc::kUsage, 0,
-           fmt::format("topic '{}' is internal: give --internal if you mean it", topic.name)});
+      call.failed({Errc::kUsage, 0,
+                   fmt::format("topic '{}' is internal: add --internal to confirm", topic.name)});
     } else if (const auto allowed = call.admin->delete_topic(topic, true); !allowed) {
       call.failed(allowed.error());
     } else {

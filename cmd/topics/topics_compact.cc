@@ -58,8 +58,8 @@ Result<void> Compactor::keep_up(const TopicInfo& topic, PartitionId partition) {
   if (topic.ours) TRY(end_if_expired(store_.env(), place));
   TRY_ASSIGN(const Expired expired, expire(store_.env(), place));
   if (expired.segments > 0 && call_.common.verbose)
-    say(fmt::format("{}: {} segments of {} bytes were beyond the retention", place.name(),
-                    expired.segments, expired.bytes));
+    say(fmt::format("{}: retention deleted {} segments of {} bytes", place.name(), expired.segments,
+                    expired.bytes));
   if (!topic.config.compacts()) return {};
   CompactOptions options;
   options.when_due = call_.args.has("if-due");
@@ -73,9 +73,10 @@ Result<void> Compactor::keep_up(const TopicInfo& topic, PartitionId partition) {
   if (topic.ours && (done.passes > 0 || !options.when_due))
     TRY(leave_upkeep_failure(store_.env(), place, {}));
   if (call_.common.verbose)
-    say(fmt::format("{}: {} records were removed; {} segments of {} bytes are {} of {} bytes now",
-                    place.name(), done.records_removed, done.segments_before, done.bytes_before,
-                    done.segments_after, done.bytes_after));
+    say(fmt::format(
+        "{}: {} records were removed; compacted {} segments of {} bytes into {} of {} bytes",
+        place.name(), done.records_removed, done.segments_before, done.bytes_before,
+        done.segments_after, done.bytes_after));
   return {};
 }
 
@@ -95,13 +96,13 @@ Result<void> Compactor::take(const TopicInfo& found) {
   TRY_ASSIGN(const auto partitions, chosen_partitions(call_, found));
   if (!found.config.compacts() && !call_.common.quiet && !call_.args.has("if-due"))
     say(
-        fmt::format("topic '{}' is not compacted: its cleanup.policy has no 'compact'; only its "
-                    "retention counts",
+        fmt::format("topic '{}' is not compacted: its cleanup.policy lacks 'compact', so only "
+                    "retention applies",
                     found.name));
   if (retention_unknown(found) && !call_.common.quiet)
     say(
-        fmt::format("topic '{}' has no retention.ms, and what its broker goes by is not known: no "
-                    "record is too old",
+        fmt::format("topic '{}' has no retention.ms and the broker's default is unknown, so no "
+                    "records expire by time",
                     found.name));
   if (call_.args.has("dry-run")) {
     for (const PartitionId p : partitions)

@@ -56,7 +56,7 @@ int dump_entries(Fs& fs, const std::string& path, std::size_t entry_bytes, DumpO
     }
     if (*got != chunk.size())
       return damaged(
-          out, fmt::format("'{}' has {} bytes behind the last entry", path, *got - chunk.size()));
+          out, fmt::format("'{}' has {} bytes after the last entry", path, *got - chunk.size()));
     if (*got == 0) return status::kOk;
   }
 }
@@ -175,8 +175,8 @@ int dump_file(Fs& fs, const std::string& path, bool records, DumpOut& out) {
   if (std::find(kTexts.begin(), kTexts.end(), name) != kTexts.end() ||
       name.ends_with("-offset-checkpoint") || name.starts_with("spool."))
     return dump_text(fs, path, out);
-  return report_error(Error{Errc::kInvalid, 0,
-                            fmt::format("'{}' is no file of a log directory, by its name", path)});
+  return report_error(
+      Error{Errc::kInvalid, 0, fmt::format("cannot dump '{}': unrecognized log file name", path)});
 }
 
 /// The files that a word means: a file, the .log files of a topic, or of one partition.
@@ -185,9 +185,11 @@ Result<std::vector<std::string>> files_of(const std::string& word, const Common&
   const auto st = fs.stat(word);
   if (st && !st->is_dir) return std::vector<std::string>{word};
   if (st && word.find('/') != std::string::npos)
-    return fail(Errc::kUsage, fmt::format("'{0}' is a folder: give files, as in {0}/*.log, or "
-                                          "TOPIC, or TOPIC-PARTITION",
-                                          word));
+    return fail(
+        Errc::kUsage,
+        fmt::format(
+            "'{0}' is a directory: name files such as {0}/*.log, a TOPIC or a TOPIC-PARTITION",
+            word));
   if (word.find('/') != std::string::npos)
     return fail(Errc::kNotFound, fmt::format("file '{}' does not exist", word));
   TRY_ASSIGN(const auto store, Store::open(store_options(common), common.dir));
@@ -223,7 +225,8 @@ int topics_dump(const TopicsCall& call) {
   if (call.words.empty())
     return report_topics_error(Error{Errc::kUsage, 0, "no file or topic to dump"});
   if (call.format == TableFormat::kTsv || call.format == TableFormat::kCsv)
-    return report_topics_error(Error{Errc::kUsage, 0, "dump has --format text, json and jsonl"});
+    return report_topics_error(
+        Error{Errc::kUsage, 0, "dump supports only --format text, json and jsonl"});
   std::vector<std::string> files;
   for (const std::string& word : call.words) {
     const auto found = files_of(word, call.common);

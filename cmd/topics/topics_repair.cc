@@ -57,8 +57,8 @@ Result<bool> repair_list(Store& store, bool apply, const Common& common, std::ve
   TRY_ASSIGN(const auto kept, rebuild_catalogue(store));
   if (kept && !common.quiet)
     say(
-        fmt::format("the configs of topics are not known any more: all records are kept until "
-                    "'spool topics alter' says otherwise; what they were may still be read in '{}'",
+        fmt::format("the topic configs were lost: all records are retained until you set them with "
+                    "'spool topics alter'; the old values may still be readable in '{}'",
                     *kept));
   return true;
 }
@@ -80,7 +80,8 @@ Result<void> repair_partition(const LogEnv& env, const PartitionPlace& place,
 
 int topics_repair(const TopicsCall& call) {
   if (call.args.has("yes") && call.args.has("dry-run"))
-    return report_topics_error(Error{Errc::kUsage, 0, "--yes and --dry-run exclude each other"});
+    return report_topics_error(
+        Error{Errc::kUsage, 0, "--yes and --dry-run cannot be used together"});
   const bool apply = call.args.has("yes");
   const Store::Options options = store_options(call.common);
   const auto store = apply ? Store::open_for_writing(options, call.common.dir, false)
@@ -92,7 +93,7 @@ int topics_repair(const TopicsCall& call) {
   if (!*more) {
     const int printed = print_steps(rows, call.format);
     if (printed == status::kOk && !call.common.quiet)
-      say("nothing was changed; with --yes it is done, and the partitions are looked at");
+      say("nothing was changed; add --yes to apply this repair and then check the partitions");
     return printed;
   }
   DirectoryCheck directory(**store);
@@ -139,7 +140,7 @@ int topics_repair(const TopicsCall& call) {
       std::any_of(rows.begin(), rows.end(), [](const Row& r) { return !r.step.possible; });
   const bool would =
       !apply && std::any_of(rows.begin(), rows.end(), [](const Row& r) { return r.step.possible; });
-  if (would && !call.common.quiet) say("nothing was changed; with --yes it is done");
+  if (would && !call.common.quiet) say("nothing was changed; add --yes to apply the repair");
   return stays ? std::max(result, status::kDamaged) : result;
 }
 

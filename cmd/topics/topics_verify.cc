@@ -310,7 +310,7 @@ int topics_verify(const TopicsCall& call) {
     say("no damage: " + counts);
   }
   if (damaged == 0) return result;
-  say(fmt::format("'{}' is damaged in {} {}; 'spool topics repair' says what can be done",
+  say(fmt::format("'{}' is damaged in {} {}; run 'spool topics repair' to see a repair plan",
                   call.common.dir, damaged, damaged == 1 ? "place" : "places"));
   return status::kDamaged;
 }

@@ -36,7 +36,7 @@ std::string GroupView::member_names() const {
   std::set<std::string> names;
   for (const LiveMember& m : members)
     names.insert(!m.member_id.empty() ? fmt::format("{} at {}", m.record.client_id, m.record.host)
-                 : m.record.pid == 0  ? "one that just joins"
+                 : m.record.pid == 0  ? "a joining member"
                                       : fmt::format("process {}", m.record.pid));
   return fmt::format("{}", fmt::join(names, ", "));
 }
@@ -69,7 +69,7 @@ Result<DirLocks::ByteLock> Admin::lock_idle_group(const std::string& group,
   });
   if (topics.empty() ? !view->active() : view->members.empty()) return lock;
   return fail(Errc::kConflict,
-              fmt::format("group '{}' has living members ({}): nothing was changed", group,
+              fmt::format("group '{}' has active members ({}): nothing was changed", group,
                           view->member_names()));
 }
 
@@ -90,9 +90,10 @@ Result<void> verify_offsets(const std::string& group, const std::optional<GroupR
   };
   for (const OffsetChange& c : changes)
     if (const auto found = committed_offset(stored, c.at); found != c.offset)
-      return fail(Errc::kIo,
-                  fmt::format("{}-{}: group '{}' reads back as {} instead of {}", c.at.topic,
-                              c.at.partition.value(), group, text(found), text(c.offset)));
+      return fail(
+          Errc::kIo,
+          fmt::format("{}-{}: after the commit, the offset of group '{}' is {} instead of {}",
+                      c.at.topic, c.at.partition.value(), group, text(found), text(c.offset)));
   return {};
 }
 

@@ -53,8 +53,8 @@ void PartitionReader::finish() {
 void PartitionReader::report_open_transaction(Offset first) {
   if (std::exchange(reported_transaction_, true)) return;
   options_.notice(
-      fmt::format("{}: a transaction is open from offset {} on; nothing behind it is shown{}",
-                  name(), first.value(), options_.follow ? " until it ends" : ""));
+      fmt::format("{}: a transaction is open at offset {}; later records are not shown{}", name(),
+                  first.value(), options_.follow ? " until it ends" : ""));
 }
 
 Result<bool> PartitionReader::next_batch() {

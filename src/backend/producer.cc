@@ -14,7 +14,7 @@ Result<void> check_partition(const TopicInfo& topic, PartitionId partition, Errc
                              std::string_view hint) {
   if (std::binary_search(topic.partitions.begin(), topic.partitions.end(), partition)) return {};
   return fail(code, fmt::format("topic '{0}' has no partition {1}; it has {2} ('spool topics alter "
-                                "{0} -p N' makes more{3})",
+                                "{0} -p N' adds partitions{3})",
                                 topic.name, partition.value(), topic.partitions.size(), hint));
 }
 
@@ -22,9 +22,8 @@ Result<void> check_partition(const TopicInfo& topic, PartitionId partition, Errc
 
 Error missing_key(std::string_view topic, std::string_view hint) {
   return {Errc::kInvalid, 0,
-          fmt::format(
-              "no key in it, and topic '{}' is compacted: the newest record of each key stays{}",
-              topic, hint)};
+          fmt::format("the record has no key, but topic '{}' is compacted and requires one{}",
+                      topic, hint)};
 }
 
 TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
@@ -44,8 +43,8 @@ Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
   if (!record.key && needs_key_) return fail(missing_key(info_.name, hints.key));
   if (record.bytes() > record_bytes_max_)
     return fail(Errc::kTooLarge,
-                fmt::format("{} bytes do not fit into the topic's max.message.bytes={}",
-                            record.bytes(), info_.config.max_message_bytes().value_or(0)));
+                fmt::format("{} bytes exceed the topic's max.message.bytes={}", record.bytes(),
+                            info_.config.max_message_bytes().value_or(0)));
   if (!named || options_.partition || options_.partitioner) return partition_for(record.key);
   TRY(check_partition(info_, *named, Errc::kInvalid, hints.partition));
   return *named;
@@ -57,8 +56,8 @@ Result<TopicInfo> Producer::find_or_create(const std::string& name) {
   if (found || found.error().code != Errc::kNotFound || !options_.create) return found;
   if (options_.partition && *options_.partition >= PartitionId(options_.new_partitions))
     return fail(Errc::kNotFound,
-                fmt::format("topic '{}' does not exist, and would have no partition {} "
-                            "(--partitions makes more than {})",
+                fmt::format("topic '{}' does not exist, and would have no partition {} (use "
+                            "--partitions to create more than {})",
                             name, options_.partition->value(), options_.new_partitions));
   auto created = create_topic(name);
   if (created || created.error().code != Errc::kExists) return created;

@@ -26,9 +26,10 @@ Result<ReplayResume> ReplayResume::open(Fs& fs, const std::string& path) {
   TRY_ASSIGN(auto progress, load_progress(fs, path));
   if (!progress) return out;
   if (!progress->transactional_id.empty())
-    return fail(Errc::kConflict, fmt::format("'{}' is of a replay into a cluster, not a directory: "
-                                             "give another file",
-                                             path));
+    return fail(
+        Errc::kConflict,
+        fmt::format("'{}' belongs to a replay into a cluster, not a directory: use another file",
+                    path));
   out.loaded_ = true;
   out.progress_ = std::move(*progress);
   out.count_ = out.progress_.count;
@@ -50,8 +51,8 @@ std::int64_t ReplayResume::new_producer_id() const {
 tl::unexpected<Error> other_topic(const std::string& path, const std::string& topic) {
   return fail(
       Errc::kConflict,
-      fmt::format("'{}' speaks of another topic '{}' than this one: remove it to begin anew", path,
-                  topic));
+      fmt::format("'{}' refers to a different topic named '{}': remove the file to start over",
+                  path, topic));
 }
 
 Result<PartitionRule> agree_on_rule(ReplayProgress& progress, bool loaded, const std::string& path,
@@ -59,7 +60,7 @@ Result<PartitionRule> agree_on_rule(ReplayProgress& progress, bool loaded, const
   auto* target = progress.target(topic.name);
   if (target == nullptr && loaded && !progress.targets.empty())
     return fail(Errc::kConflict,
-                fmt::format("'{}' is of a replay into topic '{}', not '{}': give another file",
+                fmt::format("'{}' belongs to a replay into topic '{}', not '{}': use another file",
                             path, progress.targets.front().topic, topic.name));
   if (target == nullptr)
     target = &progress.targets.emplace_back(
@@ -123,8 +124,8 @@ Result<void> ReplayResume::scan(const LogEnv& env, const PartitionPlace& place, 
   TRY_ASSIGN(const PartitionView view, view_partition(env, place));
   if (view.log_end < from || view.log_start > from)
     return fail(Errc::kConflict,
-                fmt::format("{} ended at offset {} when '{}' was written, and now it has {} to {}: "
-                            "what was replayed cannot be told; remove the file to begin anew",
+                fmt::format("cannot resume: {} ended at offset {} when '{}' was written, but now "
+                            "spans {} to {}; remove the file to start over",
                             place.name(), from.value(), path_, view.log_start.value(),
                             view.log_end.value()));
   Cursor cursor(env, place, from);

@@ -6,7 +6,7 @@ namespace spool {
 
 Error record_too_large(const OutgoingRecord& record, std::string_view topic) {
   return {Errc::kTooLarge, 0,
-          fmt::format("a record of {} bytes does not fit into max.message.bytes of topic '{}'",
+          fmt::format("a record of {} bytes exceeds max.message.bytes of topic '{}'",
                       record.contents().bytes(), topic)};
 }
 

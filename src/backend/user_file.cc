@@ -29,7 +29,7 @@ Result<void> check_replaceable(const std::string& path) {
   const auto there = std::filesystem::status(path, problem);
   if (!std::filesystem::exists(there) || std::filesystem::is_regular_file(there)) return {};
   return fail(Errc::kIo,
-              fmt::format("'{}' is no regular file: name one that can be replaced", path));
+              fmt::format("'{}' is not a regular file: name one that can be replaced", path));
 }
 
 }  // namespace spool

@@ -69,7 +69,8 @@ tl::unexpected<Error> Connection::lost(int sys_errno) {
   if (fd_ >= 0) ::close(fd_);
   fd_ = -1;
   const std::string where = net::format_address(address_);
-  if (sys_errno == 0) return fail(Errc::kUnreachable, "the server at " + where + " has gone");
+  if (sys_errno == 0)
+    return fail(Errc::kUnreachable, "the server at " + where + " closed the connection");
   return fail(Error{Errc::kUnreachable, sys_errno, "the server at " + where});
 }
 
@@ -167,7 +168,7 @@ std::int16_t Connection::version_of(kafka::ApiKey key) const {
 Result<kafka::RequestHeader> Connection::next_header(kafka::ApiKey key) {
   const std::int16_t version = version_of(key);
   if (version < 0)
-    return fail(Errc::kUnsupported, fmt::format("the server at {} does not know {}",
+    return fail(Errc::kUnsupported, fmt::format("the server at {} does not support {}",
                                                 net::format_address(address_), api_of(key).name));
   return kafka::RequestHeader{key, version, ++asked_, options_.client_id};
 }

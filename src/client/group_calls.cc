@@ -148,7 +148,7 @@ Result<ErrorCode> remove_members(Connection& server, const std::string& group) {
   kafka::LeaveGroupRequest request;
   request.group_id = group;
   for (const ToldMember& m : groups.front().members)
-    request.members.push_back({m.member_id, std::nullopt, "its offsets are reset"});
+    request.members.push_back({m.member_id, std::nullopt, "the group's offsets are being reset"});
   TRY_ASSIGN(const auto told, server.call<kafka::LeaveGroupResponse>(request));
   return told.error_code;  // a member that is gone already is none to remove
 }

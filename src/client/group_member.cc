@@ -120,7 +120,8 @@ void GroupMember::wait(int ms) const {
 void GroupMember::run() {
   const auto ended = live();
   if (stop_) return say_goodbye();
-  set(State::kFailed, ended ? Error{Errc::kUnreachable, 0, "the server has gone"} : ended.error());
+  set(State::kFailed,
+      ended ? Error{Errc::kUnreachable, 0, "the server closed the connection"} : ended.error());
 }
 
 Result<std::unique_ptr<Connection>> GroupMember::connect(std::int64_t timeout_ms) {
@@ -129,7 +130,8 @@ Result<std::unique_ptr<Connection>> GroupMember::connect(std::int64_t timeout_ms
   options.timeout_ms = timeout_ms;
   options.give_up = [this] { return steady_ms() > patient_until_ms_; };
   auto connection = options_.connect(std::move(options));
-  if (connection && !*connection) return fail(Errc::kUnreachable, "the server has gone");
+  if (connection && !*connection)
+    return fail(Errc::kUnreachable, "the server closed the connection");
   return connection;
 }
 
@@ -146,7 +148,7 @@ void GroupMember::say_goodbye() {
   kafka::LeaveGroupRequest request;
   request.group_id = options_.group;
   request.member_id = member_id_;
-  request.members.push_back({member_id_, std::nullopt, "the command ends"});
+  request.members.push_back({member_id_, std::nullopt, "the consumer is closing"});
   (void)connection_->call<kafka::LeaveGroupResponse>(request);
 }
 
@@ -181,14 +183,13 @@ Result<GroupMember::Next> GroupMember::after(ErrorCode error) {
         elsewhere_since_ms_ = steady_ms();
       }
       if (steady_ms() - elsewhere_since_ms_ < kElsewhereMs) return Next::kLater;
-      return fail(Errc::kConflict, fmt::format("another node of the cluster keeps group '{}': read "
-                                               "with -b",
-                                               options_.group));
-    case ErrorCode::kInconsistentGroupProtocol:
       return fail(Errc::kConflict,
-                  fmt::format("group '{}' has members that do not share partitions "
-                              "by the assignor '{}', which spool's do",
-                              options_.group, kRange));
+                  fmt::format("another node is the coordinator of group '{}': consume with -b",
+                              options_.group));
+    case ErrorCode::kInconsistentGroupProtocol:
+      return fail(Errc::kConflict, fmt::format("cannot join group '{}': its members do not support "
+                                               "spool's assignor '{}'; use another group",
+                                               options_.group, kRange));
     default:
       return fail(kafka::error_of(error, fmt::format("group '{}'", options_.group)));
   }
@@ -287,7 +288,8 @@ Result<void> GroupMember::stay() {
     }
     // Bytes that nobody asked for are the end of the connection.
     pollfd gone{connection_->fd(), POLLIN, 0};
-    if (::poll(&gone, 1, 0) > 0) return fail(Errc::kUnreachable, "the server has gone");
+    if (::poll(&gone, 1, 0) > 0)
+      return fail(Errc::kUnreachable, "the server closed the connection");
     if (steady_ms() < next_ms) continue;
     next_ms = steady_ms() + options_.heartbeat_ms;
     if (state != State::kLost) TRY(heartbeat());

@@ -42,7 +42,7 @@ Result<void> HeldBatches::spill() {
     if (n < 0 && errno == EINTR) continue;
     if (n < 0)
       return fail(system_error(
-          errno, "cannot keep the records of the transaction in '" + dir_ + "' until it ends"));
+          errno, "cannot buffer the transaction's records in '" + dir_ + "' until it ends"));
     in_file_ += n;
     left = left.subspan(static_cast<std::size_t>(n));
   }

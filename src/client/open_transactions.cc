@@ -52,7 +52,8 @@ TxnMarker abort_marker(const OpenTransaction& t) {
 Result<void> abort_hanging_here(Store& store, const OpenTransaction& t) {
   TxnFiles files(store, true);
   TRY_ASSIGN(Appender* const to, files.appender(t.at));
-  if (to == nullptr) return fail(Errc::kNotFound, fmt::format("topic '{}' is gone", t.at.topic));
+  if (to == nullptr)
+    return fail(Errc::kNotFound, fmt::format("topic '{}' was deleted", t.at.topic));
   Buffer marker = marker_batch(abort_marker(t), store.env().clock.now());
   TRY(to->append(marker.mutable_bytes()));
   TRY(to->sync());
@@ -85,7 +86,7 @@ Result<void> end_transaction(Store& store, const OpenTransaction& t,
   if (here || here.error().code != Errc::kServed) return here;
   TRY_ASSIGN(const auto connection,
              connect_local(store.env().fs, store.root(), Connection::Options(server)));
-  if (!connection) return fail(Errc::kConflict, "a server has just ended; try again");
+  if (!connection) return fail(Errc::kConflict, "the broker has just stopped; try again");
   return t.id.empty() ? abort_hanging(*connection, t) : fence_transaction(*connection, t.id);
 }
 

@@ -218,7 +218,7 @@ Result<void> PartitionWriter::check_kept(const Unsynced& what) {
                         : cursor.batch().header.base_offset > what.last ||
                               cursor.batch().header.leader_epoch <= what.epoch;
   if (kept) return {};
-  return fail(Errc::kIo, fmt::format("{}: the disk did not take what was appended up to offset {}",
+  return fail(Errc::kIo, fmt::format("{}: failed to sync the records up to offset {} to disk",
                                      place().name(), what.last.value()));
 }
 

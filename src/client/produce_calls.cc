@@ -31,7 +31,7 @@ Result<kafka::ProduceResponse::Partition> receive_produced(Connection& server,
                                                            const PartitionPlace& place) {
   TRY_ASSIGN(const auto reply, server.receive<kafka::ProduceResponse>());
   if (reply.responses.size() != 1 || reply.responses.front().partition_responses.size() != 1)
-    return fail(Errc::kIo, place.name() + ": the server answers something else than was asked");
+    return fail(Errc::kIo, place.name() + ": the broker's response does not match the request");
   auto row = reply.responses.front().partition_responses.front();
   if (row.error_code == ErrorCode::kNone) return row;
   if (row.error_code == ErrorCode::kNotLeaderOrFollower && row.error_message)

@@ -31,7 +31,7 @@ tl::unexpected<Error> refused(ErrorCode code, const std::optional<std::string_vi
 template <class Row>
 Result<Row> only(const std::vector<Row>& rows) {
   if (rows.size() == 1) return rows.front();
-  return fail(Errc::kIo, "the server answers something else than was asked");
+  return fail(Errc::kIo, "the broker's response does not match the request");
 }
 
 }  // namespace
@@ -175,7 +175,8 @@ Result<void> TopicChanges::ask_remove(Connection& server, const TopicInfo& topic
   if (row.error_code == ErrorCode::kNone) return {};
   if (row.error_code == ErrorCode::kUnknownTopicId ||
       row.error_code == ErrorCode::kUnknownTopicOrPartition)
-    return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted by somebody else", topic.name));
+    return fail(Errc::kDeleted,
+                fmt::format("topic '{}' was deleted by another process", topic.name));
   return refused(row.error_code, row.error_message);
 }
 

@@ -65,8 +65,11 @@ Result<void> Transaction::take_slot() {
     id_ = txn_slot_id(slot);
     return {};
   }
-  return fail(Errc::kConflict, fmt::format("'{}': {} processes write in transactions already",
-                                           root_, 1 << kTxnSlotBits));
+  return fail(
+      Errc::kConflict,
+      fmt::format(
+          "'{}': the limit of {} transactional producers is reached; wait for one to finish", root_,
+          1 << kTxnSlotBits));
 }
 
 Result<void> Transaction::commit(const Consumed* consumed) {
@@ -94,7 +97,7 @@ Result<void> Transaction::commit(const Consumed* consumed) {
     if (done.error().code != Errc::kUnreachable) return done;
     if (consumed != nullptr)
       return fail(Errc::kRebalancing,
-                  fmt::format("group '{}' is changing hands", consumed->who.group));
+                  fmt::format("group '{}' is rebalancing", consumed->who.group));
     TRY(turns.next(done.error()));
   }
 }
@@ -209,13 +212,14 @@ Result<void> Transaction::commit_here(const Consumed* consumed) {
   if (!decided) {
     Error error = decided.error();
     error.context =
-        "whether the transaction is committed shows when another one begins: " + error.context;
+        "the transaction's outcome is unknown until the next transaction starts: " + error.context;
     return fail(std::move(error));
   }
   const auto finished = files_.finish(id_);
   if (!finished && finished.error().code != Errc::kServed)
-    store_.env().notice("the transaction is committed, and is shown when another one begins: " +
-                        finished.error().message());
+    store_.env().notice(
+        "the transaction is committed, but not visible until the next transaction starts: " +
+        finished.error().message());
   return {};
 }
 
@@ -247,8 +251,8 @@ Result<void> Transaction::write_here(const TxnRecord& record, const Consumed* co
   TRY_ASSIGN(const std::int32_t generation, consumed->offsets.generation(consumed->who.group));
   if (generation != consumed->who.generation)
     return fail(Errc::kConflict,
-                fmt::format("group '{}' was reset by somebody else (generation {}, not {} any "
-                            "more): nothing more is committed; start again",
+                fmt::format("cannot commit: group '{}' was reset by another process (generation "
+                            "{}, was {}); restart the consumer",
                             consumed->who.group, generation, consumed->who.generation));
   return consumed->still ? consumed->still() : Result<void>();
 }

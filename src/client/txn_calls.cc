@@ -58,8 +58,7 @@ Result<TxnProducer> begin_producer(Connection& server, const std::string& id,
   TRY_ASSIGN(const ErrorCode code,
              ask_coordinator(server, kafka::kTransactionKey, id, [&] { return patiently(ask); }));
   if (code == ErrorCode::kNotCoordinator)
-    return fail(Errc::kConflict,
-                "another node of the cluster keeps the transactions: write with -b");
+    return fail(Errc::kConflict, "another node is the transaction coordinator: produce with -b");
   if (code != ErrorCode::kNone) return fail(refusal(code, id));
   return out;
 }
@@ -73,7 +72,8 @@ Result<void> fence_transaction(Connection& server, const std::string& id) {
 Result<TxnProducer> end_transaction(Connection& server, const std::string& id,
                                     const TxnProducer& producer, bool commit) {
   if (server.version_of(kafka::ApiKey::kEndTxn) < kEndRaisesEpoch)
-    return fail(Errc::kUnsupported, "the server is too old for transactions of this program");
+    return fail(Errc::kUnsupported,
+                "the broker is too old to support these transactions; upgrade it");
   kafka::EndTxnRequest request;
   request.transactional_id = id;
   request.producer_id = producer.id;
@@ -128,7 +128,7 @@ Result<void> commit_offsets_in(Connection& server, const std::string& id,
     case ErrorCode::kRebalanceInProgress:
     case ErrorCode::kCoordinatorNotAvailable:
     case ErrorCode::kNotCoordinator:
-      return fail(Errc::kRebalancing, fmt::format("group '{}' is changing hands", who.group));
+      return fail(Errc::kRebalancing, fmt::format("group '{}' is rebalancing", who.group));
     case ErrorCode::kUnknownTopicOrPartition:
       return fail(Errc::kDeleted, fmt::format("group '{}': the topic was deleted", who.group));
     default:

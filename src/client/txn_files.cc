@@ -122,7 +122,7 @@ Result<void> TxnFiles::finish(const std::string& id) {
   const auto still = [&]() -> Result<void> {
     TRY_ASSIGN(const TxnLog::Known* const newest, log_.find(id));
     done = newest == nullptr || newest->at != decided.at;
-    return done ? fail(Errc::kConflict, "it has ended") : Result<void>();
+    return done ? fail(Errc::kConflict, "the transaction has already ended") : Result<void>();
   };
   TRY_ASSIGN(const std::int32_t epoch, log_.epoch(id));
   const TxnRecord& r = decided.record;

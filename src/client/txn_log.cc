@@ -62,7 +62,7 @@ Result<void> TxnLog::catch_up(Part& part) {
   for (;;) {
     const auto step = part.stream->next();
     if (!step && step.error().code == Errc::kCorrupt) {
-      store_.env().notice(step.error().message() + "; transactions may be unknown");
+      store_.env().notice(step.error().message() + "; some transaction state may be missing");
       part.stream->skip_damage();
       continue;
     }

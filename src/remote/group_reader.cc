@@ -59,7 +59,7 @@ Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
   out->self_ = std::move(slot);
   (void)out->rd_.poll_set_consumer(out->client_->handle());
   out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot make an event descriptor"));
+  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
   rd_kafka_queue_t* const queue = out->rd_.queue_get_consumer(out->client_->handle());
   const std::uint64_t one = 1;
   out->rd_.queue_io_event_enable(queue, out->wake_fd_, &one, sizeof one);
@@ -104,7 +104,7 @@ Result<void> GroupReader::subscribe(const std::vector<std::string>& topics) {
 /// What librdkafka says of a change of what is read.
 Result<void> GroupReader::done(rd_kafka_resp_err_t code) const {
   if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
-  return fail(error_of(rd_, code, "cannot read these partitions"));
+  return fail(error_of(rd_, code, "cannot assign the partitions"));
 }
 Result<void> GroupReader::done(rd_kafka_error_t* error) const {
   if (error == nullptr) return {};
@@ -182,7 +182,7 @@ Result<std::map<TopicPartition, Offset>> GroupReader::committed(
     // The cluster ends the transaction of who died in it when its time is up.
     if (!may_pass(code) || code == RD_KAFKA_RESP_ERR__TIMED_OUT || client_->gives_up() ||
         std::chrono::steady_clock::now() > until)
-      return fail(error_of(rd_, code, "cannot ask what the group has committed"));
+      return fail(error_of(rd_, code, "cannot fetch the group's committed offsets"));
     std::this_thread::sleep_for(kAgainMs);
   }
   std::map<TopicPartition, Offset> out;
@@ -233,8 +233,8 @@ Result<void> GroupReader::commit(const std::map<TopicPartition, Offset>& offsets
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
     if (has_moved(code))
       return fail(Errc::kConflict,
-                  "the members of the group have changed: what was printed last is "
-                  "not committed, and comes again");
+                  "the group rebalanced: the last records printed are not committed and will be "
+                  "delivered again");
     if (code == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || !may_pass(code) || client_->gives_up() ||
         std::chrono::steady_clock::now() > until)
       return fail(error_of(rd_, code, "cannot commit"));

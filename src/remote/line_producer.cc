@@ -152,7 +152,7 @@ bool LineProducer::push() {
 
 Result<void> LineProducer::finish(const std::function<bool()>& give_up) {
   while (!failed() && !(hand_over_all(give_up) && wait_until_done(kLineTickMs)))
-    if (!failed() && give_up()) return fail(Errc::kCancelled, "not everything was acknowledged");
+    if (!failed() && give_up()) return fail(Errc::kCancelled, "some records were not acknowledged");
   const std::lock_guard guard(mutex_);
   if (failure_) return fail(*failure_);
   return {};
@@ -237,7 +237,7 @@ Result<ErrorCode> LineProducer::receive(const Batch& batch) {
   TRY_ASSIGN(client::Connection* const leader, topic_->leader(batch.partition));
   TRY_ASSIGN(const auto reply, leader->receive<kafka::ProduceResponse>());
   if (reply.responses.size() != 1 || reply.responses.front().partition_responses.size() != 1)
-    return fail(Errc::kIo, "the cluster answers for another partition");
+    return fail(Errc::kIo, "the broker's response is for the wrong partition");
   return reply.responses.front().partition_responses.front().error_code;
 }
 

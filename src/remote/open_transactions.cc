@@ -29,7 +29,7 @@ Result<void> add_open(RawTopic& topic, PartitionId partition, std::vector<OpenTr
              topic.ask_leader(partition, [&](client::Connection& leader) -> Result<ErrorCode> {
                TRY_ASSIGN(const auto told, leader.call<kafka::DescribeProducersResponse>(request));
                if (told.topics.size() != 1 || told.topics.front().partitions.size() != 1)
-                 return fail(Errc::kIo, "the cluster tells of another partition");
+                 return fail(Errc::kIo, "the broker's response is for the wrong partition");
                const auto& row = told.topics.front().partitions.front();
                for (const auto& p : row.active_producers) {
                  if (p.current_txn_start_offset < 0) continue;

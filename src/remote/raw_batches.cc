@@ -67,7 +67,7 @@ Result<ErrorCode> RawBatches::receive(client::Connection& leader) {
     return ErrorCode::kNone;
   }
   if (reply.responses.size() != 1 || reply.responses.front().partitions.size() != 1)
-    return fail(Errc::kIo, "the cluster answers for another partition");
+    return fail(Errc::kIo, "the broker's response is for the wrong partition");
   const auto& row = reply.responses.front().partitions.front();
   if (row.error_code != ErrorCode::kNone) return row.error_code;
   const auto* const records = std::get_if<Bytes>(&row.records);
@@ -118,8 +118,7 @@ Result<std::optional<BatchView>> RawBatches::next() {
     const BatchState state = left.empty() ? BatchState::kPartial : check_batch(left, header);
     if (state == BatchState::kBad)
       return fail(Errc::kCorrupt,
-                  fmt::format("{}: what the cluster has at offset {} is no batch of format 2, or "
-                              "is damaged",
+                  fmt::format("{}: the data at offset {} is damaged or is not a v2 record batch",
                               topic_.place(partition_), position_.value()));
     if (state == BatchState::kWhole) {
       const auto size = static_cast<std::size_t>(header.size());
@@ -143,7 +142,7 @@ Result<std::optional<BatchView>> RawBatches::next() {
       return std::optional<BatchView>();
     if (empty_replies_ > kEmptyRepliesMax)
       return fail(Errc::kOutOfRange,
-                  fmt::format("{} has nothing behind offset {} any more, and ended at {} before",
+                  fmt::format("{} was truncated: it now ends at offset {} instead of {}",
                               topic_.place(partition_), position_.value(), until_.value()));
   }
 }

@@ -83,13 +83,14 @@ Result<void> RawTopic::look() {
 }
 
 Result<void> RawTopic::take(const kafka::MetadataResponse& told) {
-  if (told.topics.size() != 1) return fail(Errc::kIo, "the cluster tells of another topic");
+  if (told.topics.size() != 1)
+    return fail(Errc::kIo, "the broker's response is for the wrong topic");
   const auto& topic = told.topics.front();
   if (topic.error_code == ErrorCode::kUnknownTopicOrPartition) {
     if (!found_) return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name_));
     if (trouble_since_ms_ >= 0 && steady_ms() - trouble_since_ms_ > kGoneAfterMs)
       return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted", name_));
-    return fail(Errc::kUnreachable, fmt::format("no server knows topic '{}'", name_));
+    return fail(Errc::kUnreachable, fmt::format("no broker has metadata for topic '{}'", name_));
   }
   if (topic.error_code != ErrorCode::kNone && !kafka::is_retriable(topic.error_code))
     return fail(kafka::error_of(topic.error_code, fmt::format("topic '{}'", name_)));
@@ -99,7 +100,7 @@ Result<void> RawTopic::take(const kafka::MetadataResponse& told) {
   const std::optional<Uuid> id =
       topic.topic_id == Uuid() ? std::nullopt : std::optional(topic.topic_id);
   if (found_ && id != id_)
-    return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted, and made again", name_));
+    return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted and created again", name_));
   id_ = id;
   for (const auto& broker : told.brokers) {
     Node& node = nodes_[broker.node_id];
@@ -183,7 +184,7 @@ Result<std::int64_t> RawTopic::producer_id() {
       note_alive();
       return told.producer_id;
     }
-    const Error error = kafka::error_of(told.error_code, "no producer id");
+    const Error error = kafka::error_of(told.error_code, "cannot get a producer id");
     if (!is_passing(told.error_code)) return fail(error);
     TRY(look_again(error, kIdTimeoutMs));
   }
@@ -284,7 +285,7 @@ Result<std::map<TopicPartition, Offset>> RawTopic::list_offsets(
                ask_leader(at.partition, [&](client::Connection& leader) -> Result<ErrorCode> {
                  TRY_ASSIGN(const auto told, leader.call<kafka::ListOffsetsResponse>(request));
                  if (told.topics.size() != 1 || told.topics.front().partitions.size() != 1)
-                   return fail(Errc::kIo, "the cluster tells of another partition");
+                   return fail(Errc::kIo, "the broker's response is for the wrong partition");
                  found = Offset(told.topics.front().partitions.front().offset);
                  return told.topics.front().partitions.front().error_code;
                }));

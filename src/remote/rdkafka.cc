@@ -21,11 +21,10 @@ Result<Rdkafka> load() {
   void* const library = ::dlopen(kLibrary, RTLD_NOW | RTLD_LOCAL);
   if (library == nullptr) {
     const char* const why = ::dlerror();  // NOLINT(concurrency-mt-unsafe): glibc's is per thread
-    return fail(
-        Errc::kUnsupported,
-        fmt::format("clusters are reached through librdkafka, which does not load (Debian's "
-                    "package is librdkafka1): {}",
-                    why == nullptr ? kLibrary : why));
+    return fail(Errc::kUnsupported,
+                fmt::format("cannot load librdkafka, which is needed to connect to a cluster (on "
+                            "Debian, install librdkafka1): {}",
+                            why == nullptr ? kLibrary : why));
   }
   Rdkafka out;
   const char* missing = nullptr;

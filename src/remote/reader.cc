@@ -105,7 +105,7 @@ Result<std::unique_ptr<Reader>> Reader::open(Options options) {
   TRY_ASSIGN(auto client, Client::open(Client::Role::kConsumer, std::move(options.client)));
   std::unique_ptr<Reader> out(new Reader(std::move(client)));
   out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot make an event descriptor"));
+  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
   out->queue_ = out->rd_.queue_new(out->client_->handle());
   const std::uint64_t one = 1;
   out->rd_.queue_io_event_enable(out->queue_, out->wake_fd_, &one, sizeof one);

@@ -87,7 +87,8 @@ bool is_disconnect(std::string_view reason) {
   const auto has = [&](std::string_view text) {
     return reason.find(text) != std::string_view::npos;
   };
-  return has("Disconnected") || has("has gone") || has("reset by peer") || has("Broken pipe");
+  return has("Disconnected") || has("closed the connection") || has("reset by peer") ||
+         has("Broken pipe");
 }
 
 bool is_of_security(std::string_view name) {

@@ -44,7 +44,7 @@ Result<void> Transactions::until_done(const char* what, const Call& call) {
 
 Result<void> Transactions::init() {
   TRY(producer_.client().reach());  // from here on a lost connection is retried
-  return until_done("cannot begin with transactions", [&](int timeout_ms) {
+  return until_done("cannot initialize transactions", [&](int timeout_ms) {
     return producer_.client().rd().init_transactions(producer_.client().handle(), timeout_ms);
   });
 }
@@ -61,7 +61,7 @@ Result<void> Transactions::add_offsets(GroupReader& reader,
   const std::unique_ptr<rd_kafka_consumer_group_metadata_t,
                         decltype(rd.consumer_group_metadata_destroy)>
       who(rd.consumer_group_metadata(reader.client().handle()), rd.consumer_group_metadata_destroy);
-  if (!who) return fail(Errc::kIo, "librdkafka does not know the group any more");
+  if (!who) return fail(Errc::kIo, "cannot get the consumer group metadata from librdkafka");
   const Partitions list = make_list(rd, offsets);
   return until_done("cannot commit the group's offsets", [&](int timeout_ms) {
     return rd.send_offsets_to_transaction(producer_.client().handle(), list.get(), who.get(),
@@ -75,7 +75,7 @@ Result<void> Transactions::commit() {
   });
   if (done || done.error().code != Errc::kCancelled) return done;
   return fail(Errc::kCancelled,
-              "the cluster has not said whether it committed: all is stored, or nothing");
+              "the cluster did not confirm the commit: either all records are stored or none");
 }
 
 Result<void> Transactions::abort() {

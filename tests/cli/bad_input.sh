@@ -157,13 +157,13 @@ printf '{"value":"a"}\n{"value":"b","partition":1}\n' >in
 run spool produce one -J in
 expect_status 5
 expect_err "spool: 'in' line 2: topic 'one' has no partition 1; it has 1 ('spool topics alter one -p N' \
-makes more, as --partitions N does for a new topic; --partitioner places records anew)\n"
+adds partitions, as --partitions N does for a new topic; --partitioner places records anew)\n"
 run spool topics alter one -p 2
 run spool produce one -J in
 expect_status 0
 run spool consume one -g g -J --exec cat --to new
 expect_status 5
-expect_err_has "topic 'new' has no partition 1; it has 1 ('spool topics alter new -p N' makes more)"
+expect_err_has "topic 'new' has no partition 1; it has 1 ('spool topics alter new -p N' adds partitions)"
 
 # A partition that a new topic would not have makes no topic.
 run spool produce never-made -p 3 --value x

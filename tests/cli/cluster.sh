@@ -109,7 +109,7 @@ expect_status 1
 run on consume ten -g commands --exec 'read -r x; [ "$x" != 5 ] && echo "$x"'
 expect_status 1
 expect_out '0\n1\n2\n3\n4\n'
-expect_err_has 'offset 5 on is not committed'
+expect_err_has 'is not committed from offset 5'
 on consume many -g shared >one &
 on consume many -g shared >two
 wait $!

@@ -50,7 +50,7 @@ spool topics verify -q -d copy >out || fail 'verify finds something in the copy'
 # Of an open transaction nothing: it may still be aborted.
 clone hanging --to-dir copy
 expect_status 0
-expect_err_has 'hanging-0: a transaction is open from offset'
+expect_err_has 'hanging-0: a transaction is open at offset'
 spool consume -q -d data hanging -J >want
 spool consume -d copy hanging -J >got
 cmp want got || fail 'hanging reads differently'
@@ -171,7 +171,7 @@ run spool replay -b 127.0.0.1:1 t --verbatim --to-dir none
 expect_status 7
 run spool replay -b "$b" t --verbatim --to-dir none -X security.protocol=ssl
 expect_status 7
-expect_err_has 'has gone'
+expect_err_has 'closed the connection'
 [ ! -e none ] || fail 'an error made a directory'
 # A server that goes and comes back.
 seq 6 400000 | spool produce -b "$b" t

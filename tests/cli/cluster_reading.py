@@ -152,7 +152,7 @@ def test_an_open_transaction(root):
         readers = [start(brokers, "consume", "t", "-f", *how, *more)
                    for how in (["-g", "g"], ["-o", "4"])]
         said = [reader.stderr.readline() for reader in readers]
-        equal(said, 2 * [b"spool: t-0: a transaction is open from offset 3 on; nothing behind it is "
+        equal(said, 2 * [b"spool: t-0: a transaction is open at offset 3; later records are not "
                          b"shown until it ends\n"])
         equal(producer.end_new(True), 0)
         equal(Client(server).produce("t", batch([b"6"])), (0, 6))

@@ -127,7 +127,7 @@ seq 6 10 | spool produce -b "$b" trimmed
 spool topics trim -b "$b" trimmed -o 8 -y 2>trimming
 run spool replay -b "$b" trimmed --to-topic rest --resume rest --speed max
 expect_status 0
-expect_err 'spool: trimmed-0: offsets 5 to 7 are gone; reading starts at 8\n'
+expect_err 'spool: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8\n'
 run spool consume -b "$b" rest
 expect_out '1\n2\n3\n4\n5\n9\n10\n'
 
@@ -162,13 +162,13 @@ spool topics delete -b "$b" rest -y
 seq 9 | spool produce -b "$b" rest
 run spool replay -b "$b" rest --to-dir here --resume noted --speed max
 expect_status 4
-expect_err_has "another topic 'rest' than this one"
+expect_err_has "a different topic named 'rest'"
 
 # A compacted topic takes no record without a key.
 spool topics create -b "$b" keyed -c cleanup.policy=compact
 run spool replay -b "$b" new --to-topic keyed --speed max
 expect_status 5
-expect_err_has "new-0, offset 0: no key in it, and topic 'keyed' is compacted"
+expect_err_has "new-0, offset 0: the record has no key, but topic 'keyed' is compacted"
 
 # What is not there, and what makes no sense.
 run spool replay -b "$b" nosuch --to-dir none

@@ -117,7 +117,7 @@ def test_transaction(root):
     front = Holding()
     server = start(root, front)
     lines = b"".join(b"%d\n" % n for n in range(100))
-    unknown = b"spool: the cluster has not said whether it committed: all is stored, or nothing\n"
+    unknown = b"spool: the cluster did not confirm the commit: either all records are stored or none\n"
     for topic, late, said in (("late", 1, b""), ("never", 60 * SLOW, unknown)):
         front.hold(END_TXN, answers=True)
         process = begin("produce", topic, "--transaction", "-b", front.address)

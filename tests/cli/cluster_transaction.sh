@@ -10,7 +10,7 @@ unset SPOOL_DIR
 
 run spool produce t --transaction -- sh -c 'echo a; exit 1'
 expect_status 1
-expect_err "spool: 'sh' ended with status 1\nspool: none of 1 record is stored\n"
+expect_err "spool: 'sh' exited with status 1\nspool: none of 1 record is stored\n"
 run spool consume t
 expect_ok
 expect_out ''
@@ -55,7 +55,7 @@ run timeout 60 spool consume two -f -g two --batch 10 --to beside \
 	case $x in a*) until [ -e started ]; do sleep 0.02; done; touch failed; exit 1 ;; esac
 	touch started; until [ -e failed ]; do sleep 0.02; done; sleep 0.1; echo "$x"'
 expect_status 1
-expect_err 'spool: --exec: the command ended with status 1; two-0 from offset 0 on is not committed\n'
+expect_err 'spool: --exec: the command exited with status 1; two-0 is not committed from offset 0\n'
 expect_eq two,1,2 "$(spool groups export two)" committed
 run spool consume beside
 expect_out 'c\nd\n'
@@ -65,6 +65,6 @@ run timeout 20 spool produce t --transaction --timeout 3s -- sh -c 'echo a; exec
 expect_status 124
 run timeout 20 spool produce t --transaction --timeout 3s -- sh -c 'echo a; exec sleep 60 >&-'
 expect_status 124
-expect_err "spool: 'sh' does not end\nspool: none of 1 record is stored\n"
+expect_err "spool: 'sh' did not exit\nspool: none of 1 record is stored\n"
 run spool consume t
 expect_out 'b\nc\n'

@@ -61,7 +61,7 @@ eventually 30 told
 run sh -c "seq 1 20000 | awk '{ print \$1 \":\" \$1 \"----------------------------------------------\" }' |
 	spool produce bad -K: --batch-bytes 4096"
 expect_status 0
-expect_err_has 'bad-0: the last compaction came to nothing:' "$(basename "$first")"
+expect_err_has 'bad-0: the last compaction failed:' "$(basename "$first")"
 run spool topics verify bad
 expect_status 6
 grep -q 'spool.upkeep.*why the last compaction failed' out || fail 'verify does not say it'

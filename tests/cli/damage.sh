@@ -16,10 +16,10 @@ printf X | dd of="$log" bs=1 seek=$((3 * batch - 4)) conv=notrunc 2>/dev/null
 run spool consume t
 expect_status 6
 expect_out 'record 1\nrecord 2\n'
-expect_err_has 'spool: ' "$log" "byte $((2 * batch))" 'offsets 2 to 2' '--skip-damaged prints'
+expect_err_has 'spool: ' "$log" "byte $((2 * batch))" 'offsets 2 to 2' 'use --skip-damaged'
 run spool consume t -g careful
 expect_status 6
-expect_err_has '--skip-damaged prints'
+expect_err_has 'use --skip-damaged'
 run spool consume t --skip-damaged
 expect_status 6
 expect_out 'record 1\nrecord 2\nrecord 4\nrecord 5\n'

@@ -33,7 +33,7 @@ cmp before after || fail 'a dry run changed a file'
 
 run spool topics repair -y
 expect_status 0
-expect_err_has 'configs of topics are not known any more' spool.bad-spool.topics-1
+expect_err_has 'the topic configs were lost' spool.bad-spool.topics-1
 cmp damaged "$D/spool.bad-spool.topics-1" || fail 'the damaged file is not kept'
 run spool topics list
 expect_ok

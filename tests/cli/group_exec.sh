@@ -88,7 +88,7 @@ status=0
 # shellcheck disable=SC2094  # a fifo
 spool consume t -g acks -F '%t %p %o\n' --ack-fd 4 4<acks 2>err | sh reader 3>acks || status=$?
 expect_eq 2 "$(committed acks)" committed
-expect_err_has 'not acknowledged'
+expect_err_has 'not fully acknowledged'
 printf 't 0 17\n' >acks.txt
 run spool consume t -g ahead --ack-fd 4 4<acks.txt
 expect_status 5
@@ -116,7 +116,7 @@ expect_eq '' "$(spool groups export remade)" committed
 # A reader that says nothing is waited for as long as --timeout says.
 run timeout 20 spool consume t -g silent --ack-fd 8 --timeout 300ms
 expect_status 124
-expect_err 'spool: --ack-fd says nothing more, and 1 partition is not acknowledged to the end\n'
+expect_err 'spool: --ack-fd timed out, and 1 partition is not fully acknowledged\n'
 exec 8>&-
 
 # A signal ends a command, too, that does not end by itself soon.
@@ -125,7 +125,7 @@ eventually 30 lines shown 1
 kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143
-expect_err_has 'status 143; t-0 from offset 0 on is not committed'
+expect_err_has 'status 143; t-0 is not committed from offset 0'
 
 # How a command ends is known, whatever our caller does with its own children.
 run env --ignore-signal=CHLD spool consume t -g chld --exec cat

@@ -74,7 +74,7 @@ check() {
 	for spec in stored 1=stored; do
 		run spool consume two -o "$spec"
 		expect_status 2
-		expect_err_has '-o stored goes with -g or --offsets-file'
+		expect_err_has '-o stored requires -g or --offsets-file'
 	done
 }
 

@@ -32,7 +32,7 @@ says 2 'here it is -c K=V)' topics alter logins --add-config retention.ms=1
 says 2 'here it is --at TIME, or start, or end)' topics offsets logins --time -1
 says 2 "here it is 'spool consume \$(spool topics list --regex RE)'" consume --regex 'log.*'
 says 2 'here it is -K S' consume logins --formatter-property print.key=true
-says 2 "'print.key=true' is no property of librdkafka (here it is -K S)" consume logins --property print.key=true
+says 2 "'print.key=true' is not a librdkafka property (here it is -K S)" consume logins --property print.key=true
 says 2 'here it is -K S)' produce logins -b localhost:1 --property parse.key=true
 # kcat's and rpk's formats.
 says 2 "'%o %s\n' is no topic name (a format is -F FMT)" consume logins -f '%o %s\n'
@@ -59,7 +59,7 @@ says 2 'a POSIX expression knows no \d; write [0-9]' consume logins --grep '\d+'
 says 2 'a POSIX expression knows no \d' topics list --regex 'logins\d'
 says 2 '--format json is only the word: -J is JSON' consume logins --format json
 says 2 '--format json is only the word: -J is JSON' produce logins --format json
-says 0 'offset 1797429600 is behind the end, which is 1 (for a time write @1797429600)' \
+says 0 'offset 1797429600 is beyond the log end offset 1 (for a time write @1797429600)' \
 	consume logins --from 1797429600
 says 2 "'yesterday 14:00'" consume logins --from lunch
 

@@ -44,7 +44,7 @@ expect_err_has "'fifo'"
 if mknod null c 1 3 2>mknod.err && : >null; then
 	run spool consume t --offsets-file null
 	expect_status 1
-	expect_err_has "'null' is no regular file"
+	expect_err_has "'null' is not a regular file"
 	run spool replay t --to-topic u --resume null
 	expect_status 1
 	[ -c null ] || fail 'the device was replaced'

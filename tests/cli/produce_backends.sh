@@ -38,7 +38,7 @@ for where in "--dir=$D" "--bootstrap-server=$b"; do
 	spool consume "$where" large -F %v | cmp - long
 	run spool produce "$where" small long
 	expect_status 5
-	expect_err_has "1200000 bytes do not fit into the topic's max.message.bytes=1000"
+	expect_err_has "1200000 bytes exceed the topic's max.message.bytes=1000"
 
 	run spool produce "$where" unknown --config-topic no.such.config=1 --value v
 	expect_status 2

@@ -6,7 +6,7 @@
 # Nothing, and no trace of it.
 run spool produce t --transaction -- sh -c 'echo a; exit 1'
 expect_status 1
-expect_err "spool: 'sh' ended with status 1\nspool: none of 1 record is stored\n"
+expect_err "spool: 'sh' exited with status 1\nspool: none of 1 record is stored\n"
 run spool consume t
 expect_ok
 expect_out ''
@@ -94,11 +94,11 @@ expect_status 124
 expect_err 'spool: none of 1 record is stored\nspool: no input for 3000 ms\n'
 run timeout 20 spool produce t --transaction --timeout 3s -- sh -c 'echo a; exec sleep 60 >&-'
 expect_status 124
-expect_err "spool: 'sh' does not end\nspool: none of 1 record is stored\n"
+expect_err "spool: 'sh' did not exit\nspool: none of 1 record is stored\n"
 # Its failure is known, whatever our caller does with its own children.
 run env --ignore-signal=CHLD spool produce t --transaction -- sh -c 'echo a; exit 3'
 expect_status 1
-expect_err "spool: 'sh' ended with status 3\nspool: none of 1 record is stored\n"
+expect_err "spool: 'sh' exited with status 3\nspool: none of 1 record is stored\n"
 expect_eq 5 "$(records t)" records
 
 # Each partition has an end of the transaction, and a broker that gets the directory knows of it.

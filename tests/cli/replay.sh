@@ -183,7 +183,7 @@ printf 'a:1\nb:2\n' | spool produce mixed -K:
 echo 3 | spool produce mixed
 run spool replay mixed --to-topic keyed --speed max
 expect_status 5
-expect_err "spool: mixed-0, offset 2: no key in it, and topic 'keyed' is compacted: the newest record of each key stays\n"
+expect_err "spool: mixed-0, offset 2: the record has no key, but topic 'keyed' is compacted and requires one\n"
 run spool consume keyed
 expect_out '1\n2\n'
 
@@ -213,6 +213,6 @@ seq 6 10 | spool produce trimmed
 spool topics trim trimmed -o 8 -y 2>trimming
 run spool replay trimmed --to-topic rest --resume rest --speed max
 expect_status 0
-expect_err 'spool: trimmed-0: offsets 5 to 7 are gone; reading starts at 8\n'
+expect_err 'spool: trimmed-0: offsets 5 to 7 were deleted; reading starts at 8\n'
 run spool consume rest
 expect_out '1\n2\n3\n4\n5\n9\n10\n'

@@ -110,7 +110,7 @@ refuse() {
 	expect_out ''
 }
 refuse --to-dir part
-expect_err_has 'ends at offset 11' 'and the source at 10'
+expect_err_has 'ends at offset 11' 'but the source ends at 10'
 echo other | spool produce -d else part
 refuse --to-dir else
 expect_err_has 'ends at offset 1' 'needs an empty partition'
@@ -121,7 +121,7 @@ refuse --to-dir hole -o 6:
 expect_err_has 'ends at offset 4' 'not at 6'
 printf 'a0\nB0\na1\nb1\n' | spool produce -d twin part
 refuse --to-dir twin
-expect_err_has 'another one than in the source'
+expect_err_has 'its last batch differs from the source'
 run spool replay part --verbatim --to-dir hole -p 1
 expect_status 3
 

@@ -377,7 +377,7 @@ def test_describes_without_leader(cluster):
     equal((done.returncode, done.stderr), (0, ""))
     local = subprocess.run([serve.SPOOL, "-d", cluster.directory(1), "consume", "alone"],
                            capture_output=True, text=True, timeout=60 * SLOW)
-    equal((local.returncode, "has nothing of alone-0: read with -b" in local.stderr or
+    equal((local.returncode, "no replica of alone-0: use -b" in local.stderr or
            local.stderr), (0, True))
     rows = [json.loads(line) for line in done.stdout.splitlines()]
     equal([(r["topic"], r["leader"] is None, r["end_offset"] is None) for r in rows],
@@ -435,7 +435,7 @@ def test_reads_what_has_a_leader(cluster):
         equal([reader.stdout.readline() for _ in range(2)], [f"{away}\n", "more\n"])
         reader.terminate()
         equal((reader.communicate(timeout=60 * SLOW), reader.returncode),
-              (("", complaint + "; it is read when it has one\n"), -signal.SIGTERM))
+              (("", complaint + "; reading starts once one is elected\n"), -signal.SIGTERM))
     equal(cluster.requests("JoinGroup"), joined)  # the group was not shared out anew
     subprocess.run([*run, "groups", "delete", "apart"], check=True, timeout=60 * SLOW)
     cluster.all_in_sync()

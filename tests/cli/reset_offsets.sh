@@ -1,5 +1,5 @@
 #!/bin/sh
-# reset-offsets: a plan first, every mode, export, file, undo, and living members.
+# reset-offsets: a plan first, every mode, export, file, undo, and active members.
 . "$(dirname "$0")/common.sh"
 
 committed() {
@@ -141,7 +141,7 @@ expect_status 4
 expect_err_has "process $pid" 'nothing was changed'
 run spool reset-offsets -g g -t t --to-earliest
 expect_status 0
-expect_err_has 'living members'
+expect_err_has 'active members'
 # One that was stopped before, and goes on behind --force, commits nothing more.
 eventually 30 idle "$pid"
 freeze "$pid"
@@ -219,5 +219,5 @@ eventually 20 lines shown 27
 run spool reset-offsets -g kept -t again --to-earliest -y --force
 expect_status 4
 run spool reset-offsets -g kept --undo --format csv
-expect_err_has 'living members'
+expect_err_has 'active members'
 expect_eq 7 "$(sed -n 's/^kept,again,0,[0-9]*,\([0-9]*\),.*/\1/p' out)" 'what --undo offers'

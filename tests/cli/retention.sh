@@ -39,7 +39,7 @@ seq 11 400000 | spool produce lag --fsync never
 spool consume lag -g g -c 1 >out 2>err
 first=$(spool topics offsets lag --at start | cut -d ' ' -f 3)
 expect_eq $((first + 1)) "$(cat out)" 'the first record that is there'
-expect_err_has "lag-0: offsets 5 to $((first - 1)) are gone; reading starts at $first"
+expect_err_has "lag-0: offsets 5 to $((first - 1)) were deleted; reading starts at $first"
 
 # By age: what is older than an hour goes with the next append, also where no segment is full.
 run spool topics create aged -c retention.ms=3600000

@@ -275,7 +275,7 @@ def test_beside_a_member_of_the_network(root):
     alone = subprocess.run([SPOOL, "consume", "-d", log, "t", "-g", "g", "-p", "1"],
                            capture_output=True, check=False)
     equal((alone.returncode, alone.stdout), (4, b""))
-    assert b"with -p nobody can join them" in alone.stderr, alone.stderr
+    assert b"with -p cannot join them" in alone.stderr, alone.stderr
     writer.write(40, server)
     mine = [n for n in writer.all() if int(n) % 4 < 2]
     eventually("its own share", lambda: len(a.lines()) >= len(mine))
@@ -518,7 +518,7 @@ def test_force(root):
     done = subprocess.run([SPOOL, "reset-offsets", "-d", log, "-g", "g", "-t", "t", "--to-offset",
                            "1", "--force", "--execute"], capture_output=True, check=False)
     equal(done.returncode, 0)
-    assert b"begin anew at the new offsets" in done.stderr, done.stderr
+    assert b"will rejoin at the new offsets" in done.stderr, done.stderr
     eventually("them again", lambda: len(member.lines()) == 5)
     caught_up(log)
     equal(member.lines(), [b"0", b"1", b"2", b"1", b"2"])

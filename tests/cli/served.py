@@ -266,7 +266,7 @@ class LateEnd(Between):
 
 def test_a_signal_while_a_transaction_ends(root):
     unknown = (b"spool: the server at unix:DIR/spool.sock does not answer\n"
-               b"spool: the server has not said whether it committed: all is stored, or nothing\n")
+               b"spool: the broker did not confirm the commit: either all records are stored or none\n")
     for answered, said in ((True, b""), (False, unknown)):
         directory = os.path.join(root, f"log{answered}")
         server = Server(directory)
@@ -329,7 +329,7 @@ def test_another_node_keeps_the_group(root):
             time.sleep(0.01)
         if lasts:
             equal(reader.communicate(timeout=60 * SLOW),
-                  (b"", b"spool: another node of the cluster keeps group 'g': read with -b\n"))
+                  (b"", b"spool: another node is the coordinator of group 'g': consume with -b\n"))
             equal(reader.returncode, 4)
         else:
             between.is_on = False

@@ -99,7 +99,7 @@ expect_out '0 600000\n'
 run spool consume t -o 0
 expect_status 0
 expect_out 'next\n'
-expect_err_has 't-0: offsets 0 to 599999 are gone'
+expect_err_has 't-0: offsets 0 to 599999 were deleted'
 run spool topics create c -c cleanup.policy=compact
 run spool topics trim c -o end -y
 expect_status 4

@@ -82,7 +82,7 @@ def main():
             rotten = log.read()
         status, shown, asked = on_terminal(b"y\n", "topics", "repair", "t")
         expect("repair", (0, False), (status, asked))
-        expect("repair says it", True, "with --yes it is done" in shown and path in shown)
+        expect("repair says it", True, "add --yes to apply" in shown and path in shown)
         with open(path, "rb") as log:
             expect("without -y", rotten, log.read())
         status, shown, asked = on_terminal(b"", "topics", "repair", "t", "-y")

@@ -35,7 +35,7 @@ ALLOWED = re.compile("|".join((
     r"up to \d+, so it cannot be set to \d+; see .*",
     r"topic '[^']*' has no partition \d+; it has \d+",
     r"[^ ]*-\d+: offset \d+ is out of range: the log spans offsets \d+ to \d+",
-    r"[^ ]*-\d+: offsets \d+ to \d+ are gone; reading starts at \d+",
+    r"[^ ]*-\d+: offsets \d+ to \d+ were deleted; reading starts at \d+",
     r"[^ ]*-\d+: \d+ records were deleted before they were read",
     r"\d+ of \d+ records are stored",
 )))

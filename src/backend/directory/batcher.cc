@@ -86,7 +86,7 @@ class Batcher::Topic {
 Batcher::Batcher(AppenderCache& appenders, Options options)
     : appenders_(appenders), options_(std::move(options)) {
   wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (wake_fd_ < 0) error_ = system_error(errno, "cannot make an event descriptor");
+  if (wake_fd_ < 0) error_ = system_error(errno, "cannot create an eventfd");
   append_thread_ = std::thread([this] { append_loop(); });
   sync_thread_ = std::thread([this] { sync_loop(); });
 }
@@ -697,7 +697,7 @@ Result<void> Batcher::finish() {
   work_.notify_one();
   stored_.notify_one();
   if (!wait_for_room(guard, [&] { return sync_done_; }))
-    return fail(Errc::kTimeout, "the disk does not answer");
+    return fail(Errc::kTimeout, "the disk is not responding");
   guard.unlock();
   append_thread_.join();
   sync_thread_.join();

@@ -94,7 +94,8 @@ void DirectoryAdmin::load_ids_and_replicas(std::vector<TopicInfo>& topics) {
 Result<void> DirectoryAdmin::create_topic(const std::string& name, std::int32_t partitions,
                                           std::int32_t replicas, TopicConfig config,
                                           bool validate_only) {
-  if (replicas != 1 && replicas != -1) return fail(Errc::kUsage, "a directory keeps one copy");
+  if (replicas != 1 && replicas != -1)
+    return fail(Errc::kUsage, "a directory holds only one replica");
   if (validate_only) return store_.may_create(name);
   // A topic that is created locally keeps its records by default.
   if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));

@@ -38,7 +38,7 @@ Result<void> check_group_change(ErrorCode code, const std::string& group) {
   if (code == ErrorCode::kUnknownMemberId || code == ErrorCode::kNonEmptyGroup ||
       code == ErrorCode::kGroupSubscribedToTopic)
     return fail(Errc::kConflict,
-                fmt::format("group '{}' has just got members: nothing was changed", group));
+                fmt::format("a member just joined group '{}': nothing was changed", group));
   return fail(kafka::error_of(code, fmt::format("group '{}'", group)));
 }
 
@@ -79,7 +79,7 @@ Result<std::vector<client::ToldGroup>> DirectoryAdmin::broker_groups(const std::
   denied_ = asked.error().sys_errno == EACCES;
   if (!denied_) return fail(asked.error());
   store_.env().notice(asked.error().message() +
-                      ": members that came over the network are not shown");
+                      ": members connected through the broker are not shown");
   return out;
 }
 
@@ -145,7 +145,7 @@ Result<void> DirectoryAdmin::report_pending_offsets(std::vector<std::string> nam
       where += fmt::format("{}{}-{}", where.empty() ? "" : ", ", at.topic, at.partition.value());
     if (!where.empty())
       store_.env().notice(
-          fmt::format("group '{}': a transaction that is open commits offsets of {}", name, where));
+          fmt::format("group '{}': an open transaction has pending offsets for {}", name, where));
   }
   return {};
 }
@@ -230,9 +230,9 @@ Result<void> DirectoryAdmin::alter_offsets(const std::string& name, const Offset
   TRY(verify_offsets(name, *stored, update.changes));
   if (fenced && fenced->active())
     env.notice(fmt::format("group '{}': {} {}", name, fenced->member_names(),
-                           served ? "begin anew at the new offsets"
-                                  : "can commit nothing more; a stopped one keeps its partitions "
-                                    "until it goes on or dies"));
+                           served ? "will rejoin at the new offsets"
+                                  : "can no longer commit; a suspended member keeps its partitions "
+                                    "until it resumes or exits"));
   return {};
 }
 
@@ -243,10 +243,9 @@ Result<bool> DirectoryAdmin::force_on_broker(const std::string& name,
   TRY_ASSIGN(const auto here, live_members(store_.env(), name, {}));
   for (const LiveMember& m : here)
     if (m.record.is_static)
-      return fail(Errc::kConflict,
-                  fmt::format("group '{}': process {} reads with -p, which the server cannot take "
-                              "out; end it first",
-                              name, m.record.pid));
+      return fail(Errc::kConflict, fmt::format("group '{}': the broker cannot remove process {}, "
+                                               "which consumes with -p; stop it first",
+                                               name, m.record.pid));
   for (int attempt = 1;; ++attempt) {
     TRY_ASSIGN(const bool removed, ask([&](client::Connection& server) -> Result<void> {
                  TRY_ASSIGN(const ErrorCode code, client::remove_members(server, name));

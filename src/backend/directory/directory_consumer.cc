@@ -157,10 +157,9 @@ void DirectoryConsumer::warn_of_missing_replicas(const TopicInfo& topic,
   const auto missing = std::ranges::find_if(
       partitions, [&](PartitionId p) { return !env.fs.stat(store_.place(topic, p).dir); });
   if (missing != partitions.end())
-    options.notice(
-        fmt::format("'{}' is of one node of a cluster and has nothing of {}-{}: read with -b what "
-                    "the others have",
-                    env.root, topic.name, missing->value()));
+    options.notice(fmt::format(
+        "'{}' belongs to a cluster node with no replica of {}-{}: use -b to read from the cluster",
+        env.root, topic.name, missing->value()));
 }
 
 /// The previous owner of a partition may have died in a transaction that commits its offset.
@@ -184,8 +183,8 @@ Result<void> DirectoryConsumer::await_transactions(const std::vector<TopicPartit
     if (steady_ms() - since > kUnstableOffsetsMaxMs || signal_overdue())
       return fail(
           Errc::kConflict,
-          fmt::format("group '{}': a transaction that commits an offset of {}-{} does not "
-                      "end; 'spool topics describe {}' shows it",
+          fmt::format("group '{}': an open transaction still has a pending offset for {}-{}; see "
+                      "'spool topics describe {}'",
                       *options.group, unstable->topic, unstable->partition.value(), kOffsetsTopic));
     (void)::poll(nullptr, 0, kUnstableOffsetsPollMs);
   }

@@ -30,7 +30,7 @@ DirectoryReads::DirectoryReads(DirectoryBackend& backend, const ConsumerOptions&
       watcher_(options.follow && !backend.store()->shared_host_fs()) {
   root_watched_ = watcher_.add(env_.root, kRootToken);
   if (options.follow && watcher_.fd() < 0 && backend.verbose())
-    options.notice(fmt::format("looking for new records every {} ms: {}", kUnwatchedPollMs,
+    options.notice(fmt::format("polling for new records every {} ms: {}", kUnwatchedPollMs,
                                watcher_.problem()));
 }
 
@@ -150,11 +150,9 @@ Result<Fetcher::Batch> DirectoryFetcher::next(Offset end) {
     if (stream_->ended_unrecovered()) {
       reported_end_ = true;  // by the stream
     } else if (end != kNoLimit && position() < end) {
-      return fail(
-          Errc::kCorrupt,
-          fmt::format(
-              "'{}' is damaged: offsets {} to {} were there when reading began, and are gone",
-              place_.dir, position().value(), end.value() - 1));
+      return fail(Errc::kCorrupt,
+                  fmt::format("'{}' is damaged: offsets {} to {} disappeared while reading",
+                              place_.dir, position().value(), end.value() - 1));
     }
     break;
   }

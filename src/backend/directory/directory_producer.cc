@@ -66,7 +66,7 @@ class DirectoryProducer final : public Producer {
   }
   std::string_view doubt() const override {
     if (!transaction_ || !transaction_->in_doubt()) return {};
-    return "the server has not said whether it committed: all is stored, or nothing";
+    return "the broker did not confirm the commit: either all records are stored or none";
   }
 
   Result<void> commit_transaction(const TransactionOffsets* offsets) override {

@@ -139,8 +139,8 @@ Result<void> GroupSeat::refuse_among_members() {
   }
   if (count == 0) return {};
   return fail(Errc::kConflict,
-              fmt::format("group '{}' has {} member{} at the server that has '{}': with -p nobody "
-                          "can join them; take another group",
+              fmt::format("group '{}' has {} member{} on the broker serving '{}', and a consumer "
+                          "with -p cannot join them; use another group",
                           group_, count, count == 1 ? "" : "s", store_.root()));
 }
 
@@ -324,7 +324,7 @@ int GroupSeat::due_in_ms() const {
 
 tl::unexpected<Error> GroupSeat::not_now() {
   look_now_ = true;
-  return fail(Errc::kRebalancing, fmt::format("group '{}' is changing hands", group_));
+  return fail(Errc::kRebalancing, fmt::format("group '{}' is rebalancing", group_));
 }
 
 Result<void> GroupSeat::commit(const std::vector<OffsetChange>& changes,
@@ -430,8 +430,8 @@ Result<void> GroupSeat::refused(const Names& names, ErrorCode error, const Topic
     case ErrorCode::kGroupIdNotFound:
       if (is_static_)
         return fail(Errc::kConflict,
-                    fmt::format("group '{}' got members that share its partitions: what is read "
-                                "with -p can be committed no more; take another group",
+                    fmt::format("subscribing members joined group '{}', so a consumer with -p can "
+                                "no longer commit; use another group",
                                 group_));
       // Of a member the next heartbeat tells the same.
       if (names.phase == Phase::kBetween) lose();

@@ -33,9 +33,10 @@ Result<std::unique_ptr<ClusterBook>> ClusterBook::open(Fs& fs, const std::string
   book->loaded_ = progress.has_value();
   if (progress) book->progress_ = std::move(*progress);
   if (book->loaded_ && book->transactional_id().empty())
-    return fail(Errc::kConflict, fmt::format("'{}' is of a replay into a directory, not a cluster: "
-                                             "give another file",
-                                             path));
+    return fail(
+        Errc::kConflict,
+        fmt::format("'{}' belongs to a replay into a directory, not a cluster: use another file",
+                    path));
   if (!book->loaded_) book->progress_.transactional_id = "spool-replay-" + Uuid::random().text();
   return book;
 }

@@ -162,8 +162,8 @@ Result<std::optional<ReplayProgress::End>> ClusterTarget::open_record() {
   if (!open_) return std::optional<ReplayProgress::End>();
   if (acknowledged_) return acknowledged_;
   return fail(Errc::kUnreachable,
-              "the cluster has not said where it stored the last records: their transaction is "
-              "aborted, and the next run brings them");
+              "the cluster did not report the offsets of the last records, so their transaction "
+              "was aborted; run again to copy them");
 }
 
 /// Whether a record is there for those who read committed ones.
@@ -190,10 +190,9 @@ Result<bool> ClusterTarget::was_committed(const ReplayProgress::End& record) {
         if (starts.at(at) > record.offset)
           return fail(
               Errc::kConflict,
-              fmt::format("offset {} of {} is gone, by which a resumed replay knows where it "
-                          "was: remove the file to begin anew",
-                          record.offset.value(),
-                          at.topic + "-" + std::to_string(at.partition.value())));
+              fmt::format(
+                  "cannot resume: offset {} of {} was deleted; remove the file to start over",
+                  record.offset.value(), at.topic + "-" + std::to_string(at.partition.value())));
         // A server that has just begun may say so of what it does not know to be stable yet.
         reader->stop(at);
         std::this_thread::sleep_for(kReplayRetryPause);

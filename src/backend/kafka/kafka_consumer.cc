@@ -86,8 +86,8 @@ class KafkaConsumer final : public Consumer {
     group_.reset();
     if (!rejected_) return {};
     return fail(Errc::kConflict,
-                "the members of the group have changed: what was printed last is not committed, "
-                "and comes again");
+                "the group rebalanced: the last records printed are not committed and will be "
+                "delivered again");
   }
 
  private:
@@ -160,7 +160,7 @@ Result<void> KafkaConsumer::load_config(TopicInfo& topic) {
   if (!overrides && overrides.error().code != Errc::kDenied) return fail(overrides.error());
   topic.config_known = overrides.has_value();
   if (!overrides && options.stored)
-    options.notice(overrides.error().message() + ": the copy has the defaults");
+    options.notice(overrides.error().message() + ": the copy uses the default configs");
   for (const auto& [name, value] : overrides.value_or(remote::Properties()))
     if (const auto set = topic.config.set(name, value); !set && options.stored)
       options.notice(fmt::format("{}={} is not copied: {}", name, value, set.error().message()));

@@ -288,8 +288,7 @@ Result<void> KafkaFetcher::check_short_log() {
   if (short_since_ms_ < 0) short_since_ms_ = steady_ms();
   if (steady_ms() - short_since_ms_ < kShortLogMs) return {};
   return fail(Errc::kOutOfRange,
-              fmt::format("{}: offset {} is gone, which was there when reading began", name(),
-                          fetched_.value()));
+              fmt::format("{}: offset {} disappeared while reading", name(), fetched_.value()));
 }
 
 /// The broker does not have the offset: retention removed it, or a new leader is catching up.

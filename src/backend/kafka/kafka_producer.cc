@@ -289,7 +289,7 @@ Result<void> KafkaProducer::finish() {
     if (auto done = native->finish(give_up); status_) status_ = done;
   if (auto done = rdkafka_->finish(give_up); status_) status_ = done;
   if (status_) return {};
-  doubt_ = "the others may be stored, or not";
+  doubt_ = "the others may or may not be stored";
   if (status_.error().code == Errc::kCancelled && timeout_ms && pending_signal() == 0)
     status_ = fail(Errc::kTimeout,
                    fmt::format("the cluster acknowledged nothing for {} ms", *timeout_ms));
