@@ -113,7 +113,9 @@ int run_replay(const Args& args) {
   if (!from) return usage_error("replay", from.error());
   auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
-  if (!options->verbatim) options->read.read_committed = from->read_committed;
+  // A clone of a cluster ends before an open transaction, which may still be aborted.
+  options->read.read_committed =
+      options->verbatim ? from->cluster.has_value() : from->read_committed;
   const auto printer = Printer::make(options->read);
   if (!printer) return usage_error("replay", printer.error());
   const auto result = open_and_replay(args, *from, *options, *printer);

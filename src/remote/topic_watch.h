@@ -24,6 +24,12 @@ class TopicWatch {
   /// Unless it is `enabled`, no topic is ever found deleted.
   TopicWatch(const Client::Options& options, bool enabled);
 
+  /// Whether a broker answered the last request.
+  [[nodiscard]] bool connected() {
+    const std::lock_guard guard(mutex_);
+    return server_ != nullptr;
+  }
+
   /// Watches the topic that has this name now, or had it when it was found to have `id`. Its id,
   /// where the cluster tells.
   std::optional<Uuid> add(const std::string& topic, std::optional<Uuid> id = std::nullopt);

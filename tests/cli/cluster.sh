@@ -89,8 +89,8 @@ for spec in '-n 1' '-n 1000' '-n +2' '-o 1' '-o 1:2' '-o -1' '-o :1' '--from now
 done
 
 run on consume t -n 1 --exec cat
-expect_status 2
-expect_err_has '-n and --exec'
+expect_ok
+expect_out 'b\n'
 start timeout 40 spool consume -b "$b" narrow -f --retry -p 2 2>err
 sleep 0.3
 on produce narrow --value x

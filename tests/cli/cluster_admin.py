@@ -94,6 +94,16 @@ def test_lag_needs_no_right_to_read(root):
     equal(proxy.fault.seen, {})
 
 
+def test_reading_without_a_group_needs_no_coordinator(root):
+    proxy, _ = serve(root)
+    spool(root, "produce", "t", input=lines(3))
+    find_coordinator = 10
+    proxy.fault = faults.First(faults.Request.forward, {find_coordinator})
+    for how in ["--exec", "cat"], ["--offsets-file", f"{root}/offsets"]:
+        equal(run(proxy.address, "consume", "t", *how), (0, lines(3), b""))
+    equal(proxy.fault.seen, {})
+
+
 def test_a_consumer_protocol_group_is_active(root):
     proxy, _ = serve(root)
     spool(root, "produce", "t", input=lines(1))

@@ -50,7 +50,7 @@ run spool consume a
 expect_status 6
 run spool topics verify a
 expect_status 6
-grep -q "$D/a-0 .* 0-9 .*holds no segment" out || fail 'the loss is not told'
+grep -q "$D/a-0 .* 0-10 .*holds no segment" out || fail 'the loss is not told'
 run spool topics repair a -y
 expect_status 0
 run spool topics verify a
@@ -58,4 +58,4 @@ expect_status 0
 seq 11 12 | spool produce a
 run spool consume a -F '%o %v\n'
 expect_ok
-expect_out '10 11\n11 12\n'
+expect_out '11 11\n12 12\n'

@@ -47,7 +47,7 @@ follow() {
 late_nth() {
 	spool consume few more -f -n +5 -c 3 --timeout 60s >shown &
 	follower=$!
-	eventually 30 grep -q 'ready 5' shown
+	eventually 30 grep -qs 'ready 5' shown
 	seq 4 6 | spool produce few
 	wait $follower
 	cat shown

@@ -179,7 +179,9 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
   const auto id = reads_.watch.add(topic.name, topic.id);
   const std::string risk =
       "cannot detect that a topic is deleted and created again, which may skip records";
-  if (!id && (options.follow || options.resumable) && backend_.native_or_warn(risk))
+  // A cluster without ids still shows a deletion while this command runs, but not between runs.
+  if (!id && (options.follow || options.resumable) && backend_.native_or_warn(risk) &&
+      (!reads_.watch.connected() || (options.resumable && !group_)))
     options.notice(fmt::format("{}: the cluster returned no id for topic '{}'", risk, topic.name));
   return id;
 }
