@@ -54,7 +54,7 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
     TRY_ASSIGN(out.from, parse_bound(*from, now));
   }
   if (const auto until = args.value("until")) {
-    if (out.until) return fail(Errc::kUsage, "-o gives an end already; --until gives another one");
+    if (out.until) return fail(Errc::kUsage, "-o and --until both set an end; use only one");
     TRY_ASSIGN(out.until, parse_bound(*until, now));
   }
   if (const auto list = args.value("partition")) {
@@ -122,7 +122,8 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   for (const std::string& topic : out.topics) {
     const auto legal = check_topic_name(topic);
     if (!legal && topic.find('%') != std::string::npos)
-      return fail(Errc::kUsage, fmt::format("'{}' is no topic name (a format is -F FMT)", topic));
+      return fail(Errc::kUsage,
+                  fmt::format("'{}' is not a topic name (for a format, use -F FMT)", topic));
     TRY(legal);
   }
   TRY(exclusive(args, {"follow", "exit"}));
@@ -130,7 +131,7 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   out.retry = args.has("retry");
   for (const std::string_view name : {"retry", "pid"})
     if (args.has(name) && !out.follow)
-      return fail(Errc::kUsage, fmt::format("--{} goes with -f", name));
+      return fail(Errc::kUsage, fmt::format("--{} requires -f", name));
   if (const auto p = args.value("pid")) {
     TRY_ASSIGN(const std::int64_t pid,
                read_number("pid", *p, 1, std::numeric_limits<std::int32_t>::max()));

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "cli/context.h"
 
 namespace spool {
 
@@ -48,6 +49,8 @@ Result<void> ExecTopic::send(const ParsedRecord& parsed, TimestampMs now, Framer
   if (record.timestamp == kNoTimestamp) record.timestamp = now;
   const auto partition = topic_->assign(record, parsed.partition, {});
   if (!partition) return framer.bad(partition.error().code, partition.error().context);
+  if (const auto* json = framer.json(); json != nullptr && !json->warning().empty())
+    say("warning: " + framer.place() + ": " + json->warning());
   if (topic_->send(*partition, record)) return {};
   TRY(producer_->finish());
   return fail(Errc::kCancelled, "cancelled");

@@ -78,7 +78,7 @@ Result<> read_escape(std::string_view text, std::size_t& at, std::string& out) {
   }
   return fail(
       Errc::kUsage,
-      fmt::format("{}: unknown escape {} at position {}; known are \\n \\r \\t \\0 \\\\ \\xNN",
+      fmt::format("{}: unknown escape {} at position {}; expected \\n \\r \\t \\0 \\\\ \\xNN",
                   in_quotes(text), in_quotes(text.substr(start, kind == 'x' ? 4 : 2)), start + 1));
 }
 

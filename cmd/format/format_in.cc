@@ -155,7 +155,7 @@ Result<std::vector<InputParser::Op>> InputParser::compile_ops(std::string_view f
   }
   TRY(set_extents(ops, in_header));
   if (!reads_anything(ops))
-    return fail(Errc::kUsage, in_header ? "format: what is within %h{...} reads nothing"
+    return fail(Errc::kUsage, in_header ? "format: the format inside %h{...} reads nothing"
                                         : "format reads nothing from the input");
   return ops;
 }
@@ -174,7 +174,7 @@ Result<InputParser::Op> InputParser::compile_verb(FormatToken token, bool in_hea
       break;
   }
   if (in_header)
-    return format_error(token, fmt::format("unknown verb {} in %h{{...}} (known are %k %v %K %V)",
+    return format_error(token, fmt::format("unknown verb {} in %h{{...}} (expected %k %v %K %V)",
                                            in_quotes(std::string{'%', token.verb})));
   switch (token.verb) {
     case 't':
@@ -222,7 +222,7 @@ Result<InputParser::Op> InputParser::compile_number(FormatToken token, Target ta
       const std::string_view hint =
           target == Target::kTimestamp ? "; timestamps are read as milliseconds only" : "";
       return format_error(
-          token, fmt::format("unknown modifier {} of %{} (known are {}{}{})", in_quotes(token.text),
+          token, fmt::format("unknown modifier {} of %{} (expected {}{}{})", in_quotes(token.text),
                              token.verb, kNumberFormats, is_length ? ", N" : "", hint));
     }
     if (number) op.number = *number;
@@ -240,8 +240,8 @@ Result<InputParser::Op> InputParser::compile_text(FormatToken token, Target targ
   if (token.has_modifier) {
     const std::optional<std::int64_t> n = constant(token.text);
     if (token.text == "json" || token.text == "re")
-      return format_error(token, fmt::format("{{{}}} of rpk is not done here (known are {}); "
-                                             "produce -J reads records as JSON; it stands",
+      return format_error(token, fmt::format("{{{}}} of rpk is not supported (expected {}); "
+                                             "produce -J reads records as JSON,",
                                              token.text, kReadModifiers));
     if (token.text == "hex")
       op.encoding = Encoding::kHex;
@@ -252,7 +252,7 @@ Result<InputParser::Op> InputParser::compile_text(FormatToken token, Target targ
     else if (n)
       op.fixed = *n;
     if ((op.encoding == Encoding::kPlain && !n) || !token.argument.empty())
-      return format_error(token, fmt::format("unknown modifier {} of %{} (known are {})",
+      return format_error(token, fmt::format("unknown modifier {} of %{} (expected {})",
                                              in_quotes(token.text), token.verb, kReadModifiers));
   }
   op.token = std::move(token);
@@ -318,8 +318,8 @@ Result<> InputParser::set_extents(std::vector<Op>& ops, bool in_header) {
     const bool delimited = !last && ops[i + 1].kind == Kind::kLiteral;
     if ((op.extent == Extent::kDelimited && !delimited) ||
         (op.extent == Extent::kToEnd && in_header))
-      return format_error(op.token, fmt::format("%{} needs a length before it or a literal behind "
-                                                "it; it stands",
+      return format_error(op.token, fmt::format("%{} needs a length before it or a literal after "
+                                                "it,",
                                                 op.verb));
   }
   return {};
@@ -574,7 +574,7 @@ Result<bool> InputParser::find_delimiter(const Op& op, const std::string& delimi
   const std::size_t start = in.at;
   const std::string_view record_end = last ? std::string_view() : final_delimiter();
   const auto missing = [&] {
-    return misfit(start, fmt::format("no {} behind the {} that begins", in_quotes(delimiter),
+    return misfit(start, fmt::format("no {} after the {} that begins", in_quotes(delimiter),
                                      name_of(op.verb)));
   };
   // In pieces, so that a line without the delimiter does not cost a look at all lines behind it.

@@ -85,7 +85,7 @@ char take_conversion(std::string_view format, std::size_t& at) {
 }
 
 std::string unknown_modifier(const FormatToken& token, std::string_view known) {
-  return fmt::format("unknown modifier {} of %{} (known are {})", in_quotes(token.text), token.verb,
+  return fmt::format("unknown modifier {} of %{} (expected {})", in_quotes(token.text), token.verb,
                      known);
 }
 
@@ -181,7 +181,7 @@ Result<> OutputFormat::compile_header_verb(const FormatToken& token, std::vector
     case 'V':
       return compile_number(token, Kind::kValueBytes, out);
     default:
-      return format_error(token, fmt::format("unknown verb {} in %h{{...}} (known are %k %v %K %V)",
+      return format_error(token, fmt::format("unknown verb {} in %h{{...}} (expected %k %v %K %V)",
                                              in_quotes(std::string{'%', token.verb})));
   }
 }
@@ -204,8 +204,8 @@ Result<> OutputFormat::compile_text(const FormatToken& token, Kind kind, std::ve
   }
   if (unpack) {
     if (const std::optional<char> bad = unknown_unpack_letter(token.argument))
-      return format_error(token, fmt::format("{} in unpack: known are < > b B h H i I q Q c . s $ "
-                                             "x, and nothing behind s or $",
+      return format_error(token, fmt::format("{} in unpack: expected < > b B h H i I q Q c . s $ "
+                                             "x, and nothing after s or $",
                                              in_quotes(std::string(1, *bad))));
     op.text = token.argument;
   } else if (!token.argument.empty()) {
@@ -231,7 +231,7 @@ Result<> OutputFormat::compile_number(const FormatToken& token, Kind kind, std::
 Result<> OutputFormat::compile_timestamp(const FormatToken& token, std::vector<Op>& out) {
   if (token.text == "strftime") return compile_strftime(token, out);
   if (token.text == "go")
-    return format_error(token, "{go[...]} is not done here, use {iso} or {strftime[...]} instead,");
+    return format_error(token, "{go[...]} is not supported; use {iso} or {strftime[...]} instead,");
   if (token.text == "iso" && token.argument.empty()) {
     out.emplace_back().kind = Kind::kTimestampIso;
     return {};
@@ -284,7 +284,7 @@ Result<> OutputFormat::compile_strftime(const FormatToken& token, std::vector<Op
 
 Result<> OutputFormat::compile_attribute(const FormatToken& token, std::vector<Op>& out) {
   static constexpr std::string_view kKnown =
-      "compression, timestamp-type, transactional-bit, control-bit, each with ;FORMAT behind it "
+      "compression, timestamp-type, transactional-bit, control-bit, each with ;FORMAT after it "
       "for a number";
   const std::string_view text = token.text;
   const std::size_t semicolon = text.find(';');
@@ -299,7 +299,7 @@ Result<> OutputFormat::compile_attribute(const FormatToken& token, std::vector<O
   else if (name == "control-bit")
     op.kind = Kind::kControlBit;
   else if (!token.has_modifier)
-    return format_error(token, fmt::format("%a needs a modifier (known are {})", kKnown));
+    return format_error(token, fmt::format("%a needs a modifier (expected {})", kKnown));
   else
     return format_error(token, unknown_modifier(token, kKnown));
   if (semicolon != std::string_view::npos) {

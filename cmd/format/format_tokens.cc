@@ -33,7 +33,7 @@ char counterpart(char opener) {
 }
 
 tl::unexpected<Error> unclosed(std::string_view format, std::size_t position, char verb) {
-  return fail(Errc::kUsage, fmt::format("format {}: the brace behind %{} at position {} is not "
+  return fail(Errc::kUsage, fmt::format("format {}: the brace after %{} at position {} is not "
                                         "closed",
                                         in_quotes(format), verb, position));
 }

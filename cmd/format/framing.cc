@@ -28,6 +28,7 @@ Result<Framer> Framer::make(FramingOptions options) {
     f.json_.emplace();
     f.extra_max_ = most * (kJsonGrowth - 1) + kJsonFrame;
   }
+  f.begin_file({});
   return f;
 }
 
@@ -36,13 +37,16 @@ void Framer::begin_file(const std::string& name) {
   number_ = 0;
   searched_ = 0;
   whole_done_ = false;
+  splitter_ = JsonSplitter(options_.record_bytes_max + extra_max_);
 }
 
 std::string Framer::place() const {
   const bool lines =
       parser_ ? parser_->reads_lines()
               : options_.mode != FramingOptions::Mode::kWhole && options_.delimiter == "\n";
-  const std::string at = fmt::format("{} {}", lines ? "line" : "record", number_);
+  std::string at =
+      fmt::format("{} {}", lines ? "line" : "record", json_ ? splitter_.line() : number_);
+  if (splitter_.element() > 0) at += fmt::format(", array element {}", splitter_.element());
   return file_.empty() ? at : fmt::format("'{}' {}", file_, at);
 }
 
@@ -80,6 +84,8 @@ Result<Framer::Step> Framer::next(std::string_view buffer, bool eof, ParsedRecor
       return next_whole(buffer, eof, out);
     case FramingOptions::Mode::kFormat:
       return next_formatted(buffer, eof, out);
+    case FramingOptions::Mode::kJson:
+      return next_json(buffer, eof, out);
     default:
       return next_delimited(buffer, eof, out);
   }
@@ -108,6 +114,24 @@ Result<Framer::Step> Framer::next_delimited(std::string_view buffer, bool eof, P
   searched_ = 0;
   ++number_;
   return shape(buffer.substr(0, at), at + d.size(), out);
+}
+
+Result<Framer::Step> Framer::next_json(std::string_view buffer, bool eof, ParsedRecord& out) {
+  using Kind = JsonSplitter::Kind;
+  const JsonSplitter::Step step = splitter_.next(buffer, eof);
+  if (step.kind == Kind::kPiece) {
+    const auto parsed = json_->parse(step.text, out, options_.padded);
+    if (parsed) return give(step.consumed, out);
+    if (splitter_.retry()) return next_json(buffer, eof, out);
+    TRY(bad(parsed.error().code, parsed.error().context));
+  }
+  if (step.kind == Kind::kNeedMore) return Step{Got::kNeedMore, 0};
+  if (step.kind == Kind::kEnd) return Step{Got::kEnd, 0};
+  if (step.kind == Kind::kTooLarge)
+    TRY(bad(Errc::kTooLarge, too_long(least_bytes(step.text.size()))));
+  if (step.kind == Kind::kUnclosed)
+    TRY(bad(Errc::kInvalid, "the JSON array has no closing ']'; the input may be truncated"));
+  return Step{Got::kSkipped, step.consumed};
 }
 
 Result<Framer::Step> Framer::next_whole(std::string_view buffer, bool eof, ParsedRecord& out) {
@@ -159,16 +183,6 @@ void Framer::apply_nulls(ParsedRecord& out) const {
 
 /// Makes a record of a delimited piece.
 Result<Framer::Step> Framer::shape(std::string_view text, std::size_t consumed, ParsedRecord& out) {
-  if (json_) {
-    // An empty line between JSON lines is no record of anybody's.
-    if (text.find_first_not_of(" \t\r") == std::string_view::npos)
-      return Step{Got::kSkipped, consumed};
-    if (auto parsed = json_->parse(text, out, options_.padded); !parsed) {
-      TRY(bad(parsed.error().code, parsed.error().context));
-      return Step{Got::kSkipped, consumed};
-    }
-    return give(consumed, out);
-  }
   out.value = text;
   out.value_given = true;
   if (options_.key_delimiter) {
@@ -177,7 +191,8 @@ Result<Framer::Step> Framer::shape(std::string_view text, std::size_t consumed, 
       out.key = text.substr(0, at);
       out.value = text.substr(at + options_.key_delimiter->size());
     } else if (options_.on_bad != FramingOptions::OnBad::kKeyless) {
-      TRY(bad(Errc::kInvalid, fmt::format("no key delimiter '{}' in it", *options_.key_delimiter)));
+      TRY(bad(Errc::kInvalid,
+              fmt::format("no key delimiter '{}' in the record", *options_.key_delimiter)));
       return Step{Got::kSkipped, consumed};
     }
   }
@@ -204,8 +219,10 @@ Result<Framer::Step> Framer::pass_over(Errc code, const std::string& what, std::
   ++number_;
   const bool endless = parser_ && parser_->final_delimiter().empty() && !parser_->ends_with_input();
   if (endless && options_.on_bad == FramingOptions::OnBad::kSkip)
-    return fail(code,
-                fmt::format("{}: {}, and the format has no end to go on behind", place(), what));
+    return fail(
+        code,
+        fmt::format("{}: {}; cannot skip the record because the format has no final delimiter",
+                    place(), what));
   TRY(bad(code, what));
   discarding_ = true;
   return discard(buffer, eof);

@@ -1,6 +1,6 @@
 #pragma once
 /// Cuts the input of produce into records: by delimiter, as a whole, by a format string, or as JSON
-/// lines.
+/// objects.
 
 #include <algorithm>
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/json_splitter.h"
 #include "base/result.h"
 #include "format/format_in.h"
 #include "format/json_record.h"
@@ -54,6 +55,9 @@ class Framer {
   /// was passed over. `out` borrows from it.
   [[nodiscard]] Result<bool> take_given(std::optional<std::string_view> value, ParsedRecord& out);
 
+  /// Null unless the input is JSON.
+  [[nodiscard]] const JsonRecordParser* json() const { return json_ ? &*json_ : nullptr; }
+
   /// Tells that another file begins: numbers in messages start again.
   void begin_file(const std::string& name);
   [[nodiscard]] std::int64_t skipped() const { return skipped_; }
@@ -76,6 +80,7 @@ class Framer {
  private:
   explicit Framer(FramingOptions options) : options_(std::move(options)) {}
   [[nodiscard]] Result<Step> next_delimited(std::string_view buffer, bool eof, ParsedRecord& out);
+  [[nodiscard]] Result<Step> next_json(std::string_view buffer, bool eof, ParsedRecord& out);
   [[nodiscard]] Result<Step> next_whole(std::string_view buffer, bool eof, ParsedRecord& out);
   [[nodiscard]] Result<Step> next_formatted(std::string_view buffer, bool eof, ParsedRecord& out);
   [[nodiscard]] Result<Step> shape(std::string_view text, std::size_t consumed, ParsedRecord& out);
@@ -93,6 +98,7 @@ class Framer {
   FramingOptions options_;
   std::optional<InputParser> parser_;
   std::optional<JsonRecordParser> json_;
+  JsonSplitter splitter_;
   std::size_t extra_max_ = 0;  ///< bytes of input that a record takes beside its own, at most
   std::string file_;
   std::int64_t number_ = 0;  ///< records met in this file

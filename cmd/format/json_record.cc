@@ -1,17 +1,22 @@
 #include "format/json_record.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <deque>
 #include <limits>
+#include <utility>
 
 #include <fmt/format.h>
 #include <simdjson.h>
 
+#include "cli/values.h"
 #include "format/encoding.h"
+#include "format/escapes.h"
 #include "format/json_check.h"
+#include "format/json_normalize.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -142,6 +147,21 @@ struct JsonRecordParser::Impl {
   dom::parser parser;
   std::deque<std::string> decoded;  ///< a deque: growing moves no string that is lent out
   std::size_t decoded_used = 0;
+  std::string_view unknown;  ///< the first unrecognized field of the record
+  std::string warning;
+  enum Warning : std::uint8_t { kLetterCase, kNoValue, kRpkTombstone, kReplaced, kWarnings };
+  std::array<bool, kWarnings> warned{};
+
+  bool should_warn(Warning kind) { return warning.empty() && !std::exchange(warned[kind], true); }
+  std::string& scratch() {
+    if (decoded_used == decoded.size()) decoded.emplace_back();
+    decoded[decoded_used].clear();
+    return decoded[decoded_used++];
+  }
+  [[nodiscard]] Result<> record(dom::element root, std::string_view line, ParsedRecord& out);
+  [[nodiscard]] Result<> other_field(dom::key_value_pair member, dom::object object);
+  [[nodiscard]] Result<> named_header(std::string_view name, dom::element value, ParsedRecord& out);
+  [[nodiscard]] Result<> header_object(dom::object object, ParsedRecord& out);
 
   /// Makes ready for a line of so many bytes.
   void fit(std::size_t bytes);
@@ -169,9 +189,19 @@ Result<std::optional<std::int64_t>> integer(dom::element in, std::string_view fi
   return n;
 }
 
+/// Requires a date and a zone, so that the result does not depend on where or when it is read.
+Result<TimestampMs> json_date_time(std::string_view text, std::string_view field) {
+  if (text == "0001-01-01T00:00:00Z") return kNoTimestamp;  // Go's zero time
+  if (text.size() > 16 && text[4] == '-' && text.find_first_of("Z+-U", 16) != text.npos)
+    if (const auto time = parse_time(text, TimestampMs(0))) return *time;
+  return bad_field(field, fmt::format("a number of milliseconds or a time with a zone, such as "
+                                      "2026-01-15T10:00:00Z, not {}",
+                                      in_quotes(text)));
+}
+
 tl::unexpected<Error> lone_surrogate(std::size_t at) {
   return fail(Errc::kInvalid,
-              fmt::format("not a JSON record: half of a surrogate pair at byte {}", at + 1));
+              fmt::format("not a JSON record: unpaired surrogate at byte {}", at + 1));
 }
 
 /// simdjson says what, json_error_position where.
@@ -184,9 +214,14 @@ tl::unexpected<Error> not_json(std::string_view line, simdjson::error_code code)
   if (!at)
     return fail(Errc::kInvalid,
                 fmt::format("not a JSON record: {}", simdjson::error_message(code)));
-  if (*at >= line.size()) return fail(Errc::kInvalid, "not a JSON record: the line ends too early");
+  if (*at >= line.size())
+    return fail(Errc::kInvalid, "not a JSON record: the object is incomplete");
   if (at == lone_surrogate_position(line)) return lone_surrogate(*at);
-  return fail(Errc::kInvalid, fmt::format("not a JSON record: error at byte {}", *at + 1));
+  std::string_view cause;
+  if (line[*at] == '\0') cause = " (a NUL byte or invalid UTF-16)";
+  if (!is_ascii(line.substr(*at, 1)) && !is_utf8(line))
+    cause = " (invalid UTF-8; convert the input with iconv)";
+  return fail(Errc::kInvalid, fmt::format("not a JSON record: error at byte {}{}", *at + 1, cause));
 }
 
 /// One name for what may stand under two.
@@ -226,24 +261,82 @@ void JsonRecordParser::Impl::fit(std::size_t bytes) {
 }
 
 Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool padded) {
-  out.clear();
   impl_->fit(line.size());
+  impl_->warning.clear();
   dom::element root;
-  if (const simdjson::error_code code =
-          impl_->parser.parse(line.data(), line.size(), !padded).get(root);
-      code != simdjson::SUCCESS)
+  const simdjson::error_code code =
+      impl_->parser.parse(line.data(), line.size(), !padded).get(root);
+  if (code == simdjson::SUCCESS && impl_->record(root, line, out)) return {};
+  if (impl_->parser.parse(normalize_json_record(line)).get(root) != simdjson::SUCCESS)
     return not_json(line, code);
+  return impl_->record(root, line, out);
+}
+
+const std::string& JsonRecordParser::warning() const {
+  return impl_->warning;
+}
+
+std::string JsonRecordParser::missing_value() const {
+  if (impl_->unknown.empty()) return "the record has no 'value' or 'payload' field";
+  return fmt::format(
+      "the record has no 'value' or 'payload' field, and {} is not a known field; "
+      "rename the field that holds the value, or omit -J to store each line as it is",
+      in_quotes(impl_->unknown));
+}
+
+/// Ignores a field, unless it shows that part of the record would be lost.
+Result<> JsonRecordParser::Impl::other_field(dom::key_value_pair member, dom::object object) {
+  const std::string_view name = member.key;
+  const auto lacks = [&](std::string_view key) {
+    dom::element found;
+    return object.at_key(key).get(found) != simdjson::SUCCESS || found.is_null();
+  };
+  if (unknown.empty()) unknown = name;
+  if ((name == "key_error" && lacks("key") && member.value.is_string()) ||
+      (name == "payload_error" && lacks("payload") && lacks("value") && member.value.is_string()) ||
+      (name == "value_size" && object["value"].error() && object["payload"].error()))
+    return fail(
+        Errc::kInvalid,
+        fmt::format("JSON field '{}' shows that the dump omits this record's data; dump the "
+                    "topic again without {}",
+                    name, name == "value_size" ? "rpk's --meta-only" : "kcat's -s"));
+  if (name.empty() || name[0] < 'A' || name[0] > 'Z') return {};
+  std::string lower(name);
+  for (char& c : lower)
+    c = static_cast<char>(c | 0x20);
+  if (canonical(lower) == "value" && object["value"].error() && object["payload"].error())
+    return bad_field(name, fmt::format("spelled '{}': field names are case-sensitive", lower));
+  if (bit_of(canonical(lower)) != 0 && should_warn(kLetterCase))
+    warning = fmt::format("JSON field '{}' is ignored; rename it to '{}'", name, lower);
+  return {};
+}
+
+Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line,
+                                        ParsedRecord& out) {
+  out.clear();
+  unknown = {};
   // simdjson takes some halves of surrogate pairs, which no UTF-8 can hold.
   if (const std::optional<std::size_t> at = lone_surrogate_position(line))
     return lone_surrogate(*at);
   dom::object object;
   if (root.get(object) != simdjson::SUCCESS)
-    return fail(Errc::kInvalid, "not a JSON record: the line is JSON, but no object");
+    return fail(Errc::kInvalid, "not a JSON record: expected an object");
   unsigned seen = 0;
+  bool has_offset = false;
+  bool spool_or_kcat = false;
   for (const dom::key_value_pair member : object) {
     const std::string_view name = canonical(member.key);
     const unsigned bit = bit_of(name);
-    if (bit == 0) continue;
+    if (bit == 0) {
+      if (name == "offset") {
+        has_offset = true;
+      } else if (name == "timestamp_type" || name == "tstype" || name == "broker") {
+        spool_or_kcat = true;
+      } else {
+        TRY(other_field(member, object));
+      }
+      continue;
+    }
     if ((seen & bit) != 0)
       return fail(Errc::kInvalid,
                   fmt::format("JSON field '{}' is given twice{}", member.key,
@@ -251,8 +344,23 @@ Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool 
                               : name == "timestamp" ? " ('ts' is another name of 'timestamp')"
                                                     : ""));
     seen |= bit;
-    TRY(impl_->field(member.key, member.value, out));
+    TRY(field(member.key, member.value, out));
   }
+  if (!out.value_given && !unknown.empty() && should_warn(kNoValue))
+    warning =
+        fmt::format("JSON field {} is ignored, and the record is a tombstone", in_quotes(unknown));
+  if (!has_offset || spool_or_kcat) return {};
+  if (!out.value_given && unknown.empty() && out.topic && out.partition && out.timestamp) {
+    out.value_given = true;
+    if (should_warn(kRpkTombstone))
+      warning =
+          "an rpk record without a value is a tombstone (old versions of rpk also omit empty "
+          "values)";
+  }
+  if (line.find("\\ufffd") != std::string_view::npos && should_warn(kReplaced))
+    warning =
+        "the record contains U+FFFD, which rpk and kaf print in place of binary data; "
+        "'spool consume -J' makes an exact dump";
   return {};
 }
 
@@ -267,6 +375,8 @@ Result<> JsonRecordParser::Impl::field(std::string_view name, dom::element in, P
     TRY_ASSIGN(const std::optional<std::int64_t> n,
                integer(in, name, 0, std::numeric_limits<std::int32_t>::max()));
     if (n) out.partition = PartitionId(static_cast<std::int32_t>(*n));
+  } else if (meaning == "timestamp" && in.is_string()) {
+    TRY_ASSIGN(out.timestamp, json_date_time(in.get_string().value_unsafe(), name));
   } else if (meaning == "timestamp") {
     TRY_ASSIGN(const std::optional<std::int64_t> n,
                integer(in, name, -1, std::numeric_limits<std::int64_t>::max()));
@@ -291,19 +401,29 @@ Result<std::optional<std::string_view>> JsonRecordParser::Impl::bytes(dom::eleme
   const bool wrapped = in.get(object) == simdjson::SUCCESS && object.size() == 1 &&
                        object.at_key("base64").get(text) == simdjson::SUCCESS;
   if (!wrapped) return bad_field(field, "null, a string or {\"base64\": \"..\"}");
-  if (decoded_used == decoded.size()) decoded.emplace_back();
-  std::string& out = decoded[decoded_used++];
-  out.clear();
+  std::string& out = scratch();
   if (!decode_base64(text, Padding::kPadded, out))
-    return fail(Errc::kInvalid, fmt::format("JSON field '{}' holds what is not base64", field));
+    return fail(Errc::kInvalid, fmt::format("JSON field '{}' contains invalid base64", field));
   return out;
 }
 
 Result<> JsonRecordParser::Impl::headers(dom::element in, std::string_view field,
                                          ParsedRecord& out) {
   static constexpr std::string_view kExpected =
-      "null, an array of [name, value] pairs or a flat array of names and values";
+      "null, a map, or an array of [name, value] pairs, of {key, value} objects or of alternating "
+      "names and values";
   if (in.is_null()) return {};
+  if (dom::object map; in.get(map) == simdjson::SUCCESS) {
+    for (const dom::key_value_pair member : map) {
+      if (dom::array values; member.value.get(values) == simdjson::SUCCESS) {
+        for (const dom::element value : values)
+          TRY(named_header(member.key, value, out));
+      } else {
+        TRY(named_header(member.key, member.value, out));
+      }
+    }
+    return {};
+  }
   dom::array items;
   if (in.get(items) != simdjson::SUCCESS) return bad_field(field, kExpected);
   const bool pairs = items.begin() != items.end() && (*items.begin()).is_array();
@@ -315,6 +435,8 @@ Result<> JsonRecordParser::Impl::headers(dom::element in, std::string_view field
       TRY(header(pair.at(0).value_unsafe(), pair.at(1).value_unsafe(), field, out));
     } else if (pairs) {
       return bad_field(field, kExpected);
+    } else if (!flat_name && item.is_object() && item["base64"].error()) {
+      TRY(header_object(item.get_object().value_unsafe(), out));
     } else if (!flat_name) {
       flat_name = item;
     } else {
@@ -322,14 +444,51 @@ Result<> JsonRecordParser::Impl::headers(dom::element in, std::string_view field
       flat_name.reset();
     }
   }
-  if (flat_name) return bad_field(field, "pairs: a name without a value is at its end");
+  if (flat_name) return bad_field(field, "pairs, but the last name has no value");
+  return {};
+}
+
+Result<> JsonRecordParser::Impl::named_header(std::string_view name, dom::element value,
+                                              ParsedRecord& out) {
+  HeaderView added{name, std::nullopt};
+  if (value.is_int64() || value.is_bool()) {
+    added.value = scratch() = simdjson::minify(value);
+  } else {
+    TRY_ASSIGN(added.value, bytes(value, "headers"));
+  }
+  out.headers.push_back(added);
+  return {};
+}
+
+Result<> JsonRecordParser::Impl::header_object(dom::object object, ParsedRecord& out) {
+  std::string_view name;
+  dom::element value;
+  const auto has = [&](const char* name_field, const char* value_field) {
+    return object.size() == 2 && object[name_field].get(name) == simdjson::SUCCESS &&
+           object[value_field].get(value) == simdjson::SUCCESS;
+  };
+  if (has("key", "value") || has("name", "value")) return named_header(name, value, out);
+  if (!has("Key", "Value"))
+    return fail(Errc::kInvalid, "a header object must have exactly a string 'key' and a 'value'");
+  // kaf prints the value in base64. Whether it also encodes the name depends on its version.
+  std::string& plain = scratch();
+  if (decode_base64(name, Padding::kPadded, plain) && is_utf8(plain) &&
+      std::ranges::none_of(plain, [](char c) { return static_cast<unsigned char>(c) < 0x20; }))
+    name = plain;
+  if (value.is_null()) return named_header(name, value, out);
+  std::string_view text;
+  std::string& content = scratch();
+  if (value.get(text) != simdjson::SUCCESS || !decode_base64(text, Padding::kPadded, content))
+    return bad_field("Value",
+                     "base64 in a header, as kaf prints it; use 'key' and 'value' for text");
+  out.headers.push_back(HeaderView{name, content});
   return {};
 }
 
 Result<> JsonRecordParser::Impl::header(dom::element name, dom::element value,
                                         std::string_view field, ParsedRecord& out) {
   TRY_ASSIGN(const std::optional<std::string_view> name_bytes, bytes(name, field));
-  if (!name_bytes) return bad_field(field, "free of names that are null");
+  if (!name_bytes) return fail(Errc::kInvalid, "a header name cannot be null");
   TRY_ASSIGN(const std::optional<std::string_view> value_bytes, bytes(value, field));
   out.headers.push_back(HeaderView{*name_bytes, value_bytes});
   return {};

@@ -24,9 +24,8 @@ void append_json_record(const RecordContext& context, std::string& out);
 /// Appends `bytes` as they stand in a JSON record: a string, or {"base64":"..."}.
 void append_json_bytes(std::string_view bytes, std::string& out);
 
-/// Reads lines of the form above and of kcat -J: `payload` for the value, `ts` for the timestamp,
-/// headers as [name, value, name, value..]. A missing field is null; `offset` and fields not named
-/// here are ignored. Not thread-safe; movable; keeps its buffers for the next line.
+/// Reads objects of the form above, and those that kcat, rpk and kaf print: see "JSON input" in
+/// spool-produce(1). Not thread-safe; movable; keeps its buffers for the next object.
 class JsonRecordParser {
  public:
   JsonRecordParser();
@@ -41,6 +40,11 @@ class JsonRecordParser {
   /// parsed. What a long line needed is given back with the next one that is much shorter.
   [[nodiscard]] Result<> parse(std::string_view line, ParsedRecord& out, bool padded = false);
   static constexpr std::size_t kPadding = 64;
+
+  /// What may be wrong with the record last parsed, or empty. Each kind is reported only once.
+  [[nodiscard]] const std::string& warning() const;
+  /// The error message for the record last parsed, if it has no value.
+  [[nodiscard]] std::string missing_value() const;
 
  private:
   struct Impl;

@@ -69,9 +69,10 @@ std::string advice(char letter, bool in_brackets) {
 /// Errc::kUsage for a backslash that would not mean what its writer thinks.
 Result<void> check_escapes(std::string_view text, std::string_view option) {
   const auto refuse = [&](std::size_t at, bool in_brackets) {
-    return fail(Errc::kUsage,
-                fmt::format("{} '{}': a POSIX expression knows no \\{}{}{}", option, text, text[at],
-                            in_brackets ? " in brackets" : "", advice(text[at], in_brackets)));
+    return fail(
+        Errc::kUsage,
+        fmt::format("{} '{}': POSIX regular expressions do not support \\{}{}{}", option, text,
+                    text[at], in_brackets ? " in brackets" : "", advice(text[at], in_brackets)));
   };
   for (std::size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '[') {

@@ -9,6 +9,7 @@
 
 #include "backend/producer.h"
 #include "base/clock.h"
+#include "base/json_transcoder.h"
 #include "cli/child.h"
 #include "cli/endpoint.h"
 #include "cli/progress.h"
@@ -29,7 +30,7 @@ constexpr int kFeedPause = 16;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
 constexpr TopicProducer::Hints kProduceHints{
     " (-K DELIM or -k KEY gives keys)",
-    ", as --partitions N does for a new topic; --partitioner places records anew"};
+    ", as --partitions N does for a new topic; --partitioner repartitions the records"};
 
 class ProduceLoop {
  public:
@@ -77,6 +78,7 @@ class ProduceLoop {
   [[nodiscard]] Flow wait_for_input();
   [[nodiscard]] Flow pace();
   void tee(std::string_view text);
+  void warn_about(const ParsedRecord& parsed);
   [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
   [[nodiscard]] Flow take_plain_lines();
   [[nodiscard]] bool feed();
@@ -99,6 +101,7 @@ class ProduceLoop {
   const std::int64_t input_bytes_;
   Progress progress_;
   Framer framer_;
+  JsonTranscoder transcoder_;
   Buffer buffer_;
   std::size_t used_ = 0;            ///< of buffer_: records already taken
   TopicProducer* topic_ = nullptr;  ///< of the last record
@@ -111,6 +114,7 @@ class ProduceLoop {
   std::int64_t last_input_ms_ = 0;
   std::int64_t rate_start_ms_ = 0;
   std::size_t tee_lost_ = 0;  ///< bytes of the failed write to stdout
+  bool warned_of_seconds_ = false;
   bool timed_out_ = false;
   bool interrupted_ = false;  ///< exit by the pending signal, even after an error
   int output_problem_ = 0;
@@ -166,6 +170,22 @@ void ProduceLoop::tee(std::string_view text) {
   tee_lost_ = text.size();
 }
 
+/// Points out likely mistakes in a record that is stored nevertheless.
+void ProduceLoop::warn_about(const ParsedRecord& parsed) {
+  const auto warn = [&](std::string_view what) {
+    progress_.clear();
+    if (!common_.quiet) say(fmt::format("warning: {}: {}", framer_.place(), what));
+  };
+  if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
+    warn(json->warning());
+  const std::int64_t ms = parsed.timestamp && !options_.timestamp ? parsed.timestamp->value() : 0;
+  if (ms >= 1'000'000'000 && ms < 10'000'000'000 && !std::exchange(warned_of_seconds_, true))
+    warn(
+        fmt::format("timestamp {} is read as milliseconds, a date in 1970, so retention may delete "
+                    "the record at once; if it is in seconds, multiply it by 1000",
+                    ms));
+}
+
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (count_reached()) return Flow::kStop;
   if (options_.rate && pace() == Flow::kStop) {
@@ -173,14 +193,17 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
     return Flow::kStop;
   }
   if (!options_.topic) {
-    if (!parsed.topic) return reject(Errc::kInvalid, "no topic in it, and none was given");
+    if (!parsed.topic)
+      return reject(Errc::kInvalid, "the record names no topic; give one on the command line");
     auto legal = check_topic_name(*parsed.topic);
     if (legal) legal = check_not_state(*parsed.topic);
     if (!legal) return reject(Errc::kInvalid, legal.error().context);
     TRY_ASSIGN(topic_, producer_.open_topic(*parsed.topic));
   }
   if (!parsed.value_given && !options_.framing.tombstones)
-    return reject(Errc::kInvalid, "no value in it (-Z makes tombstones of such records)");
+    return reject(Errc::kInvalid, framer_.json() != nullptr
+                                      ? framer_.json()->missing_value()
+                                      : "the record has no value; add %v to the format");
   ProducerRecord record{options_.timestamp.value_or(parsed.timestamp.value_or(now_)), parsed.key,
                         parsed.value, parsed.headers};
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
@@ -193,6 +216,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   }
   const auto partition = topic_->assign(record, parsed.partition, kProduceHints);
   if (!partition) return reject(partition.error().code, partition.error().context);
+  if (parsed.timestamp || framer_.json() != nullptr) warn_about(parsed);
   note_taken(1);
   return topic_->send(*partition, record) && !count_reached() ? Flow::kOn : Flow::kStop;
 }
@@ -297,9 +321,11 @@ Result<void> ProduceLoop::pump() {
     } else {
       tee(fresh);
     }
+    if (framer_.json() != nullptr)
+      transcoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
     const auto flow = take_records(got == Input::Got::kFileEnd);
     if (flow && *flow == Flow::kStop && count_reached()) {
-      const std::size_t rest = buffer_.size() - used_;
+      const std::size_t rest = transcoder_.input_bytes(buffer_.text().substr(used_));
       input_.give_back(rest);
       held.resize(held.size() - std::min(held.size(), rest));
     }
@@ -314,6 +340,7 @@ Result<void> ProduceLoop::pump() {
         return fail(opened.error());
       }
       framer_.begin_file(input_.name());
+      transcoder_ = {};
     }
   }
 }
@@ -355,12 +382,12 @@ void ProduceLoop::say_lost_output() {
   const std::int64_t reports = reporter_ != nullptr ? reporter_->lost() : 0;
   if (reports > 0)
     say(
-        fmt::format("the reader of stdout takes nothing: reports of up to {} stored records were "
+        fmt::format("stdout is blocked: reports of up to {} stored records were "
                     "not written",
                     reports));
   if (tee_lost_ > 0)
     say(
-        fmt::format("the reader of stdout takes nothing: up to {} bytes of the input were not "
+        fmt::format("stdout is blocked: up to {} bytes of the input were not "
                     "copied to it",
                     tee_lost_));
 }
@@ -393,14 +420,13 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   // The input after a bad record does not count as read.
   say_counts(pumped ? count_rest() : 0, closing_failed);
   if (skipped > 0 && !common_.quiet)
-    say(fmt::format("{} {} skipped", skipped,
-                    skipped == 1 ? "record did not fit and was" : "records did not fit and were"));
+    say(fmt::format("{} bad {} skipped", skipped, skipped == 1 ? "record was" : "records were"));
   const bool good = status_ == status::kOk && !interrupted_;
   if (good) hint_after_input(options_, common_, framer_, taken_);
   if (pending_signal() != 0) say_lost_output();
   const std::size_t unended = buffer_.size() - used_;
   if ((pending_signal() != 0 || timed_out_) && good && unended > 0 && !common_.quiet)
-    say(fmt::format("the last {} byte{} of the input ended in no delimiter and {} not stored",
+    say(fmt::format("the last {} byte{} of the input had no final delimiter and {} not stored",
                     unended, unended == 1 ? "" : "s", unended == 1 ? "is" : "are"));
   if (stuck) _exit(status::kSignal + pending_signal());
 }

@@ -37,8 +37,8 @@ void hint_after_input(const ProduceOptions& options, const Common& common, const
     say_topic_first(*options.topic, "standard input was empty");
   if (framer.lines_in_one() > 0)
     say(
-        fmt::format("{} lines became one record, for nothing ends a record in -F '{}'; a record "
-                    "a line: -F '{}\\n'",
+        fmt::format("{} lines became one record because -F '{}' has no final delimiter; "
+                    "for one record per line, use -F '{}\\n'",
                     framer.lines_in_one(), options.framing.format, options.framing.format));
 }
 

@@ -28,7 +28,7 @@ Result<void> read_codec(const std::string& text, ProduceOptions& out) {
   if (!codec)
     return fail(
         Errc::kUsage,
-        fmt::format("-z takes none, gzip, snappy, lz4 or zstd, and a level behind ':', not '{}'",
+        fmt::format("-z takes none, gzip, snappy, lz4 or zstd, with an optional :LEVEL, not '{}'",
                     text));
   out.producer.codec = codec;
   if (colon == std::string::npos) return {};
@@ -57,7 +57,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   if (const auto d = args.value("delimiter")) {
     TRY_ASSIGN(out.delimiter, parse_delimiter(*d));
     if (out.delimiter.empty())
-      return fail(Errc::kUsage, "-D '' separates nothing; -w takes the whole input as a record");
+      return fail(Errc::kUsage, "-D cannot be empty; -w takes the whole input as a record");
   }
   if (args.has("whole")) out.mode = FramingOptions::Mode::kWhole;
   if (args.has("json")) out.mode = FramingOptions::Mode::kJson;
@@ -67,7 +67,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   }
   if (const auto k = args.value("key-delimiter")) {
     TRY_ASSIGN(out.key_delimiter, parse_delimiter(*k));
-    if (out.key_delimiter->empty()) return fail(Errc::kUsage, "-K '' separates nothing");
+    if (out.key_delimiter->empty()) return fail(Errc::kUsage, "-K cannot be empty");
   }
   out.null_marker = args.value("null-marker");
   out.tombstones = args.has("tombstone");
@@ -75,7 +75,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
     if (*bad == "skip") out.on_bad = FramingOptions::OnBad::kSkip;
     if (*bad == "keyless") out.on_bad = FramingOptions::OnBad::kKeyless;
     if (*bad == "keyless" && !out.key_delimiter)
-      return fail(Errc::kUsage, "--on-bad keyless goes with -K");
+      return fail(Errc::kUsage, "--on-bad keyless requires -K");
   }
   if (const auto n = args.value("max-record-bytes")) {
     TRY_ASSIGN(const std::int64_t bytes, parse_size_bytes(*n));
@@ -110,7 +110,7 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
     out.command.assign(words.end() - static_cast<std::ptrdiff_t>(count), words.end());
     words.resize(words.size() - count);
     if (!words.empty() && !out.command.empty())
-      return fail(Errc::kUsage, fmt::format("the input is what '{}' prints, and not '{}'",
+      return fail(Errc::kUsage, fmt::format("cannot read both the output of '{}' and the file '{}'",
                                             out.command.front(), words.front()));
   }
   out.files = std::move(words);
@@ -119,7 +119,7 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
   out.one_tombstone = out.framing.tombstones && out.key && out.values.empty() && out.files.empty();
   out.read_input = out.values.empty() && !out.one_tombstone;
   if (!out.values.empty()) {
-    if (!out.files.empty()) return fail(Errc::kUsage, "--value and files exclude each other");
+    if (!out.files.empty()) return fail(Errc::kUsage, "--value cannot be used with input files");
     for (const std::string_view name :
          {"delimiter", "null", "whole", "lines", "json", "format", "key-delimiter", "tee"})
       TRY(exclusive(args, {"value", name}));
@@ -203,7 +203,7 @@ Result<std::int64_t> read_number(std::string_view option, std::string_view text,
     constexpr std::int64_t kAny = std::numeric_limits<std::int64_t>::max();
     const std::string range = max < kAny     ? fmt::format(" from {} to {}", min, max)
                               : min <= -kAny ? std::string()
-                                             : fmt::format(" from {} on", min);
+                                             : fmt::format(" of at least {}", min);
     return fail(Errc::kUsage,
                 fmt::format("--{} takes a number{}, not {}{}", option, range, in_quotes(text),
                             text.starts_with('=') ? kNoEqualSign : std::string_view()));
@@ -240,7 +240,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");
   if (!out.command.empty() && !out.read_input)
-    return fail(Errc::kUsage, "the input is what the command prints: --value and -Z exclude that");
+    return fail(Errc::kUsage, "an input command cannot be used with --value, or with -Z and -k");
   return out;
 }
 

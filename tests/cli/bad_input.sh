@@ -143,7 +143,7 @@ printf 'a\nxx' >&3
 run spool produce paused --timeout 300ms <&3
 exec 3>&-
 expect_status 124
-expect_err_has 'the last 2 bytes of the input ended in no delimiter and are not stored' 'no input'
+expect_err_has 'the last 2 bytes of the input had no final delimiter and are not stored' 'no input'
 expect_eq 1 "$(spool consume paused | wc -l)" 'records'
 
 # What is wrong with an option is found before anything is made.
@@ -157,7 +157,7 @@ printf '{"value":"a"}\n{"value":"b","partition":1}\n' >in
 run spool produce one -J in
 expect_status 5
 expect_err "spool: 'in' line 2: topic 'one' has no partition 1; it has 1 ('spool topics alter one -p N' \
-adds partitions, as --partitions N does for a new topic; --partitioner places records anew)\n"
+adds partitions, as --partitions N does for a new topic; --partitioner repartitions the records)\n"
 run spool topics alter one -p 2
 run spool produce one -J in
 expect_status 0

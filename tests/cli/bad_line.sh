@@ -48,7 +48,7 @@ expect_status 5
 expect_err_has "line 1" "topic 'compacted' is compacted" '-K'
 run sh -c 'printf "k:v\nnone\n" | spool produce compacted -K: --on-bad skip'
 expect_status 0
-expect_err_has '1 record did not fit and was skipped'
+expect_err_has '1 bad record was skipped'
 run sh -c 'printf "k:v\nnone\n" | spool produce compacted -K: --on-bad keyless'
 expect_status 5
 run spool produce compacted -k k --value v
@@ -59,7 +59,7 @@ expect_eq 3 "$(records compacted)"
 printf 'a b\nc\nd e\n' >in
 run spool produce format -F '%k %v\n' <in
 expect_status 5
-expect_err "spool: line 2: no ' ' behind the key that begins at byte 1\\n"
+expect_err "spool: line 2: no ' ' after the key that begins at byte 1\\n"
 run spool consume format -K=
 expect_out 'a=b\n'
 run spool produce passed -F '%k %v\n' --on-bad skip <in

@@ -35,7 +35,7 @@ says 2 'here it is -K S' consume logins --formatter-property print.key=true
 says 2 "'print.key=true' is not a librdkafka property (here it is -K S)" consume logins --property print.key=true
 says 2 'here it is -K S)' produce logins -b localhost:1 --property parse.key=true
 # kcat's and rpk's formats.
-says 2 "'%o %s\n' is no topic name (a format is -F FMT)" consume logins -f '%o %s\n'
+says 2 "'%o %s\n' is not a topic name (for a format, use -F FMT)" consume logins -f '%o %s\n'
 says 2 'here it is -F FMT, or -J for JSON)' produce logins -f '%k %v\n'
 says 3 '-f follows, and what is behind it is a topic; JSON is -J' consume logins -f json
 says 3 '-f follows, and what is behind it is a topic; JSON is -J' consume -t logins -f json
@@ -55,10 +55,10 @@ expect_ok
 expect_out 'logins\n'
 
 # What would be taken literally.
-says 2 'a POSIX expression knows no \d; write [0-9]' consume logins --grep '\d+'
-says 2 'a POSIX expression knows no \d' topics list --regex 'logins\d'
-says 2 '--format json is only the word: -J is JSON' consume logins --format json
-says 2 '--format json is only the word: -J is JSON' produce logins --format json
+says 2 'POSIX regular expressions do not support \d; write [0-9]' consume logins --grep '\d+'
+says 2 'POSIX regular expressions do not support \d' topics list --regex 'logins\d'
+says 2 '--format json is not a format string: use -J for JSON' consume logins --format json
+says 2 '--format json is not a format string: use -J for JSON' produce logins --format json
 says 0 'offset 1797429600 is beyond the log end offset 1 (for a time write @1797429600)' \
 	consume logins --from 1797429600
 says 2 "'yesterday 14:00'" consume logins --from lunch
@@ -81,7 +81,7 @@ says 3 "'web'" consume web
 printf '1 a\n2 b\n3 c\n' >three
 run spool produce dated -F '%d %v' three
 expect_status 0
-expect_err "spool: 3 lines became one record, for nothing ends a record in -F '%d %v'; a record a line: -F '%d %v\\\\n'\n"
+expect_err "spool: 3 lines became one record because -F '%d %v' has no final delimiter; for one record per line, use -F '%d %v\\\\n'\n"
 expect_eq 1 "$(records dated)" records
 run spool produce dated -F '%d %v\n' three
 expect_ok

@@ -164,7 +164,7 @@ def stuck_reports(log, report, topic):
     eventually(lambda: unread(r) >= 60_000, report)
     wait_idle(child)
     said = end(child, signal.SIGTERM, report)
-    check("the reader of stdout takes nothing" in said, f"{report}: {said!r}")
+    check("stdout is blocked" in said, f"{report}: {said!r}")
     stored = log.values(topic)
     check(stored == lines.splitlines()[:len(stored)], f"{report}: other records")
     short = re.search(r"(\d+) of (\d+) records are stored", said)
@@ -183,7 +183,7 @@ def stuck_tee(log):
     wait_idle(child)
     taken = len(lines) - unread(stdin)
     said = end(child, signal.SIGTERM, "-T")
-    check("the reader of stdout takes nothing" in said, f"-T: {said!r}")
+    check("stdout is blocked" in said, f"-T: {said!r}")
     whole = lines[:taken].count(b"\n")
     check(log.values("tee") == lines.splitlines()[:whole],
           f"-T: {whole} lines were read, {len(log.values('tee'))} are stored")

@@ -260,6 +260,7 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"frame", fuzz_frame},
     {"index", fuzz_index},
     {"json", fuzz_json},
+    {"json_stream", fuzz_json_stream},
     {"offsets", fuzz_offsets},
     {"peer", fuzz_peer},
     {"values", fuzz_values},

@@ -151,7 +151,7 @@ TEST(InputParser, NullMarker) {
 }
 
 TEST(InputParser, WhatDoesNotFitIsSaidWithItsByte) {
-  EXPECT_EQ(read("%k:%v\\n", "nokey\n"), "ERROR: no ':' behind the key that begins at byte 1");
+  EXPECT_EQ(read("%k:%v\\n", "nokey\n"), "ERROR: no ':' after the key that begins at byte 1");
   EXPECT_EQ(read("%V{byte}%v\\n", "\1ab"), "ERROR: expected '\\n', found 'b' at byte 3");
   EXPECT_EQ(read("%p %v\\n", "x v\n"), "ERROR: 'x' is not the partition at byte 1");
   EXPECT_EQ(read("%p %v\\n", "-1 v\n"), "ERROR: partition -1 is out of range at byte 1");
@@ -205,7 +205,7 @@ TEST(InputParser, AGrowingLineIsSearchedOnce) {
 
 TEST(InputParser, FormatsThatCannotBeReadAreRefused) {
   EXPECT_EQ(refusal("%k%v\\n"),
-            "format: %k needs a length before it or a literal behind it; it stands at position 1");
+            "format: %k needs a length before it or a literal after it, at position 1");
   EXPECT_EQ(refusal("%v %V"),
             "format: the length of the value must come before what it measures, at position 4");
   EXPECT_EQ(refusal("%v:%v\\n"), "format: a second value at position 4");
@@ -215,7 +215,7 @@ TEST(InputParser, FormatsThatCannotBeReadAreRefused) {
             "format: %h needs a format in braces, as in %H %h{%k=%v }, at "
             "position 4");
   EXPECT_EQ(refusal("%H %h{%k=%v}\\n"),
-            "format: %v needs a length before it or a literal behind it; it stands at position 10");
+            "format: %v needs a length before it or a literal after it, at position 10");
   EXPECT_EQ(refusal("\\n"), "format reads nothing from the input");
   for (const char* format : {"",
                              "%V{0}%v",

@@ -154,18 +154,17 @@ TEST_F(OutputFormatTest, Attributes) {
 TEST_F(OutputFormatTest, WhatIsNotKnownIsNamedWithItsPosition) {
   EXPECT_EQ(refusal("%v %q"), "format: unknown verb '%q' at position 4");
   EXPECT_EQ(refusal("%v{rot13}"),
-            "format: unknown modifier 'rot13' of %v (known are hex, base64, base64raw, "
+            "format: unknown modifier 'rot13' of %v (expected hex, base64, base64raw, "
             "unpack[...]) at position 1");
   EXPECT_EQ(refusal("ab%o{big128}").substr(0, 44), "format: unknown modifier 'big128' of %o (kno");
   EXPECT_EQ(refusal("%v%"), "format '%v%' ends in a lone %; write %% for one");
-  EXPECT_EQ(refusal("x%v{hex"),
-            "format 'x%v{hex': the brace behind %v at position 2 is not closed");
+  EXPECT_EQ(refusal("x%v{hex"), "format 'x%v{hex': the brace after %v at position 2 is not closed");
   EXPECT_EQ(refusal("%d{go[2006]}"),
-            "format: {go[...]} is not done here, use {iso} or {strftime[...]} instead, at position "
+            "format: {go[...]} is not supported; use {iso} or {strftime[...]} instead, at position "
             "1");
   EXPECT_EQ(refusal("%d{strftime[%Q]}"), "format: strftime has no conversion '%Q' at position 1");
   EXPECT_EQ(refusal("%h{%o}"),
-            "format: unknown verb '%o' in %h{...} (known are %k %v %K %V) at position 4");
+            "format: unknown verb '%o' in %h{...} (expected %k %v %K %V) at position 4");
   for (const char* format : {"%a",
                              "%a{x}",
                              "%a{compression;x}",

@@ -137,12 +137,21 @@ TEST(JsonRecord, MissingAndNullFieldsAreNull) {
   EXPECT_EQ(record.value, "");
 }
 
+TEST(JsonRecord, EmbeddedJsonIsKeptAsText) {
+  JsonRecordParser parser;
+  ParsedRecord record;
+  for (const std::string json :
+       {"1", "true", "[]", "{}", R"({"a":1})", R"({"base64":"","x":1})", R"({"base64":1})"}) {
+    ASSERT_TRUE(
+        parser.parse(R"({"headers":{},"key":)" + json + R"(,"value":)" + json + "}", record));
+    EXPECT_EQ(record.key, json);
+    EXPECT_EQ(record.value, json);
+    EXPECT_TRUE(record.headers.empty());
+  }
+}
+
 TEST(JsonRecord, WrongFieldsAreNamed) {
-  EXPECT_EQ(error_of(R"({"value":1})"),
-            R"(JSON field 'value' must be null, a string or {"base64": ".."})");
-  EXPECT_EQ(error_of(R"({"payload":{"a":1}})"),
-            R"(JSON field 'payload' must be null, a string or {"base64": ".."})");
-  EXPECT_EQ(error_of(R"({"key":{"base64":"Zg"}})"), "JSON field 'key' holds what is not base64");
+  EXPECT_EQ(error_of(R"({"key":{"base64":"Zg"}})"), "JSON field 'key' contains invalid base64");
   EXPECT_EQ(error_of(R"({"partition":-1})"),
             "JSON field 'partition' must be null or an integer from 0 to 2147483647");
   EXPECT_EQ(error_of(R"({"ts":1.5})"),
@@ -150,43 +159,30 @@ TEST(JsonRecord, WrongFieldsAreNamed) {
   EXPECT_EQ(error_of(R"({"value":"a","payload":"b"})"),
             "JSON field 'payload' is given twice ('payload' is another name of 'value')");
   EXPECT_EQ(error_of(R"({"headers":["a"]})"),
-            "JSON field 'headers' must be pairs: a name without a value is at its end");
-  for (const char* line : {R"({"key":true})",
-                           R"({"key":[]})",
-                           R"({"key":{"base64":"","x":1}})",
-                           R"({"key":{}})",
-                           R"({"key":{"base64":1}})",
-                           R"({"key":"a","key":"b"})",
-                           R"({"partition":2147483648})",
-                           R"({"partition":"1"})",
-                           R"({"partition":9223372036854775808})",
-                           R"({"timestamp":-2})",
-                           R"({"timestamp":9223372036854775808})",
-                           R"({"topic":1})",
-                           R"({"headers":{}})",
-                           R"({"headers":[["a"]]})",
-                           R"({"headers":[["a","b","c"]]})",
-                           R"({"headers":[["a","b"],"c","d"]})",
-                           R"({"headers":["c","d",["a","b"]]})",
-                           R"({"headers":[null,"d"]})",
-                           R"({"headers":[["a",1]]})",
-                           R"({"headers":"a"})"})
+            "JSON field 'headers' must be pairs, but the last name has no value");
+  for (const char* line :
+       {R"({"key":"a","key":"b"})", R"({"partition":2147483648})", R"({"partition":"1"})",
+        R"({"partition":9223372036854775808})", R"({"timestamp":-2})",
+        R"({"timestamp":9223372036854775808})", R"({"topic":1})", R"({"headers":[{}]})",
+        R"({"headers":[["a"]]})", R"({"headers":[["a","b","c"]]})",
+        R"({"headers":[["a","b"],"c","d"]})", R"({"headers":["c","d",["a","b"]]})",
+        R"({"headers":[null,"d"]})", R"({"headers":[["a",1]]})", R"({"headers":"a"})"})
     EXPECT_NE(error_of(line), "accepted") << line;
 }
 
 TEST(JsonRecord, WhatIsNoJsonIsRefusedWithItsByte) {
   EXPECT_EQ(error_of(""), "an empty line is not a JSON record");
   EXPECT_EQ(error_of(" \n"), "an empty line is not a JSON record");
-  EXPECT_EQ(error_of("[]"), "not a JSON record: the line is JSON, but no object");
-  EXPECT_EQ(error_of(R"({"a":1)"), "not a JSON record: the line ends too early");
+  EXPECT_EQ(error_of("[]"), "not a JSON record: expected an object");
+  EXPECT_EQ(error_of(R"({"a":1)"), "not a JSON record: the object is incomplete");
   EXPECT_EQ(error_of(R"({"a":x})"), "not a JSON record: error at byte 6");
   EXPECT_EQ(error_of(R"({"a":1}{)"), "not a JSON record: error at byte 8");
   EXPECT_EQ(error_of("{\"a\":\"\n\"}"), "not a JSON record: error at byte 7");
-  EXPECT_EQ(error_of("{\"a\":\"\xc3\"}"), "not a JSON record: error at byte 7");
+  EXPECT_EQ(error_of("{\"a\":\"\xc3\"}"),
+            "not a JSON record: error at byte 7 (invalid UTF-8; convert the input with iconv)");
   EXPECT_EQ(error_of(R"({"a":18446744073709551616})"),
             "not a JSON record: a number is out of range");
-  EXPECT_EQ(error_of(R"({"value":"\ud800"})"),
-            "not a JSON record: half of a surrogate pair at byte 11");
+  EXPECT_EQ(error_of(R"({"value":"\ud800"})"), "not a JSON record: unpaired surrogate at byte 11");
   for (const char* half :
        {R"({"value":"\udc00"})", R"({"value":"\ud800\ud800"})", R"({"value":"\ud800x"})",
         R"({"value":"\ud800\n"})", R"({"\udfff":1})", R"({"value":"\\\\\uDBFF\u0041"})"})

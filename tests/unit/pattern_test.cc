@@ -15,11 +15,12 @@ std::string pattern_refusal(const std::string& text) {
 
 TEST(Pattern, WhatTheLibraryWouldTakeForALetterIsRefused) {
   EXPECT_EQ(pattern_refusal(R"(\d+)"),
-            R"(--grep '\d+': a POSIX expression knows no \d; write [0-9])");
+            R"(--grep '\d+': POSIX regular expressions do not support \d; write [0-9])");
   EXPECT_EQ(pattern_refusal(R"(x\D)"),
-            R"(--grep 'x\D': a POSIX expression knows no \D; write [^0-9])");
-  EXPECT_EQ(pattern_refusal(R"([\d.]+)"),
-            R"(--grep '[\d.]+': a POSIX expression knows no \d in brackets; write 0-9)");
+            R"(--grep 'x\D': POSIX regular expressions do not support \D; write [^0-9])");
+  EXPECT_EQ(
+      pattern_refusal(R"([\d.]+)"),
+      R"(--grep '[\d.]+': POSIX regular expressions do not support \d in brackets; write 0-9)");
   for (const char* bad : {R"(\t)", R"(\x41)", R"(a\0)", R"(\Qa\E)", R"([^]\w])", R"(\pL)"})
     EXPECT_NE(pattern_refusal(bad), "") << bad;
 }

@@ -213,7 +213,7 @@ TEST(Delimiter, EscapesAndSeveralBytes) {
   EXPECT_EQ(*parse_delimiter("a\\n\\r\\t\\\\b"), "a\n\r\t\\b");
   EXPECT_EQ(*parse_delimiter("\\0\\x00\\xfF"), std::string("\0\0\xff", 3));
   EXPECT_EQ(parse_delimiter("\\q").error().context,
-            "'\\q': unknown escape '\\q' at position 1; known are \\n \\r \\t \\0 \\\\ \\xNN");
+            "'\\q': unknown escape '\\q' at position 1; expected \\n \\r \\t \\0 \\\\ \\xNN");
   for (const char* text : {"a\\", "\\x", "\\x1", "\\xg0", "\\N"}) {
     const Result<std::string> got = parse_delimiter(text);
     ASSERT_FALSE(got) << text;
