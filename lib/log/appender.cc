@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "log/checkpoint.h"
+#include "log/cluster_member.h"
 #include "log/cursor.h"
 #include "log/epochs.h"
 #include "log/segment.h"
@@ -407,7 +408,7 @@ Result<void> Appender::adopt_tail(Tail tail, bool take_over) {
   TRY_ASSIGN(const auto epochs, read_epochs(env_.fs, place_.dir));
   const Epoch known = epochs.empty() ? Epoch(-1) : epochs.back().epoch;
   epoch_ = std::max({known, tail_.epoch, Epoch(0)});
-  if ((tail_.cut || take_over) && !place_.replicated) epoch_ += 1;
+  if ((tail_.cut || take_over) && !in_cluster(env_, place_)) epoch_ += 1;
   epoch_is_new_ = epoch_ != known;
   return {};
 }

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "log/appender.h"
+#include "log/cluster_member.h"
 #include "log/epochs.h"
 #include "log/segment.h"
 #include "record/batch.h"
@@ -122,9 +123,13 @@ Result<void> Appender::pass_lost_end(Offset point, bool copied) {
   if (place_.replicated) {
     env_.notice(fmt::format("'{}' lost offsets {} to {}: they will be fetched from another replica",
                             path, end.value(), point.value() - 1));
+    // Once the recovery point is lowered, only a cut file at the log end, even an empty one, tells
+    // an election that this replica lacks records.
+    TRY(env_.fs.open(cut_path(place_, end), OpenMode::kCreate, env_.file_mode));
+    TRY(env_.fs.sync_dir(place_.dir));
     return lower_recovery_point(end);
   }
-  if (!tail_.cut) {  // else it has risen already
+  if (!tail_.cut && !in_cluster(env_, place_)) {  // a truncation has raised it already
     epoch_ += 1;
     epoch_is_new_ = true;
   }

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "log/batch_reader.h"
+#include "log/cluster_member.h"
 #include "log/find_batch.h"
 #include "log/state_file.h"
 #include "log/verify_ranges.h"
@@ -113,7 +114,7 @@ Result<void> cut(const LogEnv& env, const PartitionPlace& place, const std::vect
       "{}: truncated the last {} bytes, from offset {} on, at an incomplete or damaged batch; they "
       "are saved in '{}'{}",
       place.name(), saved_size, tail.next_offset.value(), saved,
-      place.replicated ? "" : "; 'spool topics repair' salvages any intact batches in it"));
+      in_cluster(env, place) ? "" : "; 'spool topics repair' salvages any intact batches in it"));
   return {};
 }
 

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "log/appender.h"
+#include "log/cluster_member.h"
 #include "log/cursor.h"
 #include "log/find_batch.h"
 #include "log/lookup.h"
@@ -235,7 +236,7 @@ Result<std::vector<CutFile>> list_cut_files(const LogEnv& env, const PartitionPl
   std::vector<CutFile> cuts;
   const auto entries = env.fs.list(place.dir);
   if (!entries && entries.error().code != Errc::kNotFound) return fail(entries.error());
-  if (!entries || env.fs.stat(join_path(env.root, "spool.quorum"))) return cuts;
+  if (!entries || in_cluster(env, place)) return cuts;
   for (const DirEntry& e : *entries) {
     if (e.is_dir || !e.name.starts_with(kPrefix)) continue;
     std::int64_t offset = -1;

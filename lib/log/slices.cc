@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/buffer.h"
+#include "log/cluster_member.h"
 #include "log/find_batch.h"
 #include "log/index_file.h"
 #include "log/old_format.h"
@@ -68,6 +69,12 @@ class Headers {
   std::int64_t from_ = 0;
   std::size_t got_ = 0;
 };
+
+/// Repair does not change the directory of a cluster node.
+std::string damage_advice(const LogEnv& env, const PartitionPlace& place) {
+  if (in_cluster(env, place)) return "see 'Damaged logs' in spool-cluster(7)";
+  return fmt::format("see 'spool topics repair {}'", place.topic);
+}
 
 }  // namespace
 
@@ -162,10 +169,9 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
   // The offset may be behind the last batch of its segment: then the next one begins with it.
   for (; at != bases_.end() && *at <= end.segment; ++at) {
     if (strict && *at > offset && at != bases_.begin() && place_.dense && !gaps_allowed_)
-      return fail(
-          Errc::kCorrupt,
-          fmt::format("'{}' is damaged: offsets {} to {} are missing; see 'spool topics repair {}'",
-                      place_.dir, offset.value(), at->value() - 1, place_.topic));
+      return fail(Errc::kCorrupt,
+                  fmt::format("'{}' is damaged: offsets {} to {} are missing; {}", place_.dir,
+                              offset.value(), at->value() - 1, damage_advice(env_, place_)));
     TRY_ASSIGN(Open * open, segment(*at));
     const std::int64_t limit = *at == end.segment ? end.position : open->size;
     TRY_ASSIGN(std::int64_t position, hint(*at, *open->file, offset));
@@ -200,9 +206,9 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
     if (corrupt_at >= 0)
       return fail(Errc::kCorrupt,
                   fmt::format("'{}' is damaged at byte {}: the batch expected at offset {} has a "
-                              "corrupt base offset; see 'spool topics repair {}'",
+                              "corrupt base offset; {}",
                               segment_path(place_.dir, *at, kLogSuffix), corrupt_at,
-                              expected.value(), place_.topic));
+                              expected.value(), damage_advice(env_, place_)));
     if (position < limit) {
       TRY(refuse_old_format(*open->file, position));
       return fail(Errc::kCorrupt,

@@ -5,6 +5,7 @@ sync."""
 
 import os
 import shutil
+import subprocess
 import sys
 import tempfile
 
@@ -24,6 +25,19 @@ def damaged(folder):
     with open(os.path.join(folder, SEGMENT), "r+b") as log:
         log.seek(-3, os.SEEK_END)
         log.write(b"\0\0\0")
+
+
+def shortened(folder):
+    """Removes exactly the last batch, which has a one-byte value."""
+    path = os.path.join(folder, SEGMENT)
+    os.truncate(path, os.path.getsize(path) - len(batch([b"0"])))
+
+
+def damaged_copy(folder):
+    damaged(folder)
+    shutil.copytree(folder, folder + ".copy")
+    shutil.rmtree(folder)
+    os.rename(folder + ".copy", folder)
 
 
 def checkpoint(cluster, node):
@@ -71,6 +85,49 @@ def test_reads_with_too_few_in_sync(cluster):
     cluster.start(2)
 
 
+def test_only_replica_keeps_its_offsets(cluster):
+    harms = {harm.__name__: harm for harm in (damaged, damaged_copy, shortened)}
+    for topic in harms:
+        equal(create(cluster.servers[1], topic, assignment=[1]), 0)
+        equal([cluster.write(n, topic) for n in range(3)], [0, 1, 2])
+    cluster.kill(1)
+    sizes = {}
+    for topic, harm in harms.items():
+        folder = os.path.join(cluster.directory(1), topic + "-0")
+        harm(folder)
+        path = os.path.join(folder, SEGMENT)
+        sizes[path] = os.path.getsize(path)
+    cluster.start(1)
+    for topic in harms:
+        equal((topic, cluster.write(3, topic)), (topic, 3))
+    equal({path: os.path.getsize(path) for path in sizes}, sizes)
+    for topic in harms:
+        equal(cluster.read_from(topic, 3), {3: b"3"})
+        done = subprocess.run([serve.SPOOL, "-d", cluster.directory(1), "consume", topic],
+                              capture_output=True, timeout=60, check=False)
+        equal((topic, done.returncode, done.stdout), (topic, 6, b"0\n1\n"))
+
+
+def test_shortened_replica_is_not_elected(cluster):
+    """No checkpointed high watermark reveals the loss, and the intact replica returns last."""
+    for topic in ("short", "witness"):
+        equal(create(cluster.servers[1], topic, assignment=[1, 2]), 0)
+        equal([cluster.write(n, topic) for n in range(3)], [0, 1, 2])
+    for node in NODES:
+        cluster.kill(node)
+    shortened(os.path.join(cluster.directory(1), "short-0"))
+    for node in (1, 2):
+        os.remove(os.path.join(cluster.directory(node), "replication-offset-checkpoint"))
+    cluster.start(1)
+    cluster.start(3)
+    eventually("the election of an intact replica",
+               lambda: partitions(cluster.servers[1], "witness").get(0) == (0, 1, [1]))
+    equal(partitions(cluster.servers[1], "short")[0][1], -1)
+    cluster.start(2)
+    equal(cluster.write(3, "short"), 3)
+    equal(cluster.read("short"), {n: b"%d" % n for n in range(4)})
+
+
 def main():
     root = tempfile.mkdtemp(prefix="spool-damaged.")
     try:
@@ -86,6 +143,11 @@ def main():
         for node in NODES:
             equal(cluster.servers.pop(node).end()[0], 0)
         equal([checkpoint(cluster, node) for node in (1, 2)], [wanted] * 2)
+        for node in NODES:
+            cluster.start(node)
+        cluster.all_in_sync("kept")
+        test_shortened_replica_is_not_elected(cluster)
+        test_only_replica_keeps_its_offsets(cluster)
     finally:
         clean_up(root)
 

@@ -141,6 +141,15 @@ Result<void> Partition::open_now() {
   {
     const std::lock_guard guard(mutex_);
     place = place_;
+    if (replicas_) {
+      // Recovery may truncate synced records only if another replica can supply them again.
+      const auto& assigned = replicas_->state().replicas;
+      if (assigned.empty() && !appender_ && !parked_)
+        return fail(Errc::kIo, fmt::format("cannot open {} until this node has caught up with the "
+                                           "cluster metadata; try again",
+                                           place_.name()));
+      place.replicated = assigned != std::vector{replicas_->me()};
+    }
     // There was no folder to write it down in, see open_if_written().
     if (parked_ && replicas_ && replicas_->leader())
       leads = Epoch(replicas_->leader()->leader_epoch());

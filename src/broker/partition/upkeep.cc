@@ -154,7 +154,8 @@ Result<void> Upkeep::expire(const TopicInfo& kept, Partition& partition, Partiti
     if (lag != std::numeric_limits<std::int64_t>::max()) age = age < 0 ? lag : std::min(age, lag);
   }
   TRY_ASSIGN(const bool old, end_is_older(env, place, age));
-  if (old) {
+  const bool assigned = broker_.cluster() == nullptr || !partition.replicas().replicas.empty();
+  if (old && assigned) {
     TRY(partition.open());
     TRY(partition.end_segment());
   }

@@ -173,6 +173,7 @@ void ClusterNode::take_role(const cluster::Image& image, const cluster::TopicSta
       return {};
     }
     cluster::PartitionState follows = state;
+    if (!current) follows.replicas.clear();  // an outdated assignment must not guide recovery
     if (!current || !mine || state.leader == me_) follows.leader = cluster::kNobody;
     if (follows.leader == cluster::kNobody) fetcher_->forget(partition.get());
     TRY(partition->follow(follows));
