@@ -284,7 +284,8 @@ int report_unwritten(int problem) {
 }
 
 int print_out(const std::string& text) {
-  return write_all(STDOUT_FILENO, text) ? status::kOk : report_unwritten(errno);
+  const std::string shown = ::isatty(STDOUT_FILENO) == 1 ? escape_for_terminal(text) : text;
+  return write_all(STDOUT_FILENO, shown) ? status::kOk : report_unwritten(errno);
 }
 
 }  // namespace spool

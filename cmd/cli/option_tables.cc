@@ -168,6 +168,7 @@ constexpr auto kGroups = std::to_array<OptionDef>({
 constexpr auto kResetOffsets = std::to_array<OptionDef>({
     {"group", 'g', kList, "G", "the group; repeatable"},
     {"topic", 't', kList, "T[:P,P]", "a topic, or these partitions of it; repeatable"},
+    {"all-groups", '\0', kFlag, "", "all groups, or all that --from-file names"},
     {"all-topics", '\0', kFlag, "", "all topics of which the group has an offset"},
     {"to-earliest", '\0', kFlag, "", "to the log start"},
     {"to-latest", '\0', kFlag, "", "to the end"},

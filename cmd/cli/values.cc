@@ -149,6 +149,27 @@ std::optional<std::int64_t> iso_duration(std::string_view upper) {
   return sum;
 }
 
+/// Rewrites `1 hour 30 minutes` as `1h30m`. Returns any other text unchanged.
+std::string abbreviate_units(std::string_view text) {
+  static constexpr auto kWords = std::to_array<std::string_view>(
+      {"millisecond", "second", "sec", "minute", "min", "hour", "hr", "day", "week"});
+  std::string out;
+  for (Cursor in(text); !in.done();) {
+    if (!out.empty()) in.take(' ');
+    const std::string_view count = in.take("an ") || in.take("a ") ? "1" : in.take_digits();
+    out += count;
+    if (in.take('.')) out.append(".").append(in.take_digits());
+    in.take(' ');
+    const auto word =
+        std::ranges::find_if(kWords, [&](auto w) { return in.rest().starts_with(w); });
+    if (count.empty() || word == kWords.end()) return std::string(text);
+    in.take(*word);
+    in.take('s');
+    out += *word == "millisecond" ? "ms" : word->substr(0, 1);
+  }
+  return out;
+}
+
 std::optional<std::int64_t> duration_ms(std::string_view text) {
   static constexpr std::array<Unit, 6> kUnits{{{"ms", 1},
                                                {"w", kWeekMs},
@@ -163,7 +184,8 @@ std::optional<std::int64_t> duration_ms(std::string_view text) {
       if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
     return iso_duration(upper);
   }
-  Cursor in(text);
+  const std::string abbreviated = abbreviate_units(text);
+  Cursor in(abbreviated);
   return take_units(in, kUnits, '\0');
 }
 
@@ -196,7 +218,7 @@ bool take_clock(Cursor& in, CivilTime& out) {
   if (in.take(':')) {
     second = in.take_number(2);
     if (second < 0 || second > 59) return false;
-    if (in.take('.')) {
+    if (in.take('.') || in.take(',')) {
       const std::string_view digits = in.take_digits();
       if (digits.empty()) return false;
       fraction_ms = scaled("0", digits, kSecondMs).value_or(0);
@@ -209,7 +231,9 @@ bool take_clock(Cursor& in, CivilTime& out) {
 
 bool take_zone(Cursor& in, CivilTime& out) {
   if (in.done()) return true;
-  if (in.take('Z') || in.take('z')) {
+  in.take(' ');
+  const bool utc = in.take("UTC") || in.take("utc") || in.take("GMT");
+  if (utc ? in.done() : in.take('Z') || in.take('z')) {
     out.zone = std::chrono::minutes{0};
     return true;
   }
@@ -224,6 +248,11 @@ bool take_zone(Cursor& in, CivilTime& out) {
   }
   const std::chrono::minutes east = std::chrono::hours{hours} + std::chrono::minutes{minutes};
   out.zone = west ? -east : east;
+  // Go prints the zone's abbreviation after its offset.
+  const std::string_view name = in.rest();
+  if (name.size() > 3 && name[0] == ' ' &&
+      std::ranges::all_of(name.substr(1), [](char c) { return c >= 'A' && c <= 'Z'; }))
+    in.take(name);
   return true;
 }
 
@@ -233,6 +262,7 @@ std::optional<CivilTime> civil_time(std::string_view text) {
   CivilTime out;
   if (!take_day(in, out)) return std::nullopt;
   if (in.done()) return out;
+  if (Cursor zone = in; zone.peek() == ' ' && take_zone(zone, out) && zone.done()) return out;
   if (!in.take('T') && !in.take('t') && !in.take(' ')) return std::nullopt;
   if (!take_clock(in, out) || !take_zone(in, out) || !in.done()) return std::nullopt;
   return out;
@@ -295,6 +325,7 @@ std::optional<std::int64_t> time_today(std::string_view text, TimestampMs now) {
 }
 
 std::optional<std::int64_t> time_ms(std::string_view text, TimestampMs now) {
+  if (text.starts_with('@')) text.remove_prefix(1);
   if (text == "now") return now.value();
   if (const auto at = time_of_day(text, "today", 0, now)) return at;
   if (const auto at = time_of_day(text, "yesterday", 1, now)) return at;
@@ -306,9 +337,16 @@ std::optional<std::int64_t> time_ms(std::string_view text, TimestampMs now) {
   }
   Cursor in(text);
   const std::string_view whole = in.take_digits();
-  if (!whole.empty() && whole.size() <= kSecondsDigitsMax && in.take('.') && all_digits(in.rest()))
+  // In a shorter number, a comma is more likely to separate thousands.
+  const bool fraction = in.take('.') || (whole.size() == kSecondsDigitsMax && in.take(','));
+  if (!whole.empty() && whole.size() <= kSecondsDigitsMax && fraction && all_digits(in.rest()))
     return scaled(whole, in.rest(), kSecondMs);
   if (const std::optional<CivilTime> civil = civil_time(text)) return epoch_ms(*civil);
+  if (text.ends_with(" ago")) {
+    text.remove_suffix(4);
+  } else if (text.starts_with('-')) {
+    text.remove_prefix(1);
+  }
   if (const std::optional<std::int64_t> back = duration_ms(text)) return now.value() - *back;
   return std::nullopt;
 }
@@ -321,7 +359,7 @@ Result<> add_partitions(std::string_view item, std::string_view text,
       dash == std::string_view::npos ? first : to_int64(item.substr(dash + 1));
   if (!first || !last || *first > *last || *last > std::numeric_limits<std::int32_t>::max())
     return fail(Errc::kUsage, fmt::format("partitions {}: {} is neither a number nor a range; "
-                                          "accepted are lists like 0,2,4-7",
+                                          "use lists like 0,2,4-7",
                                           in_quotes(text), in_quotes(item)));
   if (static_cast<std::size_t>(*last - *first) >= kPartitionListMax - out.size())
     return fail(Errc::kUsage,
@@ -335,7 +373,7 @@ Result<> add_partitions(std::string_view item, std::string_view text,
 
 Result<std::int64_t> parse_duration_ms(std::string_view text) {
   if (const std::optional<std::int64_t> ms = duration_ms(text)) return *ms;
-  return fail(Errc::kUsage, fmt::format("{} is not a duration; accepted are 500ms, 30s, 5m, 6h, "
+  return fail(Errc::kUsage, fmt::format("{} is not a duration; use 500ms, 30s, 5m, 6h, "
                                         "7d, 2w, sums like 1h30m, and ISO 8601 without years and "
                                         "months like PT6H",
                                         in_quotes(text)));
@@ -355,7 +393,7 @@ Result<std::int64_t> parse_size_bytes(std::string_view text) {
   const std::optional<std::int64_t> n = to_int64(digits);
   std::int64_t bytes = 0;
   if (!n || __builtin_mul_overflow(*n, unit, &bytes))
-    return fail(Errc::kUsage, fmt::format("{} is not a size; accepted are bytes like 4096, and "
+    return fail(Errc::kUsage, fmt::format("{} is not a size; use bytes like 4096, and "
                                           "64k, 10M, 1G, 1T in powers of 1024",
                                           in_quotes(text)));
   return bytes;
@@ -364,18 +402,18 @@ Result<std::int64_t> parse_size_bytes(std::string_view text) {
 Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
   const std::optional<std::int64_t> ms = time_ms(text, now);
   if (ms && *ms >= 0) return TimestampMs(*ms);
-  if (ms) return fail(Errc::kUsage, fmt::format("time {} lies before 1970", in_quotes(text)));
+  if (ms) return fail(Errc::kUsage, fmt::format("time {} is before 1970", in_quotes(text)));
   if (all_digits(text))
     return fail(Errc::kUsage,
-                fmt::format("time {} has {} digits; accepted are up to 10 for seconds and 13 for "
+                fmt::format("time {} has {} digits; use up to 10 for seconds and 13 for "
                             "milliseconds since 1970",
                             in_quotes(text), text.size()));
   return fail(
       Errc::kUsage,
-      fmt::format("{} is not a time; accepted are seconds or milliseconds since 1970, "
-                  "2026-01-31, 2026-01-31T12:00[:00[.000]] with Z, +05:30 or nothing for "
-                  "local time, 14:00 for today, now, today, yesterday, 'yesterday 14:00', and a "
-                  "duration like 6h for that long ago",
+      fmt::format("{} is not a time; use seconds or milliseconds since 1970, "
+                  "2026-01-31, 2026-01-31T12:00[:00[.000]] with Z, UTC, +05:30 or nothing for "
+                  "local time, 14:00 for today, now, today, yesterday, 'yesterday 14:00', '1 hour "
+                  "ago' or 6h",
                   in_quotes(text)));
 }
 
@@ -401,7 +439,7 @@ Result<HeaderArgument> parse_header(std::string_view text) {
   out.name = text.substr(0, at);
   if (at != std::string_view::npos) out.value = text.substr(at + 1);
   if (out.name.empty())
-    return fail(Errc::kUsage, fmt::format("header {} has no name; accepted are NAME=VALUE, "
+    return fail(Errc::kUsage, fmt::format("header {} has no name; use NAME=VALUE, "
                                           "NAME:VALUE, NAME= for an empty and NAME for a null "
                                           "value",
                                           in_quotes(text)));

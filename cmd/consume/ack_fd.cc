@@ -38,16 +38,18 @@ Result<std::vector<std::pair<TopicPartition, Offset>>> AckReader::read() {
   }
   std::size_t begin = 0;
   for (std::size_t end = 0; (end = text_.find('\n', begin)) != std::string::npos; begin = end + 1) {
-    const std::string line = text_.substr(begin, end - begin);
+    std::string line = text_.substr(begin, end - begin);
+    if (line.ends_with('\r')) line.pop_back();
     if (line.empty()) continue;
     const auto parsed = parse_offset_line(line);
     if (!parsed)
-      return fail(Errc::kInvalid, fmt::format("--ack-fd: '{}' is not a line TOPIC PARTITION OFFSET",
+      return fail(Errc::kInvalid, fmt::format("--ack-fd: expected TOPIC PARTITION OFFSET, got '{}'",
                                               line.substr(0, kLineMax)));
     out.push_back(*parsed);
   }
   text_.erase(0, begin);
-  if (text_.size() > kLineMax) return fail(Errc::kInvalid, "--ack-fd: a line without an end");
+  if (text_.size() > kLineMax)
+    return fail(Errc::kInvalid, fmt::format("--ack-fd: no newline within {} bytes", kLineMax));
   return out;
 }
 

@@ -57,6 +57,14 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
     if (out.until) return fail(Errc::kUsage, "-o and --until both set an end; use only one");
     TRY_ASSIGN(out.until, parse_bound(*until, now));
   }
+  if (!args.has("quiet")) {
+    report_time(out.from);
+    report_time(out.until);
+    for (const OffsetSpec& spec : out.for_partition) {
+      report_time(spec.from);
+      report_time(spec.until);
+    }
+  }
   if (const auto list = args.value("partition")) {
     TRY_ASSIGN(out.partitions, parse_partitions(*list));
     for (const OffsetSpec& spec : out.for_partition)

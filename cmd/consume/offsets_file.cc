@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/decode_text.h"
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "store/store.h"
@@ -34,27 +35,43 @@ Result<Content> read_content(Fs& fs, const std::string& path) {
     const std::size_t slash = real.rfind('/');
     const std::string folder = slash == std::string::npos ? "." : real.substr(0, slash + 1);
     if (!fs.stat(folder))  // better now than at the first write
-      return fail(Errc::kIo, fmt::format("cannot keep offsets in '{}': there is no folder '{}'",
-                                         path, folder));
+      return fail(
+          Errc::kIo,
+          fmt::format("cannot store offsets in '{}': directory '{}' does not exist", path, folder));
     return out;
   }
   if (!text) return fail(text.error());
-  std::string_view left = *text;
+  TRY_ASSIGN(const std::string decoded, decode_text(*text, path));
+  std::map<TopicPartition, int> offset_lines;
+  std::map<std::string, int> id_lines;
+  std::string_view left = decoded;
   for (int number_of_line = 1; !left.empty(); ++number_of_line) {
     const std::string_view line = left.substr(0, left.find('\n'));
     left.remove_prefix(std::min(left.size(), line.size() + 1));
     const std::size_t first = line.find_first_not_of(" \t");
     if (first == std::string_view::npos) continue;
     if (line[first] == '#') {
-      if (const auto id = parse_topic_id_line(line))
-        out.ids.insert_or_assign(id->first, id->second);
+      const auto id = parse_topic_id_line(line);
+      if (!id) continue;
+      const int earlier = id_lines.try_emplace(id->first, number_of_line).first->second;
+      if (out.ids.insert(*id).first->second != id->second)
+        return fail(Errc::kInvalid,
+                    fmt::format("'{}', line {}: the ID of topic '{}' conflicts with the ID at line "
+                                "{}; keep the lines of only one",
+                                path, number_of_line, id->first, earlier));
       continue;
     }
     const auto parsed = parse_offset_line(line);
     if (!parsed)
-      return fail(Errc::kInvalid, fmt::format("'{}', line {}: not a line TOPIC PARTITION OFFSET",
+      return fail(Errc::kInvalid, fmt::format("'{}', line {}: expected TOPIC PARTITION OFFSET",
                                               path, number_of_line));
-    out.offsets[parsed->first] = parsed->second;
+    const auto& [at, offset] = *parsed;
+    const int earlier = offset_lines.try_emplace(at, number_of_line).first->second;
+    if (const Offset known = out.offsets.insert(*parsed).first->second; known != offset)
+      return fail(Errc::kInvalid, fmt::format("'{}', line {}: offset {} for {}-{} conflicts with "
+                                              "offset {} at line {}; keep one line per partition",
+                                              path, number_of_line, offset.value(), at.topic,
+                                              at.partition.value(), known.value(), earlier));
   }
   return out;
 }

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.h"
 #include "cli/context.h"
-#include "format/utf8.h"
 
 namespace spool {
 
@@ -34,26 +34,7 @@ bool stdout_is_file() {
 }
 
 std::string escape_for_terminal(std::string_view text) {
-  std::string out;
-  for (std::size_t i = 0; i < text.size();) {
-    const auto c = static_cast<unsigned char>(text[i]);
-    std::size_t length = 1;
-    if (c >= 0xc2) length = c < 0xe0 ? 2 : c < 0xf0 ? 3 : 4;
-    // C1 controls (U+0080 to U+009F) drive terminals too.
-    const bool c1 = length == 2 && c == 0xc2 && i + 1 < text.size() &&
-                    static_cast<unsigned char>(text[i + 1]) < 0xa0;
-    const bool shown = c >= 0x80 ? length > 1 && i + length <= text.size() && !c1 &&
-                                       is_utf8(text.substr(i, length))
-                                 : (c >= 0x20 && c != 0x7f) || c == '\n' || c == '\t';
-    if (shown) {
-      out.append(text, i, length);
-      i += length;
-    } else {
-      out += fmt::format("\\x{:02x}", c);
-      ++i;
-    }
-  }
-  return out;
+  return printable(text, "\n\t");
 }
 
 /// Writes and counts what is taken: of an escaped piece the bytes before escaping, when it is

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/csv.h"
+#include "base/printable.h"
 #include "format/json_record.h"
 
 namespace spool {
@@ -15,7 +17,7 @@ std::string text_of(const Cell& cell) {
   return {};
 }
 std::string shown(const Cell& cell) {
-  return std::holds_alternative<std::monostate>(cell) ? "-" : text_of(cell);
+  return std::holds_alternative<std::monostate>(cell) ? "-" : printable(text_of(cell));
 }
 
 std::string tsv(const std::string& text) {
@@ -94,19 +96,6 @@ std::string separated(const Table& table, char separator,
 }
 
 }  // namespace
-
-std::string csv_field(const std::string& text) {
-  // Not quoted, a line that begins so would be read as a comment or as JSON.
-  const bool plain =
-      text.find_first_of(",\"\r\n") == std::string::npos && text.find_first_of("#[{ \t") != 0;
-  if (plain) return text;
-  std::string out = "\"";
-  for (const char c : text) {
-    if (c == '"') out += '"';
-    out += c;
-  }
-  return out + '"';
-}
 
 TableFormat table_format(std::string_view name) {
   if (name == "text") return TableFormat::kText;

@@ -27,7 +27,5 @@ struct Table {
 /// and CSV: a line of names first; CSV quotes as RFC 4180 says, TSV escapes tab, line end and
 /// backslash.
 [[nodiscard]] std::string format_table(const Table& table, TableFormat format);
-/// A field of CSV, quoted where reset-offsets --from-file needs that.
-[[nodiscard]] std::string csv_field(const std::string& text);
 
 }  // namespace spool

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/csv.h"
 #include "cli/context.h"
 
 namespace spool {
@@ -18,7 +19,7 @@ Result<std::map<TopicPartition, OffsetValue>> chosen_offsets(
     if (std::ranges::none_of(group->offsets,
                              [&](const auto& o) { return is_chosen({one}, o.first); }))
       return fail(Errc::kNotFound,
-                  fmt::format("group '{}' has no offset of {}topic '{}'", name,
+                  fmt::format("group '{}' has no offset for {}topic '{}'", name,
                               one.partitions ? "these partitions of " : "", one.topic));
   std::erase_if(group->offsets, [&](const auto& o) { return !is_chosen(topics, o.first); });
   return std::move(group->offsets);
@@ -56,7 +57,8 @@ Result<int> export_group(Admin& admin, const std::string& name,
   TRY_ASSIGN(const auto offsets, chosen_offsets(admin, name, topics));
   std::string out;
   for (const auto& [at, value] : offsets)
-    out += fmt::format("{},{},{}\n", at.topic, at.partition.value(), value.offset.value());
+    out +=
+        fmt::format("{},{},{}\n", csv_field(at.topic), at.partition.value(), value.offset.value());
   return print_out(out);
 }
 

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.h"
 #include "cli/endpoint.h"
 #include "cli/hints.h"
 #include "commands.h"
@@ -37,7 +38,8 @@ struct GroupsCommand {
 Result<GroupsCommand> read_groups_command(const Args& args) {
   GroupsCommand out;
   if (args.words().empty())
-    return fail(Errc::kUsage, "no action: list, describe, delete, delete-offsets, export or copy");
+    return fail(Errc::kUsage,
+                "no action given; use list, describe, delete, delete-offsets, export or copy");
   out.action = args.words().front();
   if (out.action == "ls") out.action = "list";
   out.names.assign(args.words().begin() + 1, args.words().end());
@@ -47,7 +49,7 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   for (const OptionDef& o : find_command("groups")->options) {
     if (!args.has(o.name) || o.actions.empty()) continue;
     if (fmt::format(" {} ", o.actions).find(fmt::format(" {} ", out.action)) == std::string::npos)
-      return fail(Errc::kUsage, fmt::format("--{} does not go with {}", o.name, out.action));
+      return fail(Errc::kUsage, fmt::format("--{} cannot be used with {}", o.name, out.action));
   }
   TRY(exclusive(args, {"members", "state", "offsets"}));
   TRY(exclusive(args, {"watch", "until-caught-up", "max-lag"}));
@@ -56,14 +58,16 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
                              : out.action == "delete-offsets" ? 1
                                                               : 0;
   if (wanted > 0 && out.names.size() != wanted)
-    return fail(Errc::kUsage, out.action == "copy" ? std::string("copy takes two groups, A and B")
-                                                   : fmt::format("{} takes one group", out.action));
+    return fail(Errc::kUsage,
+                out.action == "copy"
+                    ? std::string("copy takes two groups: the source and the destination")
+                    : fmt::format("{} takes one group", out.action));
   if (out.action == "delete" && out.names.empty()) return fail(Errc::kUsage, "no group to delete");
   if (out.action == "list" && !out.names.empty() && !args.has("regex"))
     return fail(Errc::kUsage,
                 "list takes names only with --regex; 'groups describe G' shows one group");
   if (args.has("all-groups") && !out.names.empty())
-    return fail(Errc::kUsage, "--all-groups goes without the name of a group");
+    return fail(Errc::kUsage, "--all-groups cannot be used with a group name");
   if (out.action == "delete-offsets" && !args.has("topic"))
     return fail(Errc::kUsage, "delete-offsets needs -t T or -t T:P");
   TRY_ASSIGN(out.topics, parse_topic_choices(args.list("topic")));
@@ -413,9 +417,10 @@ Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& com
   if (!args.has("state") && format == TableFormat::kText) {
     TRY_ASSIGN(const auto wanted, group_filter(command.names));
     TRY_ASSIGN(const auto names, admin.list_groups(false));
+    const bool terminal = ::isatty(STDOUT_FILENO) == 1;
     std::string out;
     for (const std::string& name : names)
-      if (wanted(name)) out += name + '\n';
+      if (wanted(name)) out += (terminal ? printable(name) : name) + '\n';
     return print_out(out);
   }
   std::map<std::string, Error> forbidden;

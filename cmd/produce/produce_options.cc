@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "cli/config_values.h"
+#include "cli/offset_spec.h"
 #include "format/escapes.h"
 #include "log/lookup.h"
 #include "store/store.h"
@@ -142,7 +143,9 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
   if (const auto p = args.value("partitioner"))
     out.producer.partitioner = partitioner_from_name(*p);
   if (const auto t = args.value("timestamp")) {
-    TRY_ASSIGN(out.timestamp, parse_time(*t, now));
+    TRY_ASSIGN(const Bound time, parse_time_bound(*t, now));
+    if (!args.has("quiet")) report_time(time);
+    out.timestamp = TimestampMs(time.value);
   }
   return {};
 }

@@ -86,7 +86,7 @@ Result<void> PlanRows::add(const PlanRow& row, const std::string& place) {
   if (offset == nullptr) {
     TRY_ASSIGN(offset, field(row, kOffset, place));
   }
-  if (offset != nullptr && offset->value.empty()) return {};
+  if (offset != nullptr && (offset->value.empty() || offset->value == "-")) return {};
   if (topic == nullptr || partition == nullptr || offset == nullptr)
     return invalid(place, "expected fields named topic, partition and offset");
 
@@ -97,7 +97,10 @@ Result<void> PlanRows::add(const PlanRow& row, const std::string& place) {
   std::int64_t next = 0;
   if (!check_topic_name(topic->value)) return bad(*topic, "topic name");
   if (!spool::number(partition->value, index) || index < 0) return bad(*partition, "partition");
-  if (!spool::number(offset->value, next) || next < 0) return bad(*offset, "offset");
+  // Data frames write a column that has empty cells as floating point.
+  std::string_view digits = offset->value;
+  if (digits.ends_with(".0")) digits.remove_suffix(2);
+  if (!spool::number(digits, next) || next < 0) return bad(*offset, "offset");
   if (group != nullptr && group->value.empty())
     return invalid(place, "the group is empty; name it in every row, or remove the field");
   if (topic_id != nullptr && !topic_id->value.empty()) {

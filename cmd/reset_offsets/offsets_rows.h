@@ -49,19 +49,28 @@ class PlanRows {
   [[nodiscard]] tl::unexpected<Error> invalid(const std::string& place, std::string_view why) const;
   [[nodiscard]] FileOffsets offsets() const;
 
- private:
   struct Entry {
     Offset offset;
     std::string place;
   };
-  [[nodiscard]] Result<const PlanField*> field(const PlanRow& row, PlanColumn::Role role,
-                                               const std::string& place) const;
+  /// Adds an offset that is already validated. An empty `group` means every group.
   [[nodiscard]] Result<void> insert(const std::string& group, const TopicPartition& at,
                                     const Entry& entry);
+
+ private:
+  [[nodiscard]] Result<const PlanField*> field(const PlanRow& row, PlanColumn::Role role,
+                                               const std::string& place) const;
 
   std::string file_name_;
   std::map<TopicPartition, std::map<std::string, Entry>> entries_;  ///< by partition, then group
   TopicIds topic_ids_;
 };
+
+[[nodiscard]] inline std::string_view skip_plan_bom(std::string_view text) {
+  return text.starts_with("\xef\xbb\xbf") ? text.substr(3) : text;
+}
+
+/// Adds the rows of a delimited or aligned table.
+[[nodiscard]] Result<void> parse_plan_table(std::string_view text, PlanRows& rows);
 
 }  // namespace spool

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <set>
 #include <unistd.h>
 
 #include <fmt/format.h>
 
+#include "base/csv.h"
 #include "cli/endpoint.h"
 #include "commands.h"
 #include "io/posix_fs.h"
@@ -31,7 +33,7 @@ Result<FileOffsets> read_input(const std::string& source) {
       if (error.code == Errc::kNotFound) error.code = Errc::kIo;
       return fail(std::move(error));
     }
-    return parse_offsets_text(*text, "'" + source + "'");
+    return parse_offsets_text(*text, source);
   }
   std::string text;
   std::array<char, 65536> raw{};
@@ -40,7 +42,8 @@ Result<FileOffsets> read_input(const std::string& source) {
     if (n < 0 && errno == EINTR) continue;
     if (n < 0) return fail(system_error(errno, "cannot read stdin"));
     if (n == 0) return parse_offsets_text(text, "stdin");
-    if (text.size() > kInputBytesMax) return fail(Errc::kTooLarge, "stdin is too large");
+    if (text.size() > kInputBytesMax)
+      return fail(Errc::kTooLarge, "the plan on stdin exceeds the limit of 256 MiB");
     text.append(raw.data(), static_cast<std::size_t>(n));
   }
 }
@@ -65,14 +68,13 @@ std::string format_plans(const std::vector<GroupPlan>& plans, TableFormat format
   return format_table(table, format);
 }
 
-std::string format_export(const std::vector<GroupPlan>& plans) {
+std::string format_export(const std::vector<GroupPlan>& plans, bool with_group) {
   std::string out;
   for (const GroupPlan& plan : plans)
     for (const ResetRow& r : plan.rows)
       if (r.after && !r.skipped)
-        out += fmt::format("{}{},{},{}\n",
-                           plans.size() > 1 ? csv_field(plan.group) + "," : std::string(),
-                           r.at.topic, r.at.partition.value(), r.after->value());
+        out += fmt::format("{}{},{},{}\n", with_group ? csv_field(plan.group) + "," : std::string(),
+                           csv_field(r.at.topic), r.at.partition.value(), r.after->value());
   return out;
 }
 
@@ -82,9 +84,9 @@ Result<void> preview_reset(Admin& admin, LogEnds& ends, const ResetOptions& opti
   if (options.export_csv || quiet) return {};
   TRY_ASSIGN(const auto group, admin.describe_group(plan.group));
   if (group && group->active())
-    say(fmt::format("group '{}' has active members ({}): --execute will refuse{}", plan.group,
-                    group->member_names(),
-                    admin.features().force_and_undo ? ", or need --force" : ""));
+    say(fmt::format("group '{}' has active members ({}); stop them before using --execute{}",
+                    plan.group, group->member_names(),
+                    admin.features().force_and_undo ? ", or add --force" : ""));
   return {};
 }
 
@@ -105,6 +107,23 @@ Result<void> execute_reset(Admin& admin, LogEnds& ends, const ResetOptions& opti
   return admin.alter_offsets(plan.group, update);
 }
 
+Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOptions& options,
+                                                 const FileOffsets& file) {
+  if (!options.all_groups) return options.groups;
+  std::set<std::string> names;
+  for (const auto& [group, offsets] : file.groups)
+    if (std::ranges::any_of(offsets,
+                            [&](const auto& o) { return is_chosen(options.topics, o.first); }))
+      names.insert(group);
+  if (options.mode != ResetOptions::Mode::kFile || names.erase("") > 0) {
+    TRY_ASSIGN(const auto existing, admin.list_groups(false));
+    names.insert(existing.begin(), existing.end());
+  }
+  if (options.mode == ResetOptions::Mode::kGroup) names.erase(options.source);
+  if (names.empty()) return fail(Errc::kNotFound, "--all-groups found no group to reset");
+  return std::vector<std::string>(names.begin(), names.end());
+}
+
 int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
                TableFormat format) {
   const auto warn = [&](const std::string& text) {
@@ -120,20 +139,24 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
       if (!group.empty() &&
           std::find(options.groups.begin(), options.groups.end(), group) == options.groups.end())
         others += fmt::format("{}'{}'", others.empty() ? "" : ", ", group);
-    if (!others.empty())
-      warn(fmt::format("left out, for no -g names them: the file's offsets of {}", others));
+    if (!others.empty() && !options.all_groups)
+      warn(fmt::format("skipped the file's offsets for {}; use -g or --all-groups to apply them",
+                       others));
   }
+  const auto groups = groups_to_reset(admin, options, file);
+  if (!groups) return report_error(groups.error());
+  if (!common.quiet) report_time(options.bound, "the reset time");
   LogEnds ends(admin, options.topics);
   std::vector<GroupPlan> plans;
   int result = status::kOk;
-  for (const std::string& group : options.groups) {
+  for (const std::string& group : *groups) {
     GroupPlan plan{group, {}};
     const auto done = options.execute
                           ? execute_reset(admin, ends, options, file, plan)
                           : preview_reset(admin, ends, options, file, common.quiet, plan);
     if (!done) {
       const int failed = report_error(done.error());
-      result = options.groups.size() == 1 ? failed : status::kFailure;
+      result = groups->size() == 1 ? failed : status::kFailure;
       continue;
     }
     for (const ResetRow& r : plan.rows) {
@@ -144,11 +167,13 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
     plans.push_back(std::move(plan));
   }
   if (plans.empty() && result != status::kOk) return result;
-  const std::string text = options.export_csv ? format_export(plans) : format_plans(plans, format);
+  const std::string text = options.export_csv
+                               ? format_export(plans, options.all_groups || groups->size() > 1)
+                               : format_plans(plans, format);
   if (const int unwritten = print_out(text); unwritten != status::kOk) return unwritten;
   // Only for people: programs ask for another format, and know what they do.
   if (!options.execute && !options.export_csv && format == TableFormat::kText && !plans.empty())
-    warn("nothing was changed; with --execute it is done");
+    warn("nothing was changed; add --execute to apply this plan");
   return result;
 }
 
@@ -162,11 +187,11 @@ int run_reset_offsets(const Args& args) {
     TRY_ASSIGN(const auto admin, backend->admin());
     if (options.force && !admin->features().force_and_undo)
       return fail(Errc::kUsage,
-                  "--force is for directories, not for a cluster: end the members first");
+                  "--force is for directories, not for a cluster: stop the group's members first");
     if (args.has("undo") && !admin->features().force_and_undo)
       return fail(Errc::kUsage,
-                  "--undo is for directories, not for a cluster: keep what --to-current --export "
-                  "prints, and give it to --from-file");
+                  "--undo is for directories, not for a cluster: save the offsets with "
+                  "--to-current --export before a reset, and restore them with --from-file");
     return run_resets(*admin, options, endpoint.common,
                       table_format(args.value("format").value_or("text")));
   };

@@ -27,8 +27,8 @@ constexpr auto kModes = std::to_array<ModeOption>({
     {"to-current", Mode::kCurrent},
     {"to-offset", Mode::kOffset},
     {"shift-by", Mode::kShift},
-    {"to-datetime", Mode::kTime},
-    {"by-duration", Mode::kTime},
+    {"to-datetime", Mode::kBound},
+    {"by-duration", Mode::kBound},
     {"from-file", Mode::kFile},
     {"to-group", Mode::kGroup},
     {"to", Mode::kBound},
@@ -44,17 +44,17 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
     TRY_ASSIGN(out.number, read_number("shift-by", digits, -kOffsetMax, kOffsetMax));
   }
   if (const auto t = args.value("to-datetime")) {
-    TRY_ASSIGN(const TimestampMs time, parse_time(*t, now));
-    out.number = time.value();
+    TRY_ASSIGN(out.bound, parse_time_bound(*t, now));
   }
   if (const auto d = args.value("by-duration")) {
     TRY_ASSIGN(const std::int64_t ms, parse_duration_ms(*d));
-    out.number = std::max<std::int64_t>(now.value() - ms, 0);
+    out.bound = Bound{Bound::Kind::kTime, std::max<std::int64_t>(now.value() - ms, 0)};
   }
   if (const auto spec = args.value("to")) {
     TRY_ASSIGN(const OffsetSpec parsed, parse_offset_spec(*spec, now));
     if (!parsed.from || parsed.until || parsed.partition)
-      return fail(Errc::kUsage, fmt::format("--to takes one place, not '{}'", *spec));
+      return fail(Errc::kUsage,
+                  fmt::format("--to takes a single offset or @TIME, not '{}'", *spec));
     out.bound = parsed.from;
   }
   out.source = args.value("from-file").value_or(args.value("to-group").value_or(""));
@@ -66,13 +66,16 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
 Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   ResetOptions out;
   if (!args.words().empty())
-    return fail(Errc::kUsage, fmt::format("'{}' has no place here: groups are named by -g, topics "
-                                          "by -t",
-                                          args.words().front()));
+    return fail(Errc::kUsage,
+                fmt::format("unexpected argument '{}'; name groups with -g and topics with -t",
+                            args.words().front()));
   for (const std::string& group : args.list("group"))
     if (std::find(out.groups.begin(), out.groups.end(), group) == out.groups.end())
       out.groups.push_back(group);
-  if (out.groups.empty()) return fail(Errc::kUsage, "no group: -g G");
+  out.all_groups = args.has("all-groups");
+  TRY(exclusive(args, {"group", "all-groups"}));
+  if (out.groups.empty() && !out.all_groups)
+    return fail(Errc::kUsage, "no group given; use -g GROUP or --all-groups");
   for (const std::string& name : out.groups)
     if (name.empty()) return fail(Errc::kUsage, "-g needs the name of a group, not ''");
   TRY_ASSIGN(out.topics, parse_topic_choices(args.list("topic")));
@@ -85,19 +88,20 @@ Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   for (const auto& [name, mode] : kModes) {
     if (!args.has(name)) continue;
     if (!given.empty())
-      return fail(Errc::kUsage, fmt::format("--{} and --{} exclude each other", given, name));
+      return fail(Errc::kUsage, fmt::format("--{} and --{} cannot be used together", given, name));
     given = name;
     out.mode = mode;
   }
   out.export_csv = args.has("export");
   if (given.empty() && !out.export_csv)
     return fail(Errc::kUsage,
-                "where to? --to-earliest, --to-latest, --to-current, --to-offset, --shift-by, "
+                "no new position given; use --to-earliest, --to-latest, --to-current, --to-offset, "
+                "--shift-by, "
                 "--to-datetime, --by-duration, --from-file, --to-group, --to or --undo");
   const bool names_its_own =
       out.mode == Mode::kFile || out.mode == Mode::kUndo || out.mode == Mode::kGroup;
   if (out.topics.empty() && !out.all_topics && !names_its_own)
-    return fail(Errc::kUsage, "which topics? -t T, or --all-topics");
+    return fail(Errc::kUsage, "no topic given; use -t TOPIC or --all-topics");
   TRY(read_mode_value(args, now, out));
   out.execute = args.has("execute");
   out.strict = args.has("strict");
@@ -144,8 +148,8 @@ class Planner {
       return fail(Errc::kNotFound, fmt::format("{} has no offset for group '{}'{}", source_name(),
                                                group_, of_topics()));
     if (partitions.empty() && options_.mode == Mode::kGroup)
-      return fail(Errc::kNotFound, fmt::format("group '{}' has no offset{} to take over",
-                                               options_.source, of_topics()));
+      return fail(Errc::kNotFound,
+                  fmt::format("group '{}' has no offset{} to copy", options_.source, of_topics()));
     std::vector<ResetRow> out;
     for (const TopicPartition& at : partitions) {
       TRY_ASSIGN(ResetRow row, plan_row(at));
@@ -250,8 +254,6 @@ class Planner {
           moved = options_.number < 0 ? 0 : kOffsetMax;
         return ResetTarget{Offset(moved), false, "", false};
       }
-      case Mode::kTime:
-        return by_time(at, log, options_.number);
       case Mode::kBound:
         if (options_.bound->kind == Bound::Kind::kTime)
           return by_time(at, log, options_.bound->value);

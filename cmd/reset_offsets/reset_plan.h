@@ -24,7 +24,6 @@ struct ResetOptions {
     kCurrent,
     kOffset,
     kShift,
-    kTime,
     kFile,
     kGroup,
     kBound,
@@ -32,9 +31,10 @@ struct ResetOptions {
   };
   std::vector<std::string> groups;
   std::vector<TopicChoice> topics;
+  bool all_groups = false;
   bool all_topics = false;
   Mode mode = Mode::kCurrent;
-  std::int64_t number = 0;  ///< offset, shift, or milliseconds
+  std::int64_t number = 0;  ///< offset or shift
   std::optional<Bound> bound;
   std::string source;  ///< file, or group
   bool execute = false;
@@ -51,9 +51,7 @@ struct FileOffsets {
   std::map<std::string, std::map<TopicPartition, Offset>> groups;
   TopicIds topic_ids;  ///< the topics that the offsets were taken from, if the file records them
 };
-/// CSV `[GROUP,]TOPIC,PARTITION,OFFSET` with or without a line of names, lines `T P O`, or JSON:
-/// kafka-consumer-groups's CSV, and what `groups` and reset-offsets print. Errc::kInvalid names the
-/// line.
+/// Parses a plan in any form that spool-reset-offsets(1) lists. Errc::kInvalid names the line.
 [[nodiscard]] Result<FileOffsets> parse_offsets_text(std::string_view text,
                                                      const std::string& name);
 

@@ -16,8 +16,8 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.h"
 #include "cli/context.h"
-#include "format/utf8.h"
 
 namespace spool {
 
@@ -53,22 +53,18 @@ std::string now() {
 
 /// In double quotes, with what would end them or the line, and what is not UTF-8, escaped.
 std::string logfmt_value(std::string_view text) {
-  const bool valid = is_utf8(text);
   std::string out = "\"";
   for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
     if (c == '"' || c == '\\') {
       out += '\\';
       out += c;
     } else if (c == '\n') {
       out += "\\n";
-    } else if (byte < ' ' || byte == 0x7f || (byte > 0x7f && !valid)) {
-      out += fmt::format("\\x{:02x}", byte);
     } else {
       out += c;
     }
   }
-  return out + '"';
+  return printable(out) + '"';
 }
 
 /// When it was said last, or would have been again.

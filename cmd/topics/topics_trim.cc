@@ -6,7 +6,6 @@
 
 #include "cli/confirm.h"
 #include "cli/offset_spec.h"
-#include "cli/values.h"
 #include "format/escapes.h"
 #include "store/internal_topics.h"
 #include "topics/topics_actions.h"
@@ -22,7 +21,7 @@ Result<Bound> read_trim_bound(const Args& args, TimestampMs now) {
   TRY_ASSIGN(const OffsetSpec spec, parse_offset_spec(*text, now));
   if (!spec.from || spec.until || spec.partition)
     return fail(Errc::kUsage,
-                fmt::format("{} is no place to trim to: N, end, -N or @TIME", in_quotes(*text)));
+                fmt::format("cannot trim to {}; use N, end, -N or @TIME", in_quotes(*text)));
   return *spec.from;
 }
 
@@ -32,9 +31,7 @@ Result<Bound> read_at(const Args& args, TimestampMs now) {
   if (text == "-2") text = "start";
   for (const std::string_view word : {"start", "beginning", "earliest", "end", "latest"})
     if (text == word) return parse_bound(text, now);
-  if (text.starts_with('@')) text.erase(0, 1);
-  TRY_ASSIGN(const TimestampMs time, parse_time(text, now));
-  return Bound{Bound::Kind::kTime, time.value()};
+  return parse_time_bound(text, now);
 }
 
 using TopicOffsets = std::map<PartitionId, Offset>;
@@ -105,9 +102,11 @@ class Trimmer {
     TRY(check_not_state(topic.name));
     TRY(admin_.load_config(topic));
     if (topic.config_known && topic.config.compacts() && !topic.config.deletes())
-      return fail(Errc::kConflict,
-                  fmt::format("topic '{}' is compacted only: its cleanup.policy has no 'delete'",
-                              topic.name));
+      return fail(
+          Errc::kConflict,
+          fmt::format(
+              "cannot trim compacted topic '{}': its cleanup.policy does not include 'delete'",
+              topic.name));
     TRY_ASSIGN(const auto targets, find_bound(call_, topic, bound_));
     TRY_ASSIGN(const auto plans, admin_.delete_records(topic, targets, below_, true));
     partitions_ += plans.size();
@@ -143,8 +142,8 @@ class Trimmer {
                    : text);
       } else if (!call_.common.quiet && sizes_ && frees_no_space(topic, p, *done)) {
         say(text +
-            "; no space is free yet, for the records share a segment with later ones, and go with "
-            "it");
+            "; no disk space was freed yet, because the deleted records share a segment with later "
+            "ones");
       }
     }
     return {};
@@ -180,15 +179,17 @@ Result<int> topics_trim(TopicsCall& call) {
   TRY(may_ask(call.args, "trim"));
   TRY(call.open(call.args.has("dry-run") ? Intent::kRead : Intent::kWrite));
   TRY_ASSIGN(auto topics, choose_each(*call.admin, call, call.result));
+  if (!call.common.quiet) report_time(bound, "the trim time");
   return Trimmer(call, bound).run(topics);
 }
 
 Result<int> topics_offsets(TopicsCall& call) {
   TRY_ASSIGN(const Bound at, read_at(call.args, SystemClock().now()));
-  if (call.words.empty()) return fail(Errc::kUsage, "no topic to look at");
+  if (call.words.empty()) return fail(Errc::kUsage, "offsets needs a topic");
   TRY(check_partitions_option(call));
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
+  if (!call.common.quiet) report_time(at);
   Table table{{"topic", "partition", "offset"}, {}};
   std::string text;
   for (const TopicInfo& topic : topics) {

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "backend/user_file.h"
+#include "base/decode_text.h"
 #include "io/atomic_file.h"
 
 namespace spool {
@@ -159,10 +160,10 @@ std::string format_progress(const ReplayProgress& progress) {
 
 Result<ReplayProgress> parse_progress(std::string_view text, const std::string& path) {
   const auto bad = [&] {
-    return fail(Errc::kConflict,
-                fmt::format("'{}' is no file of replay --resume, or is damaged: remove it to begin "
-                            "anew",
-                            path));
+    return fail(
+        Errc::kConflict,
+        fmt::format("'{}' is damaged or is not a replay --resume file; remove it to start over",
+                    path));
   };
   const auto body = without_checksum(text, path);
   if (!body) return bad();
@@ -183,8 +184,11 @@ Result<std::optional<ReplayProgress>> load_progress(Fs& fs, const std::string& p
   const auto text = read_file(fs, path);
   if (!text && text.error().code == Errc::kNotFound) return std::optional<ReplayProgress>();
   if (!text) return fail(text.error());
-  if (text->empty()) return std::optional<ReplayProgress>();  // as mktemp(1) leaves it
-  TRY_ASSIGN(ReplayProgress progress, parse_progress(*text, path));
+  // A file that is not text fails the checksum below.
+  std::string decoded = decode_text(*text, path).value_or(*text);
+  if (decoded.empty()) return std::optional<ReplayProgress>();  // as mktemp(1) leaves it
+  decoded.erase(decoded.find_last_not_of('\n') + 1);  // editors add and drop final newlines
+  TRY_ASSIGN(ReplayProgress progress, parse_progress(decoded + '\n', path));
   return std::optional(std::move(progress));
 }
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.h"
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
 #include "group/offset_records.h"
@@ -88,7 +89,7 @@ void MetricsText::head(const Labels& labels, std::string_view suffix) {
     out_ += std::exchange(next, ',');
     out_ += name;
     out_ += "=\"";
-    for (const char c : text) {
+    for (const char c : printable(text, "\n\t")) {
       if (c == '"' || c == '\\') out_ += '\\';
       c == '\n' ? out_ += "\\n" : out_ += c;
     }

@@ -144,7 +144,7 @@ for call in 'export g' 'copy g h' 'delete-offsets g'; do
 	# shellcheck disable=SC2086
 	run on groups $call -t ten -t tenn
 	expect_status 3
-	expect_err "spool: group 'g' has no offset of topic 'tenn'\n"
+	expect_err "spool: group 'g' has no offset for topic 'tenn'\n"
 done
 run on reset-offsets -g g -t ten --to-offset 4 --format csv
 expect_ok

@@ -90,4 +90,4 @@ expect_err_has "'offsets', line 1"
 run spool consume t --offsets-file no/where/offsets
 expect_status 1
 expect_out ''
-expect_err_has "there is no folder 'no/where/'"
+expect_err_has "directory 'no/where/' does not exist"

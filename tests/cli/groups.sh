@@ -113,11 +113,11 @@ for call in 'export third' 'copy third fourth' 'delete-offsets third'; do
 	run spool groups $call -t t -t tt
 	expect_status 3
 	expect_out ''
-	expect_err "spool: group 'third' has no offset of topic 'tt'\n"
+	expect_err "spool: group 'third' has no offset for topic 'tt'\n"
 	# shellcheck disable=SC2086
 	run spool groups $call -t t:1
 	expect_status 3
-	expect_err "spool: group 'third' has no offset of these partitions of topic 't'\n"
+	expect_err "spool: group 'third' has no offset for these partitions of topic 't'\n"
 done
 run spool groups list
 expect_out 'g\nhalf\nthird\n'

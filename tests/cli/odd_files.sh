@@ -74,7 +74,7 @@ done
 ln -s missing/new fourth
 run spool consume t --offsets-file fourth
 expect_status 1
-expect_err "spool: cannot keep offsets in 'fourth': there is no folder 'missing/'\n"
+expect_err "spool: cannot store offsets in 'fourth': directory 'missing/' does not exist\n"
 
 # --skip-damaged helps where a log is damaged, not where the list of topics is.
 printf x >"$D/spool.topics"

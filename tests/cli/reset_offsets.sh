@@ -21,7 +21,7 @@ expect_eq 't,0,4 t,1,1 ' "$(committed)"
 # The plan on stdout, nothing changed, 0.
 run spool reset-offsets -g g -t t --to-earliest
 expect_status 0
-expect_err 'spool: nothing was changed; with --execute it is done\n'
+expect_err 'spool: nothing was changed; add --execute to apply this plan\n'
 sed 's/  */ /g' out >text
 expect_file text 'GROUP TOPIC PARTITION OLD-OFFSET NEW-OFFSET LOG-END-OFFSET NOTE
 g t 0 4 0 6 -
@@ -164,7 +164,7 @@ expect_err_has "'of-other' has no offset for group 'g'" "'other'"
 printf 'g,t,0,2\nother,t,0,1\nmore,t,0,1\n' >of-both
 run spool reset-offsets -g g --from-file of-both -y
 expect_status 0
-expect_err "spool: left out, for no -g names them: the file's offsets of 'more', 'other'\n"
+expect_err "spool: skipped the file's offsets for 'more', 'other'; use -g or --all-groups to apply them\n"
 expect_eq 't,0,2 t,1,0 t,2,0 ' "$(committed)"
 spool produce u --value x
 run spool reset-offsets -g g --from-file of-both -t u

@@ -413,6 +413,7 @@ def masked(text, pid):
     if pid:
         # A column is as wide as the longest in it, and a pid has one to seven digits.
         text = re.sub(rb"   +", b"  ", text.replace(b"%d" % pid, b"PID"))
+    text = re.sub(rb"(the reset time is) .*", rb"\1 TIME", text)
     text = re.sub(rb"\b1[0-9]{12}\b", b"TIME", text)
     return re.sub(rb"^([a-z]+,(?:Stable|Empty),[0-9]+),-?[0-9]+,", rb"\1,GENERATION,", text,
                   flags=re.M)

@@ -81,8 +81,9 @@ run spool topics trim t -p 0 -o 199 -y
 expect_status 1
 expect_err_has '200 to 600000'
 before=$(field t 0 bytes)
-run spool topics trim t -p 0,1 -o @2026-01-02T12:00:00Z -y
-expect_ok
+run env TZ=EST5 spool topics trim t -p 0,1 -o @2026-01-02T12:00:00Z -y
+expect_status 0
+expect_err 'spool: the trim time is 2026-01-02 12:00:00.000 UTC (local time 2026-01-02 07:00:00.000 -0500 EST)\n'
 expect_eq 300000 "$(field t 0 start_offset)" 'trimmed to a time'
 expect_eq 10 "$(field t 1 start_offset)" 'all of it is older'
 [ "$(field t 0 bytes)" -lt "$before" ] || fail 'no space was freed'
@@ -109,7 +110,7 @@ seq -f '%0100g' 1 20000 | spool produce big
 run spool topics trim big -o -1000 -y
 expect_status 0
 expect_out ''
-expect_err 'spool: big-0: starts at 19000 now; no space is free yet, for the records share a segment with later ones, and go with it\n'
+expect_err 'spool: big-0: starts at 19000 now; no disk space was freed yet, because the deleted records share a segment with later ones\n'
 run spool topics delete big -y
 expect_ok
 

@@ -7,12 +7,15 @@
 
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/csv.h"
+#include "base/printable.h"
 #include "cli/offset_spec.h"
 #include "cli/values.h"
 #include "fault/mem_disk.h"
 #include "format/format_in.h"
 #include "format/format_out.h"
 #include "format/json_record.h"
+#include "format/utf8.h"
 #include "group/offset_records.h"
 #include "io/atomic_file.h"
 #include "kafka/frame.h"
@@ -141,6 +144,10 @@ void fuzz_offsets(std::string_view input) {
   (void)decode_consumer_group_epoch(input);
   (void)decode_assignment(input);
   (void)parse_offsets_text(input, "f");
+  const std::string name(input.substr(0, kCsvRowBytesMax / 4));
+  const auto row = read_csv_row(csv_field(name), ',');
+  CHECK(row && row->cells.size() == 1 && without_formula_guard(row->cells[0]) == name);
+  CHECK(is_utf8(printable(name)));
 }
 
 void fuzz_format(std::string_view input) {

@@ -42,9 +42,8 @@ TEST(OffsetSpec, OneWayToReadItIsTaken) {
 }
 
 TEST(OffsetSpec, NothingIsGuessed) {
-  EXPECT_EQ(
-      span_of("@16:00:18:00:30"),
-      "'16:00:18:00:30' can be read in several ways: put an @ before the time of the end too");
+  EXPECT_EQ(span_of("@16:00:18:00:30"),
+            "'16:00:18:00:30' is ambiguous; put an @ before the end time too");
   EXPECT_EQ(span_of("@16:00:@18:00:30"), time_of("16:00") + " " + time_of("18:00:30"));
 }
 
