@@ -20,23 +20,130 @@ struct Summary {
 };
 constexpr auto kSummaries = std::to_array<Summary>({
     {"topics", "list", "print the names of all topics"},
-    {"topics", "create", "make topics"},
+    {"topics", "create", "create topics"},
     {"topics", "alter", "change configs, or add partitions"},
     {"topics", "describe", "show partitions, offsets, sizes and configs"},
     {"topics", "delete", "delete topics with all their records"},
-    {"topics", "trim", "delete the records in front of an offset or a time"},
+    {"topics", "trim", "delete the records before an offset or a time"},
     {"topics", "offsets", "print offsets at the start, at the end or at a time"},
-    {"topics", "verify", "read every byte and name what is damaged"},
-    {"topics", "repair", "show how damage would be repaired; --yes does it"},
-    {"topics", "compact", "keep the last record of each key"},
-    {"topics", "abort", "end a transaction that hangs; its records stay unread"},
-    {"topics", "dump", "show what is in files of a log"},
+    {"topics", "verify", "check the log files and report any damage"},
+    {"topics", "repair", "show a repair plan for damaged files; --yes applies it"},
+    {"topics", "compact", "keep only the latest record for each key"},
+    {"topics", "abort", "abort a hanging transaction"},
+    {"topics", "dump", "print the contents of segment and index files"},
     {"groups", "list", "print the names of all groups"},
     {"groups", "describe", "show offsets and lag, members or states"},
-    {"groups", "delete", "delete groups without members"},
-    {"groups", "delete-offsets", "forget what a group committed of a topic"},
+    {"groups", "delete", "delete groups that have no active members"},
+    {"groups", "delete-offsets", "delete a group's committed offsets for a topic"},
     {"groups", "export", "print offsets as CSV for reset-offsets --from-file"},
-    {"groups", "copy", "give a group's offsets to another group"},
+    {"groups", "copy", "copy a group's committed offsets to another group"},
+});
+
+/// A heading in --help. Both lists are separated by spaces.
+struct HelpSection {
+  std::string_view commands;
+  std::string_view heading;
+  std::string_view options;
+};
+constexpr auto kHelpSections = std::to_array<HelpSection>({
+    {"produce", "input options",
+     "value delimiter null whole lines key-delimiter format json null-marker on-bad count "
+     "max-record-bytes"},
+    {"produce", "record options", "key header tombstone timestamp partition partitioner"},
+    {"produce", "delivery options", "compression acks fsync linger batch-bytes transaction rate"},
+    {"produce", "topic options", "topic partitions no-create config-topic"},
+    {"produce", "output options", "tee report"},
+    {"consume replay", "source options",
+     "topic partition offset from until from-beginning tail count isolation-level skip-damaged "
+     "fail-empty"},
+    {"consume", "follow options", "follow retry pid exit"},
+    {"consume", "consumer group options", "group reset commit offsets-file"},
+    {"consume", "processing options", "exec batch to ack-fd"},
+    {"replay", "target options",
+     "to-topic to-dir to-bootstrap-server timestamps partitions origin-headers resume verbatim"},
+    {"replay", "pacing options", "speed"},
+    {"consume replay", "filter options", "key header grep"},
+    {"consume", "output options",
+     "format json delimiter null key-delimiter null-marker control unbuffered raw"},
+    {"replay", "output options (without a target)",
+     "format json delimiter null key-delimiter null-marker unbuffered raw"},
+    {"topics", "topic options", "partitions replication-factor config delete-config"},
+    {"topics", "selection options",
+     "regex internal cluster offset start-offset at if-exists if-not-exists if-due"},
+    {"groups reset-offsets", "selection options", "group topic all-groups all-topics regex"},
+    {"groups", "monitoring options", "watch max-lag until-caught-up"},
+    {"reset-offsets", "new offset options",
+     "to-earliest to-latest to-current to-offset shift-by to-datetime by-duration from-file "
+     "to-group to undo"},
+    {"topics reset-offsets", "execution options", "execute yes dry-run strict force"},
+    {"topics groups reset-offsets", "output options",
+     "members state offsets export format print-data-log"},
+    {"serve", "broker options", "listen advertise config properties"},
+    {"serve", "cluster options",
+     "node-id peers join peer-listen rack new-cluster remove-node transfer-leader"},
+    {"serve", "peer TLS options", "peer-cert peer-key peer-ca peer-plaintext"},
+    {"serve", "monitoring options", "metrics health ready-fd print-address stdin-eof-exits"},
+});
+
+/// tests/cli/help_examples.py runs every example.
+struct HelpExamples {
+  std::string_view subject;  ///< "COMMAND" or "COMMAND ACTION"; empty for the program
+  std::array<std::string_view, 3> lines;
+};
+constexpr auto kHelpExamples = std::to_array<HelpExamples>({
+    {"",
+     {"echo hello | spool produce events", "spool consume events -n 10 -f", "spool topics list"}},
+    {"produce",
+     {"echo hello | spool produce events", "echo 'alice:login' | spool produce events -K :",
+      "spool produce events app.log -z zstd --transaction"}},
+    {"consume",
+     {"spool consume events --from 10m -f", "spool consume events -n 5 -J",
+      "spool consume events -g billing"}},
+    {"topics",
+     {"spool topics create orders -p 3", "spool topics describe events",
+      "spool topics alter events -c retention.ms=7d"}},
+    {"topics list", {"spool topics list", "spool topics list --regex 'event.*' --format json"}},
+    {"topics create",
+     {"spool topics create orders -p 3", "spool topics create profiles -c cleanup.policy=compact"}},
+    {"topics alter",
+     {"spool topics alter events -c retention.bytes=1G", "spool topics alter events -p 6"}},
+    {"topics describe", {"spool topics describe events", "spool topics describe --cluster"}},
+    {"topics delete",
+     {"spool topics delete --regex 'event.*' --dry-run", "spool topics delete events --yes"}},
+    {"topics trim",
+     {"spool topics trim events -o @yesterday --dry-run", "spool topics trim events -o 100 --yes"}},
+    {"topics offsets",
+     {"spool topics offsets events", "spool topics offsets events --at yesterday"}},
+    {"topics verify", {"spool topics verify", "spool topics verify events --format json"}},
+    {"topics repair", {"spool topics repair events", "spool topics repair events --yes"}},
+    {"topics compact", {"spool topics compact users --dry-run", "spool topics compact users"}},
+    {"topics abort",
+     {"spool topics abort events --dry-run", "spool topics abort events -p 0 --yes"}},
+    {"topics dump", {"spool topics dump events", "spool topics dump events-0 --print-data-log"}},
+    {"groups", {"spool groups list", "spool groups describe billing"}},
+    {"groups list", {"spool groups list", "spool groups list --state"}},
+    {"groups describe",
+     {"spool groups describe billing", "spool groups describe billing --members",
+      "spool groups describe billing --max-lag 1000"}},
+    {"groups delete", {"spool groups delete billing", "spool groups delete billing audit"}},
+    {"groups delete-offsets",
+     {"spool groups delete-offsets billing -t events",
+      "spool groups delete-offsets billing -t events:0"}},
+    {"groups export",
+     {"spool groups export billing > offsets.csv", "spool groups export billing -t events"}},
+    {"groups copy",
+     {"spool groups copy billing billing-v2", "spool groups copy billing billing-v2 -t events"}},
+    {"reset-offsets",
+     {"spool reset-offsets -g billing -t events --to-earliest",
+      "spool reset-offsets -g billing --all-topics --to-datetime yesterday --execute",
+      "spool reset-offsets -g billing --undo --execute"}},
+    {"replay",
+     {"spool replay events --from 1h --speed 10",
+      "spool replay events --to-topic events-copy --speed max",
+      "spool replay events --to-dir backup --verbatim"}},
+    {"serve",
+     {"spool serve --listen 127.0.0.1:9092",
+      "spool serve -d ./data --listen 127.0.0.1:9092 -c num.partitions=3"}},
 });
 
 std::string_view summary_of(std::string_view command, std::string_view action) {
@@ -77,24 +184,47 @@ std::string common_lines() {
 }
 
 std::string manual_line(const CommandDef& command) {
-  return fmt::format("\nThe manual, spool-{}({}), says more and has examples.\n", command.name,
+  return fmt::format("\nSee spool-{}({}) for the full manual.\n", command.name,
                      command.name == "serve" ? 8 : 1);
 }
 
-bool takes(const OptionDef& option, std::string_view action) {
-  const auto actions = split(option.actions, ' ');
-  return actions.empty() || std::find(actions.begin(), actions.end(), action) != actions.end();
+bool lists_word(std::string_view list, std::string_view word) {
+  return std::ranges::count(split(list, ' '), word) > 0;
+}
+
+/// The options of `action`, or of the whole command if it is empty, under their headings.
+std::string option_sections(const CommandDef& command, std::string_view action) {
+  std::array<std::string, kHelpSections.size() + 1> bodies;
+  for (const OptionDef& o : command.options) {
+    if (!action.empty() && !o.actions.empty() && !lists_word(o.actions, action)) continue;
+    const auto section = std::ranges::find_if(kHelpSections, [&](const HelpSection& s) {
+      return lists_word(s.commands, command.name) && lists_word(s.options, o.name);
+    });
+    bodies.at(static_cast<std::size_t>(section - kHelpSections.begin())) += option_line(o);
+  }
+  std::string out;
+  for (std::size_t i = 0; i < bodies.size(); ++i)
+    if (!bodies[i].empty())
+      out += fmt::format("\n{}:\n{}",
+                         i < kHelpSections.size() ? kHelpSections[i].heading : "other options",
+                         bodies[i]);
+  return out + common_lines();
+}
+
+std::string example_lines(std::string_view subject) {
+  std::string out = "\nexamples:\n";
+  for (const HelpExamples& examples : kHelpExamples)
+    for (const std::string_view example : examples.lines)
+      if (examples.subject == subject && !example.empty()) out += fmt::format("  $ {}\n", example);
+  return out;
 }
 
 std::string action_help(const CommandDef& command, const ActionDef& action) {
   std::string out =
       fmt::format("usage: spool {} {}{}{} [OPTIONS]\n\n{}.\n", command.name, action.name,
                   action.synopsis.empty() ? "" : " ", action.synopsis, action.summary);
-  std::string own;
-  for (const OptionDef& o : command.options)
-    if (takes(o, action.name)) own += option_line(o);
-  if (!own.empty()) out += "\noptions:\n" + own;
-  return out + common_lines() + manual_line(command);
+  return out + option_sections(command, action.name) + manual_line(command) +
+         example_lines(fmt::format("{} {}", command.name, action.name));
 }
 
 }  // namespace
@@ -128,23 +258,21 @@ std::string command_help(const CommandDef& command) {
   for (const ActionDef& a : actions)
     out +=
         line(fmt::format("  {}{}{}", a.name, a.synopsis.empty() ? "" : " ", a.synopsis), a.summary);
-  out += "\noptions:\n";
-  for (const OptionDef& o : command.options)
-    out += option_line(o);
-  out += common_lines();
+  out += option_sections(command, "");
   if (!actions.empty())
     out += fmt::format("\n'spool {} ACTION --help' lists the options of an action.", command.name);
-  return out + manual_line(command);
+  return out + manual_line(command) + example_lines(command.name);
 }
 
 std::string program_help() {
   std::string out =
       "usage: spool COMMAND [OPTIONS]\n\n"
-      "Topics in a directory, in Kafka's own log format: no daemon needed.\n\ncommands:\n";
+      "Read and write Kafka topics in a local directory, or on a cluster with -b.\n\ncommands:\n";
   for (const CommandDef& c : commands())
     out += fmt::format("  {:<15}{}\n", c.name, c.summary);
   return out + common_lines() +
-         "\n'spool COMMAND --help' lists a command's options; the manual is spool(1).\n";
+         "\n'spool COMMAND --help' lists a command's options; the manual is spool(1).\n" +
+         example_lines("");
 }
 
 std::string help_text(const CommandDef& command, const std::vector<std::string>& words) {

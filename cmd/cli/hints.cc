@@ -26,15 +26,15 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"topics", "--describe", "'spool topics describe TOPIC'"},
     {"topics", "--alter", "'spool topics alter TOPIC'"},
     {"topics", "--delete", "'spool topics delete TOPIC'"},
-    {"topics", "--topic", "a word, as in 'spool topics describe TOPIC'"},
-    {"topics", "-t", "a word, as in 'spool topics describe TOPIC'"},
-    {"topics", "--entity-name", "a word, as in 'spool topics describe TOPIC'"},
-    {"topics", "--entity-type", "not said: 'spool topics' is about topics"},
+    {"topics", "--topic", "an argument, as in 'spool topics describe TOPIC'"},
+    {"topics", "-t", "an argument, as in 'spool topics describe TOPIC'"},
+    {"topics", "--entity-name", "an argument, as in 'spool topics describe TOPIC'"},
+    {"topics", "--entity-type", "'spool topics' without it"},
     {"topics", "--add-config", "-c K=V"},
     {"topics", "--time", "--at TIME, or start, or end"},
-    {"topics", "--topic-partitions", "-p LIST, behind the topic"},
-    {"topics", "--exclude-internal", "what is done without --internal"},
-    {"topics", "--exclude-internal-topics", "what is done without --internal"},
+    {"topics", "--topic-partitions", "-p LIST after the topic"},
+    {"topics", "--exclude-internal", "the default, which excludes internal topics"},
+    {"topics", "--exclude-internal-topics", "the default, which excludes internal topics"},
     {"topics", "add-partitions", "'spool topics alter TOPIC -p N'"},
     {"topics", "alter-config", "'spool topics alter TOPIC -c K=V'"},
     {"topics", "trim-prefix", "'spool topics trim TOPIC -o N'"},
@@ -43,8 +43,8 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"groups", "--delete", "'spool groups delete GROUP'"},
     {"groups", "--delete-offsets", "'spool groups delete-offsets GROUP -t TOPIC'"},
     {"groups", "--reset-offsets", "'spool reset-offsets -g GROUP'"},
-    {"groups", "--group", "a word, as in 'spool groups describe GROUP'"},
-    {"groups", "-g", "a word, as in 'spool groups describe GROUP'"},
+    {"groups", "--group", "an argument, as in 'spool groups describe GROUP'"},
+    {"groups", "-g", "an argument, as in 'spool groups describe GROUP'"},
     {"groups", "offset-delete", "'spool groups delete-offsets GROUP -t TOPIC'"},
     {"groups", "--to-earliest", "'spool reset-offsets -g GROUP'"},
     {"groups", "--to-latest", "'spool reset-offsets -g GROUP'"},
@@ -57,7 +57,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"groups", "--all-topics", "'spool reset-offsets -g GROUP'"},
     {"groups", "--execute", "'spool reset-offsets -g GROUP'"},
     {"groups", "seek", "'spool reset-offsets -g GROUP'"},
-    {"produce", "-P", "what 'spool produce' does without it"},
+    {"produce", "-P", "'spool produce' without it"},
     {"produce", "-f", "-F FMT, or -J for JSON"},
     {"produce", "--line-reader", "-F FMT, or -J for JSON"},
     {"produce", "--reader-property", "-K S for keys, -F FMT for more"},
@@ -74,7 +74,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"produce", "--producer.config", "--command-config FILE"},
     {"produce", "--compression-codec", "-z CODEC"},
     {"produce", "--request-required-acks", "--acks N"},
-    {"consume", "-C", "what 'spool consume' does without it"},
+    {"consume", "-C", "'spool consume' without it"},
     {"consume", "-G", "'spool consume TOPIC -g GROUP'"},
     {"consume", "--consumer-property", "-X K=V"},
     {"consume", "--consumer.config", "--command-config FILE"},
@@ -91,7 +91,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"consume", "--timeout-ms", "--timeout DUR, as in --timeout 500ms"},
     {"consume", "-m", "--timeout DUR, as in --timeout 500ms"},
     {"consume", "--print-control-records", "--control"},
-    {"consume", "--read-committed", "the default"},
+    {"consume", "--read-committed", "the default, which is read_committed"},
     {"replay", "-f", "-F FMT, or -J for JSON"},
     {"", "-C", "'spool consume TOPIC'"},
     {"", "-G", "'spool consume TOPIC -g GROUP'"},
@@ -105,7 +105,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"", "--delete", "'spool topics delete TOPIC'"},
     {"", "--reset-offsets", "'spool reset-offsets -g GROUP'"},
     {"", "--broker-list", "-b HOST:PORT"},
-    {"", "--zookeeper", "-b HOST:PORT, of a broker"},
+    {"", "--zookeeper", "-b HOST:PORT with a broker's address"},
     {"", "reset-offsets", "'spool reset-offsets -g GROUP'"},
     {"", "reset", "'spool reset-offsets -g GROUP'"},
     {"", "produce", "'spool produce TOPIC'"},
@@ -125,14 +125,42 @@ constexpr auto kConsoleProperties = std::to_array<std::pair<std::string_view, st
     {"headers.", "-F FMT"},
 });
 
+/// Words that users try as commands, and the command that does the job.
+constexpr auto kCommandGuesses = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"tail follow watch", "consume TOPIC -n 10 -f"},
+    {"head", "consume TOPIC -c 10"},
+    {"cat read get sub subscribe", "consume TOPIC"},
+    {"grep search", "consume TOPIC --grep RE"},
+    {"send write put append pub publish", "produce TOPIC"},
+    {"ls", "topics list"},
+    {"mk mkdir new", "topics create TOPIC"},
+    {"rm remove drop", "topics delete TOPIC"},
+    {"info show stat", "topics describe TOPIC"},
+    {"status cluster", "topics describe --cluster"},
+    {"config configs", "topics alter TOPIC -c K=V"},
+    {"truncate purge", "topics trim TOPIC -o N"},
+    {"check fsck", "topics verify"},
+    {"lag consumer-groups", "groups describe"},
+    {"seek rewind", "reset-offsets -g GROUP"},
+    {"cp mirror backup", "replay TOPIC --to-dir DIR --speed max"},
+    {"start run broker", "serve"},
+    {"version", "--version"},
+});
+
 /// Actions that take away what does not come back: only one slip of the finger leads to them.
 constexpr auto kDestroying =
     std::to_array<std::string_view>({"delete", "delete-offsets", "trim", "compact", "abort"});
 
+std::string_view guessed_command(std::string_view word) {
+  for (const auto& [guesses, command] : kCommandGuesses)
+    if (std::ranges::count(split(guesses, ' '), word) > 0) return command;
+  return {};
+}
+
 std::string foreign_hint(const CommandDef& command, std::string_view word) {
   for (const ForeignWord& f : kForeignWords)
     if (f.word == word && (f.command.empty() || f.command == command.name))
-      return fmt::format(" (here it is {})", f.here);
+      return fmt::format(" (use {})", f.here);
   return {};
 }
 
@@ -156,9 +184,11 @@ std::string option_hint(const CommandDef& command, std::string_view option) {
 
 std::string command_hint(std::string_view word) {
   if (std::string foreign = foreign_hint(CommandDef{}, word); !foreign.empty()) return foreign;
+  if (const auto guess = guessed_command(word); !guess.empty())
+    return fmt::format(" (use 'spool {}')", guess);
   for (const CommandDef& c : commands())
     for (const ActionDef& a : actions_of(c))
-      if (a.name == word) return fmt::format(" (here it is 'spool {} {}')", c.name, word);
+      if (a.name == word) return fmt::format(" (use 'spool {} {}')", c.name, word);
   Nearest nearest(word);
   for (const CommandDef& c : commands())
     nearest.offer(c.name);
@@ -173,6 +203,8 @@ std::string time_hint(std::int64_t offset) {
 
 std::string action_hint(const CommandDef& command, std::string_view word) {
   if (std::string foreign = foreign_hint(command, word); !foreign.empty()) return foreign;
+  if (const auto guess = guessed_command(word); guess.starts_with(command.name))
+    return fmt::format(" (use 'spool {}')", guess);
   Nearest nearest(word);
   for (const ActionDef& a : actions_of(command))
     if (std::find(kDestroying.begin(), kDestroying.end(), a.name) == kDestroying.end() ||
@@ -183,7 +215,7 @@ std::string action_hint(const CommandDef& command, std::string_view word) {
 
 std::string property_hint(std::string_view property) {
   for (const auto& [name, here] : kConsoleProperties)
-    if (property.starts_with(name)) return fmt::format(" (here it is {})", here);
+    if (property.starts_with(name)) return fmt::format(" (use {})", here);
   return {};
 }
 
@@ -192,7 +224,7 @@ std::string format_word_hint(const Args& args) {
   if (!args.has("follow") || words.size() + args.list("topic").size() < 2 ||
       std::find(words.begin(), words.end(), "json") == words.end())
     return {};
-  return "-f follows, and what is behind it is a topic; JSON is -J";
+  return "-f means --follow, so 'json' was read as a topic; use -J for JSON";
 }
 
 }  // namespace spool

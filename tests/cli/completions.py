@@ -366,7 +366,8 @@ def the_question(place):
     check("with notes", "events\n", ask("prefix", "consume", "ev"))
     check("all", "".join(t + "\n" for t in TOPICS), ask("all", "consume", "ev"))
     check("a prefix", ":prefix --dir=\n:dirs\n", ask("prefix", "--dir=x"))
-    check("a note", "--raw\tno escaping on a terminal\n", ask("prefix", "consume", "--ra"))
+    check("a note", "--raw\tdo not escape control characters on a terminal\n",
+          ask("prefix", "consume", "--ra"))
     for args in ((), ("prefix",), ("nonsense", "consume", "")):
         check(f"{args}", "", ask(*args))
     homeless = {k: v for k, v in place.env.items() if k not in ("HOME", "SPOOL_DIR")}
@@ -414,7 +415,7 @@ def main():
                     check(f"{kind.name}, TAB: {line}", want, shell.pressed(line))
                 if kind is Zsh:
                     shell.type("spool consume --d\t")
-                    shell.until_heard("behind each record (default \\n)")
+                    shell.until_heard("record delimiter (default \\n)")
             finally:
                 shell.close()
         check("files made, or touched", before, place.tree())

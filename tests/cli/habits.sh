@@ -16,29 +16,37 @@ says() {
 spool produce logins --value x
 
 # Modes and names of others.
-says 2 "here it is 'spool topics list'" --list
-says 2 "here it is 'spool topics create TOPIC'" --create --topic x
-says 2 "here it is 'spool topics create TOPIC'" topics --create --topic x
-says 2 "here it is 'spool groups describe GROUP'" groups --describe --group g
-says 2 "here it is 'spool consume TOPIC'" -C -t logins
-says 2 "here it is 'spool consume TOPIC'" -C logins
-says 2 "here it is 'spool produce TOPIC'" -P -t logins
-says 2 "here it is 'spool topics create'" create x
-says 2 "here it is 'spool reset-offsets -g GROUP'" groups reset-offsets g
-says 2 "here it is 'spool reset-offsets -g GROUP'" groups reset-offsets g --to-earliest --execute
-says 2 "here it is 'spool reset-offsets -g GROUP'" reset g
-says 2 'here it is -b HOST:PORT)' produce logins --broker-list localhost:9092
-says 2 'here it is -c K=V)' topics alter logins --add-config retention.ms=1
-says 2 'here it is --at TIME, or start, or end)' topics offsets logins --time -1
-says 2 "here it is 'spool consume \$(spool topics list --regex RE)'" consume --regex 'log.*'
-says 2 'here it is -K S' consume logins --formatter-property print.key=true
-says 2 "'print.key=true' is not a librdkafka property (here it is -K S)" consume logins --property print.key=true
-says 2 'here it is -K S)' produce logins -b localhost:1 --property parse.key=true
+says 2 "use 'spool topics list'" --list
+says 2 "use 'spool topics create TOPIC'" --create --topic x
+says 2 "use 'spool topics create TOPIC'" topics --create --topic x
+says 2 "use 'spool groups describe GROUP'" groups --describe --group g
+says 2 "use 'spool consume TOPIC'" -C -t logins
+says 2 "use 'spool consume TOPIC'" -C logins
+says 2 "use 'spool produce TOPIC'" -P -t logins
+says 2 "use 'spool topics create'" create x
+says 2 "use 'spool reset-offsets -g GROUP'" groups reset-offsets g
+says 2 "use 'spool reset-offsets -g GROUP'" groups reset-offsets g --to-earliest --execute
+says 2 "use 'spool reset-offsets -g GROUP'" reset g
+says 2 'use -b HOST:PORT)' produce logins --broker-list localhost:9092
+says 2 'use -c K=V)' topics alter logins --add-config retention.ms=1
+says 2 'use --at TIME, or start, or end)' topics offsets logins --time -1
+says 2 "use 'spool consume \$(spool topics list --regex RE)'" consume --regex 'log.*'
+says 2 'use -K S' consume logins --formatter-property print.key=true
+says 2 "'print.key=true' is not a librdkafka property (use -K S)" consume logins --property print.key=true
+says 2 'use -K S)' produce logins -b localhost:1 --property parse.key=true
 # kcat's and rpk's formats.
 says 2 "'%o %s\n' is not a topic name (for a format, use -F FMT)" consume logins -f '%o %s\n'
-says 2 'here it is -F FMT, or -J for JSON)' produce logins -f '%k %v\n'
-says 3 '-f follows, and what is behind it is a topic; JSON is -J' consume logins -f json
-says 3 '-f follows, and what is behind it is a topic; JSON is -J' consume -t logins -f json
+says 2 'use -F FMT, or -J for JSON)' produce logins -f '%k %v\n'
+says 3 "-f means --follow, so 'json' was read as a topic; use -J for JSON" consume logins -f json
+says 3 "-f means --follow, so 'json' was read as a topic; use -J for JSON" consume -t logins -f json
+# Guessed commands.
+says 2 "unknown command 'tail' (use 'spool consume TOPIC -n 10 -f')" tail -f logins
+says 2 "unknown command 'ls' (use 'spool topics list')" ls
+says 2 "use 'spool consume TOPIC'" cat logins
+says 2 "use 'spool produce TOPIC'" help publish
+says 2 "use 'spool topics delete TOPIC'" topics rm logins
+says 2 "use 'spool groups describe'" groups lag
+says 2 "unknown action 'rm';" groups rm g
 # Typing errors.
 says 2 "unknown command 'cosnume' (did you mean 'consume'?)" cosnume logins
 says 2 "unknown option '--ofset' (did you mean '--offset'?)" consume logins --ofset 1

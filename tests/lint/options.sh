@@ -16,7 +16,7 @@ of_help() {
 		{ printf "%s%s", (NR == 1 ? "" : "\n"), $0 }
 		END { print "" }' |
 		awk -v part="$1" '
-			/^options:$/ { now = "own" }
+			/^[a-z].*:$/ { now = "own" }
 			/^common options:$/ { now = "common" }
 			now != part || !/^  (-., |    )--/ { next }
 			{
