@@ -141,6 +141,31 @@ namespace {
 
 constexpr std::size_t kPartsKeep = std::size_t{1} << 20;
 
+/// kToolMark is a field that spool or kcat prints, but rpk and kaf do not.
+enum class JsonField : std::uint8_t {
+  kTopic,
+  kPartition,
+  kTimestamp,
+  kKey,
+  kValue,
+  kHeaders,
+  kOffset,
+  kToolMark,
+  kUnknown
+};
+
+[[gnu::always_inline]] inline JsonField json_field(std::string_view name) {
+  if (name == "value" || name == "payload") return JsonField::kValue;
+  if (name == "key") return JsonField::kKey;
+  if (name == "topic") return JsonField::kTopic;
+  if (name == "partition") return JsonField::kPartition;
+  if (name == "timestamp" || name == "ts") return JsonField::kTimestamp;
+  if (name == "headers") return JsonField::kHeaders;
+  if (name == "offset") return JsonField::kOffset;
+  if (name == "timestamp_type" || name == "tstype" || name == "broker") return JsonField::kToolMark;
+  return JsonField::kUnknown;
+}
+
 }  // namespace
 
 struct JsonRecordParser::Impl {
@@ -167,7 +192,8 @@ struct JsonRecordParser::Impl {
   void fit(std::size_t bytes);
   [[nodiscard]] Result<std::optional<std::string_view>> bytes(dom::element in,
                                                               std::string_view field);
-  [[nodiscard]] Result<> field(std::string_view name, dom::element in, ParsedRecord& out);
+  [[nodiscard]] Result<> field(JsonField meaning, std::string_view name, dom::element in,
+                               ParsedRecord& out);
   [[nodiscard]] Result<> headers(dom::element in, std::string_view field, ParsedRecord& out);
   [[nodiscard]] Result<> header(dom::element name, dom::element value, std::string_view field,
                                 ParsedRecord& out);
@@ -222,22 +248,6 @@ tl::unexpected<Error> not_json(std::string_view line, simdjson::error_code code)
   if (!is_ascii(line.substr(*at, 1)) && !is_utf8(line))
     cause = " (invalid UTF-8; convert the input with iconv)";
   return fail(Errc::kInvalid, fmt::format("not a JSON record: error at byte {}{}", *at + 1, cause));
-}
-
-/// One name for what may stand under two.
-std::string_view canonical(std::string_view name) {
-  if (name == "payload") return "value";
-  if (name == "ts") return "timestamp";
-  return name;
-}
-
-/// The bit of a field that may come once only; 0 for fields that are ignored.
-unsigned bit_of(std::string_view canonical_name) {
-  static constexpr std::array<std::string_view, 6> kFields{"topic", "partition", "timestamp",
-                                                           "key",   "value",     "headers"};
-  for (std::size_t i = 0; i < kFields.size(); ++i)
-    if (kFields[i] == canonical_name) return 1U << i;
-  return 0;
 }
 
 }  // namespace
@@ -304,9 +314,10 @@ Result<> JsonRecordParser::Impl::other_field(dom::key_value_pair member, dom::ob
   std::string lower(name);
   for (char& c : lower)
     c = static_cast<char>(c | 0x20);
-  if (canonical(lower) == "value" && object["value"].error() && object["payload"].error())
+  if (json_field(lower) == JsonField::kValue && object["value"].error() &&
+      object["payload"].error())
     return bad_field(name, fmt::format("spelled '{}': field names are case-sensitive", lower));
-  if (bit_of(canonical(lower)) != 0 && should_warn(kLetterCase))
+  if (json_field(lower) < JsonField::kOffset && should_warn(kLetterCase))
     warning = fmt::format("JSON field '{}' is ignored; rename it to '{}'", name, lower);
   return {};
 }
@@ -325,26 +336,32 @@ Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line
   bool has_offset = false;
   bool spool_or_kcat = false;
   for (const dom::key_value_pair member : object) {
-    const std::string_view name = canonical(member.key);
-    const unsigned bit = bit_of(name);
-    if (bit == 0) {
-      if (name == "offset") {
-        has_offset = true;
-      } else if (name == "timestamp_type" || name == "tstype" || name == "broker") {
-        spool_or_kcat = true;
-      } else {
-        TRY(other_field(member, object));
-      }
+    const JsonField meaning = json_field(member.key);
+    if (meaning >= JsonField::kOffset) {
+      has_offset |= meaning == JsonField::kOffset;
+      spool_or_kcat |= meaning == JsonField::kToolMark;
+      if (meaning == JsonField::kUnknown) TRY(other_field(member, object));
       continue;
     }
+    const unsigned bit = 1U << static_cast<unsigned>(meaning);
     if ((seen & bit) != 0)
-      return fail(Errc::kInvalid,
-                  fmt::format("JSON field '{}' is given twice{}", member.key,
-                              name == "value"       ? " ('payload' is another name of 'value')"
-                              : name == "timestamp" ? " ('ts' is another name of 'timestamp')"
-                                                    : ""));
+      return fail(
+          Errc::kInvalid,
+          fmt::format("JSON field '{}' is given twice{}", member.key,
+                      meaning == JsonField::kValue       ? " ('payload' is another name of 'value')"
+                      : meaning == JsonField::kTimestamp ? " ('ts' is another name of 'timestamp')"
+                                                         : ""));
     seen |= bit;
-    TRY(field(member.key, member.value, out));
+    if (meaning == JsonField::kValue && member.value.is_string()) {  // the common cases
+      out.value = member.value.get_string().value_unsafe();
+      out.value_given = true;
+      continue;
+    }
+    if (meaning == JsonField::kKey && member.value.is_string()) {
+      out.key = member.value.get_string().value_unsafe();
+      continue;
+    }
+    TRY(field(meaning, member.key, member.value, out));
   }
   if (!out.value_given && !unknown.empty() && should_warn(kNoValue))
     warning =
@@ -364,26 +381,26 @@ Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line
   return {};
 }
 
-Result<> JsonRecordParser::Impl::field(std::string_view name, dom::element in, ParsedRecord& out) {
-  const std::string_view meaning = canonical(name);
-  if (meaning == "topic") {
+Result<> JsonRecordParser::Impl::field(JsonField meaning, std::string_view name, dom::element in,
+                                       ParsedRecord& out) {
+  if (meaning == JsonField::kTopic) {
     std::string_view topic;
     if (!in.is_null() && in.get(topic) != simdjson::SUCCESS)
       return bad_field(name, "null or a string");
     if (!in.is_null()) out.topic = topic;
-  } else if (meaning == "partition") {
+  } else if (meaning == JsonField::kPartition) {
     TRY_ASSIGN(const std::optional<std::int64_t> n,
                integer(in, name, 0, std::numeric_limits<std::int32_t>::max()));
     if (n) out.partition = PartitionId(static_cast<std::int32_t>(*n));
-  } else if (meaning == "timestamp" && in.is_string()) {
+  } else if (meaning == JsonField::kTimestamp && in.is_string()) {
     TRY_ASSIGN(out.timestamp, json_date_time(in.get_string().value_unsafe(), name));
-  } else if (meaning == "timestamp") {
+  } else if (meaning == JsonField::kTimestamp) {
     TRY_ASSIGN(const std::optional<std::int64_t> n,
                integer(in, name, -1, std::numeric_limits<std::int64_t>::max()));
     if (n) out.timestamp = TimestampMs(*n);
-  } else if (meaning == "key") {
+  } else if (meaning == JsonField::kKey) {
     TRY_ASSIGN(out.key, bytes(in, name));
-  } else if (meaning == "value") {
+  } else if (meaning == JsonField::kValue) {
     TRY_ASSIGN(out.value, bytes(in, name));
     out.value_given = true;
   } else {

@@ -19,6 +19,7 @@ bool is_json_space(char c) {
 void JsonSplitter::track(char c) {
   if (is_json_line_end(c)) {
     if (c == '\r' || !after_cr_) ++line_;
+    after_lf_ = c == '\n';
     line_start_ = true;
     indent_ = 0;
   } else if (!is_json_space(c)) {
@@ -39,6 +40,7 @@ std::optional<JsonSplitter::Step> JsonSplitter::skip_separators(std::string_view
   for (; at < buffer.size(); track(buffer[at++])) {
     const char c = buffer[at];
     if (is_json_space(c)) continue;
+    if (c == kMark.front() && at > 0) break;
     if (recovering_) {
       if (member_line_ && !line_start_) continue;
       if (indent_ > piece_indent_ || (c != '{' && c != '[' && (c != ']' || !in_array_))) continue;
@@ -121,7 +123,7 @@ JsonSplitter::Step JsonSplitter::next(std::string_view buffer, bool eof) {
     piece_line_ = line_;
     const bool stray_member = buffer.front() == '"' && !in_array_ && indent_ > piece_indent_;
     if (!stray_member) piece_indent_ = indent_;
-    if (object && one_per_line_) {
+    if (object && one_per_line_ && line_start_ && after_lf_) {
       const std::size_t end = buffer.find('\n', searched_);
       const bool wait = end == std::string_view::npos && !eof && buffer.size() <= bytes_max_;
       searched_ = wait ? buffer.size() : 0;
@@ -149,11 +151,9 @@ JsonSplitter::Step JsonSplitter::next(std::string_view buffer, bool eof) {
   if (!ended) return scan_.oversized && step.consumed > 0 ? step : Step{};
   damaged_ = multiline_ && !scan_.closed;
   recovering_ = damaged_ && scan_.oversized;
-  for (const char c : {'\r', '\n'}) {
-    if (!buffer.substr(step.consumed).starts_with(c)) continue;
-    track(buffer[step.consumed++]);
-    one_per_line_ = c == '\n' && scan_.closed && !multiline_ && !in_array_;
-  }
+  one_per_line_ = scan_.closed && !multiline_ && !in_array_;
+  for (const char c : {'\r', '\n'})
+    if (buffer.substr(step.consumed).starts_with(c)) track(buffer[step.consumed++]);
   scan_ = {};
   return step;
 }

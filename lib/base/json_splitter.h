@@ -70,6 +70,7 @@ class JsonSplitter {
   bool line_start_ = true;    ///< only blanks so far on this line
   bool member_line_ = false;  ///< this line starts with a quote
   bool after_cr_ = false;
+  bool after_lf_ = false;  ///< the previous line ended in LF
   bool in_array_ = false;
   bool one_per_line_ = false;  ///< guess that the next line is one object, as the last one was
   bool guessed_ = false;
