@@ -154,7 +154,7 @@ enum class JsonField : std::uint8_t {
   kUnknown
 };
 
-[[gnu::always_inline]] inline JsonField json_field(std::string_view name) {
+JsonField json_field(std::string_view name) {
   if (name == "value" || name == "payload") return JsonField::kValue;
   if (name == "key") return JsonField::kKey;
   if (name == "topic") return JsonField::kTopic;
@@ -352,15 +352,6 @@ Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line
                       : meaning == JsonField::kTimestamp ? " ('ts' is another name of 'timestamp')"
                                                          : ""));
     seen |= bit;
-    if (meaning == JsonField::kValue && member.value.is_string()) {  // the common cases
-      out.value = member.value.get_string().value_unsafe();
-      out.value_given = true;
-      continue;
-    }
-    if (meaning == JsonField::kKey && member.value.is_string()) {
-      out.key = member.value.get_string().value_unsafe();
-      continue;
-    }
     TRY(field(meaning, member.key, member.value, out));
   }
   if (!out.value_given && !unknown.empty() && should_warn(kNoValue))
