@@ -4,13 +4,13 @@
 
 #include "backend/directory/directory_backend.h"
 #include "backend/kafka/kafka_backend.h"
+#include "base/properties.h"
 #include "cli/values.h"
 #include "io/posix_fs.h"
+#include "remote/java_config.h"
 
 namespace spool {
 namespace {
-
-constexpr std::size_t kSettingsBytesMax = std::size_t{1} << 20;
 
 std::optional<std::string> default_settings_file() {
   if (const auto file = environment("SPOOL_CONFIG")) return file;
@@ -25,9 +25,10 @@ Result<void> read_settings_file(const Args& args, remote::Settings& out) {
   const auto path = given ? given : default_settings_file();
   if (!path) {
     if (!profile) return {};
-    return fail(Errc::kUsage, "no file has profiles: give --command-config, or set SPOOL_CONFIG");
+    return fail(Errc::kUsage,
+                "--profile needs a config file: give --command-config, or set SPOOL_CONFIG");
   }
-  const auto text = read_file(posix_fs(), *path, kSettingsBytesMax);
+  const auto text = read_file(posix_fs(), *path, kPropertiesBytesMax);
   const bool may_lack = !given && !profile && !environment("SPOOL_CONFIG");
   if (!text && text.error().code == Errc::kNotFound && may_lack) return {};
   if (!text) return fail(Errc::kUsage, text.error().message());
@@ -74,7 +75,7 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
   if (command == "serve") {
     if (by.empty() && !args.has("property")) return false;
     return fail(Errc::kUsage,
-                fmt::format("serve puts a directory on the network: --{} is not for it",
+                fmt::format("--{} is a client option; configure serve with -c or --properties",
                             by.empty() ? "property" : by));
   }
   if (args.has("dir")) {
@@ -82,8 +83,9 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
     if (args.has("to-bootstrap-server") && by != "bootstrap-server") return false;
     if (by.empty() && args.has("property")) by = "property";
     if (by.empty()) return false;
-    return fail(Errc::kUsage,
-                fmt::format("--dir is a directory, and --{} a cluster's: give one", by));
+    return fail(
+        Errc::kUsage,
+        fmt::format("--dir selects a directory and --{} is for a cluster: give only one", by));
   }
   if (!by.empty()) return true;
   if (environment("SPOOL_BOOTSTRAP_SERVER")) {
@@ -92,7 +94,7 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
                 "SPOOL_DIR and SPOOL_BOOTSTRAP_SERVER are both set: give -d or -b, or unset one");
   }
   if (args.has("property") && !args.has("to-bootstrap-server"))
-    return fail(Errc::kUsage, "--property is for a cluster, and none is named: give -b");
+    return fail(Errc::kUsage, "--property applies only to a cluster: give -b HOST:PORT");
   return false;
 }
 
@@ -125,8 +127,31 @@ Result<Endpoint> cluster_endpoint(const Args& args, const std::optional<std::str
              remote::resolve_read_committed(settings, args.value("isolation-level")));
   if (servers) settings.servers = *servers;
   if (settings.servers.empty())
-    return fail(Errc::kUsage, "no cluster: give -b HOST:PORT, or bootstrap.servers in the profile");
+    return fail(
+        Errc::kUsage,
+        "no broker address: give -b HOST:PORT, or set bootstrap.servers in the config file");
   TRY(remote::resolve_servers(settings));
+  TRY_ASSIGN(auto translated, remote::translate_java_config(settings));
+  settings = std::move(translated.settings);
+  if (out.common.verbose && !translated.skipped.empty())
+    say("skipping Java-only properties: " + translated.skipped);
+  for (const std::string& warning : translated.warnings)
+    if (!out.common.quiet) say(warning);
+  out.partitioner = remote::configured_partitioner(settings).value_or(out.partitioner);
+  // Java's `none` is librdkafka's `error`.
+  if (const std::string* const reset = settings.find("auto.offset.reset")) {
+    const std::string policy = remote::lower(*reset);
+    if (policy == "smallest" || policy == "beginning" || policy == "earliest")
+      settings.set("auto.offset.reset", "earliest");
+    else if (policy == "largest" || policy == "end" || policy == "latest")
+      settings.set("auto.offset.reset", "latest");
+    else if (policy == "none" || policy == "error")
+      settings.set("auto.offset.reset", "error");
+    else
+      return fail(Errc::kUsage, fmt::format("property auto.offset.reset must be earliest, latest "
+                                            "or none, not '{}'; to start at a time, use -o",
+                                            *reset));
+  }
   return out;
 }
 

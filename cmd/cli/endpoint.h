@@ -9,6 +9,7 @@
 #include "backend/backend.h"
 #include "cli/context.h"
 #include "remote/settings.h"
+#include "store/partitioner.h"
 
 namespace spool {
 
@@ -19,6 +20,7 @@ struct Endpoint {
   Common common;  ///< without a directory for a cluster
   std::optional<remote::Settings> cluster = {};
   bool read_committed = true;  ///< by --isolation-level, else by the client properties
+  PartitionerKind partitioner = PartitionerKind::kMurmur2;  ///< by the client properties
 
   [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
 };

@@ -397,6 +397,18 @@ Result<std::unique_ptr<Backend>> open_source(const Endpoint& endpoint,
   }
 }
 
+/// The property auto.offset.reset is the default of --reset.
+void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions& group) {
+  const auto* const policy =
+      endpoint.cluster ? endpoint.cluster->find("auto.offset.reset") : nullptr;
+  if (policy == nullptr || *policy == "earliest" || args.has("reset") || args.has("from-beginning"))
+    return;
+  if (group.commits())
+    group.reset = *policy == "latest" ? ResetPolicy::kLatest : ResetPolicy::kError;
+  else if (!endpoint.common.quiet && !args.has("offset") && !args.has("tail"))
+    say("ignoring property auto.offset.reset: without -g or --offsets-file, -o sets the start");
+}
+
 }  // namespace
 
 int run_consume(const Args& args) {
@@ -405,6 +417,7 @@ int run_consume(const Args& args) {
   auto options = read_consume_options(args, SystemClock().now());
   if (!options) return usage_error("consume", options.error());
   options->read_committed = endpoint->read_committed;
+  apply_offset_reset(args, *endpoint, options->group);
   const auto printer = Printer::make(*options);
   if (!printer) return usage_error("consume", printer.error());
 

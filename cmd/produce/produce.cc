@@ -485,6 +485,7 @@ int run_produce(const Args& args) {
   if (options->topic)
     if (const auto legal = check_topic_name(*options->topic); !legal)
       return usage_error("produce", legal.error());
+  options->producer.default_partitioner = endpoint->partitioner;
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->framing);
   if (!framer) return usage_error("produce", framer.error());

@@ -40,8 +40,9 @@ struct ProduceOptions {
     return framing.mode == FramingOptions::Mode::kDelimiter && framing.delimiter.size() == 1 &&
            !framing.key_delimiter && !framing.null_marker && !framing.tombstones && !key &&
            headers.empty() && !count && !rate &&
-           producer.partitioner != PartitionerKind::kRoundRobin &&
-           producer.partitioner != PartitionerKind::kRandom;
+           producer.partitioner.value_or(producer.default_partitioner) !=
+               PartitionerKind::kRoundRobin &&
+           producer.partitioner.value_or(producer.default_partitioner) != PartitionerKind::kRandom;
   }
 };
 

@@ -5,9 +5,11 @@
 #include <fcntl.h>
 #include <filesystem>
 #include <map>
+#include <strings.h>
 
 #include <fmt/format.h>
 
+#include "base/properties.h"
 #include "io/posix_fs.h"
 
 namespace spool {
@@ -15,7 +17,6 @@ namespace spool {
 namespace {
 
 constexpr const char* kListen = "127.0.0.1:9092";
-constexpr std::size_t kPropertiesMax = 1 << 20;
 
 /// One config, and where it was said: "FILE:LINE: ", or nothing for the command line.
 struct Said {
@@ -49,35 +50,19 @@ std::string_view trim(std::string_view text) {
   return text.substr(from, text.find_last_not_of(kBlanks) - from + 1);
 }
 
-/// As Java reads properties, without its escapes of single letters: # and ! begin a comment, a
-/// backslash at the end goes on in the next line, and the first = or : ends the name.
-Result<std::vector<Said>> read_properties(const std::string& path) {
-  TRY_ASSIGN(const std::string text, read_file(posix_fs(), path, kPropertiesMax));
+Result<std::vector<Said>> read_properties(const std::string& path, const std::string& dir) {
+  TRY_ASSIGN(const std::string text, read_file(posix_fs(), path, kPropertiesBytesMax));
+  TRY_ASSIGN(const auto lines, parse_properties(text, path));
   std::vector<Said> out;
-  std::string_view rest = text;
-  std::string joined;
-  int number = 0;
-  int began = 0;
-  while (!rest.empty()) {
-    const std::size_t end = std::min(rest.find('\n'), rest.size());
-    std::string_view line = trim(rest.substr(0, end));
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-    ++number;
-    if (joined.empty()) {
-      began = number;
-      if (line.empty() || line.front() == '#' || line.front() == '!') continue;
-    }
-    const bool goes_on = line.ends_with('\\');
-    if (goes_on) line.remove_suffix(1);
-    joined += line;
-    if (goes_on && !rest.empty()) continue;
-    const std::size_t sign = joined.find_first_of("=:");
-    const std::string where = fmt::format("{}:{}: ", path, began);
-    if (sign == std::string::npos)
-      return fail(Errc::kUsage, fmt::format("{}'{}' is not in the form NAME=VALUE", where, joined));
-    out.push_back({std::string(trim(std::string_view(joined).substr(0, sign))),
-                   std::string(trim(std::string_view(joined).substr(sign + 1))), where});
-    joined.clear();
+  for (const PropertyLine& p : lines) {
+    const std::string where = fmt::format("{}:{}: ", path, p.line);
+    if (p.name.empty() || (p.separator == 0 && !broker::is_idle_broker_config(p.name)))
+      return fail(Errc::kUsage, where + "the line is not in the form NAME=VALUE");
+    // A backslash in the name of the served directory need not be escaped.
+    const bool literal = p.name.starts_with("log.dir") && real_folder(p.raw) == real_folder(dir);
+    if (!literal && !p.value)
+      return fail(Errc::kUsage, where + R"(malformed \uXXXX escape; write a backslash as \\)");
+    out.push_back({p.name, literal ? p.raw : *p.value, where});
   }
   return out;
 }
@@ -184,8 +169,11 @@ class Reader {
     }
     if (s.name == "security.inter.broker.protocol" && s.value == "PLAINTEXT") return {};
     if (const broker::BrokerConfigDef* def = broker::find_broker_config(s.name)) {
-      TRY(broker::validate_broker_config(*def, s.value));
-      out_.broker.configs.insert_or_assign(s.name, s.value);
+      std::string value = s.value;
+      for (const char* const boolean : {"true", "false"})
+        if (::strcasecmp(value.c_str(), boolean) == 0) value = boolean;
+      TRY(broker::validate_broker_config(*def, value));
+      out_.broker.configs.insert_or_assign(s.name, value);
       return {};
     }
     if (!broker::is_idle_broker_config(s.name))
@@ -206,7 +194,7 @@ class Reader {
 Result<void> read_configs(const Args& args, const std::string& dir, ServeOptions& out) {
   Reader reader(out, dir);
   if (const auto path = args.value("properties")) {
-    TRY_ASSIGN(const auto said, read_properties(*path));
+    TRY_ASSIGN(const auto said, read_properties(*path, dir));
     TRY(reader.take(said));
   }
   std::vector<Said> said;

@@ -31,7 +31,7 @@ TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
       options_(options),
       needs_key_(info_.config_known && info_.config.compacts()),
       // A broker's directory may lack partitions: records are spread over those that it has.
-      partitioner_(options.partitioner.value_or(PartitionerKind::kMurmur2),
+      partitioner_(options.partitioner.value_or(options.default_partitioner),
                    static_cast<std::int32_t>(info_.partitions.size()), std::random_device()()) {
   if (const auto limit = info_.config.max_message_bytes())
     record_bytes_max_ =

@@ -59,6 +59,7 @@ struct StoredRecord {
 struct ProducerOptions {
   std::optional<PartitionId> partition;        ///< of every record
   std::optional<PartitionerKind> partitioner;  ///< overrides the partition that a record names
+  PartitionerKind default_partitioner = PartitionerKind::kMurmur2;
 
   bool create = true;  ///< missing topics, with the next two
   std::int32_t new_partitions = 1;

@@ -35,8 +35,9 @@ const Mechanism* find_mechanism(std::string_view name) {
 }
 
 tl::unexpected<Error> refused(const Connection& server, std::string_view why) {
-  return fail(Errc::kUnreachable, fmt::format("the server at {} does not let us in: {}",
-                                              net::format_address(server.address()), why));
+  return fail(Errc::kUnreachable,
+              fmt::format("SASL authentication with the broker at {} failed: {}",
+                          net::format_address(server.address()), why));
 }
 
 std::string listed(const std::vector<std::string_view>& names) {
@@ -49,13 +50,13 @@ std::string listed(const std::vector<std::string_view>& names) {
 Result<void> agree(Connection& server, const Login& login) {
   if (server.version_of(kafka::ApiKey::kSaslHandshake) < 1 ||
       server.version_of(kafka::ApiKey::kSaslAuthenticate) < 0)
-    return refused(server, "it knows no logins, or is older than Kafka 1.0");
+    return refused(server, "it does not support SASL, or is older than Kafka 1.0");
   kafka::SaslHandshakeRequest request;
   request.mechanism = login.mechanism;
   TRY_ASSIGN(const auto told, server.call<kafka::SaslHandshakeResponse>(request));
   if (told.error_code == ErrorCode::kNone) return {};
   if (told.error_code == ErrorCode::kUnsupportedSaslMechanism)
-    return refused(server, fmt::format("it takes {}, and sasl.mechanism is {}",
+    return refused(server, fmt::format("it supports {}, but sasl.mechanism is {}",
                                        listed(told.mechanisms), login.mechanism));
   return refused(server, kafka::error_text(told.error_code));
 }
@@ -89,7 +90,8 @@ bool knows_mechanism(std::string_view name) {
 Result<void> log_in(Connection& server, const Login& login) {
   const Mechanism* const mechanism = find_mechanism(login.mechanism);
   if (mechanism == nullptr)
-    return fail(Errc::kUnsupported, fmt::format("no logins by {}", login.mechanism));
+    return fail(Errc::kUnsupported,
+                fmt::format("SASL mechanism {} is not supported", login.mechanism));
   TRY(agree(server, login));
   if (mechanism->scram) {
     TRY_ASSIGN(const net::OpenSsl* const library, net::load_openssl());

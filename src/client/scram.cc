@@ -16,6 +16,7 @@ namespace {
 constexpr std::string_view kHead = "n,,";
 constexpr std::string_view kHeadAgain = "c=biws";
 /// Kafka has 4,096 to 16,384; each takes a microsecond.
+constexpr int kIterationsMin = 4096;
 constexpr int kIterationsMax = 10'000'000;
 constexpr std::size_t kNonceBytes = 24;
 
@@ -101,11 +102,14 @@ Result<std::string> Scram::last(std::string_view server_first) {
   const auto nonce = part(server_first, 'r');
   const auto salt = from_base64(o_, part(server_first, 's').value_or(""));
   int iterations = 0;
-  if (!nonce || !salt || !number(part(server_first, 'i').value_or(""), iterations) ||
-      iterations < 1 || iterations > kIterationsMax)
-    return fail(Errc::kDenied, "its answer is not one of SCRAM");
+  if (!nonce || !salt || !number(part(server_first, 'i').value_or(""), iterations))
+    return fail(Errc::kDenied, "the broker sent a malformed SCRAM message");
+  if (iterations < kIterationsMin || iterations > kIterationsMax)
+    return fail(Errc::kDenied,
+                fmt::format("the broker's SCRAM iteration count is {}, but must be from {} to {}",
+                            iterations, kIterationsMin, kIterationsMax));
   if (!nonce->starts_with(nonce_) || nonce->size() == nonce_.size())
-    return fail(Errc::kDenied, "its answer is not for this login");
+    return fail(Errc::kDenied, "the broker's SCRAM nonce does not match");
   const std::string bare = fmt::format("{},r={}", kHeadAgain, *nonce);
   const std::string all = fmt::format("{},{},{}", bare_, server_first, bare);
 
@@ -127,10 +131,10 @@ Result<std::string> Scram::last(std::string_view server_first) {
 
 Result<void> Scram::check(std::string_view server_last) const {
   if (const auto error = part(server_last, 'e'))
-    return fail(Errc::kDenied, fmt::format("the login is refused: {}", *error));
+    return fail(Errc::kDenied, fmt::format("the broker rejected the credentials: {}", *error));
   const auto proof = from_base64(o_, part(server_last, 'v').value_or(""));
   if (!proof || proof_.empty() || *proof != proof_)
-    return fail(Errc::kDenied, "the server does not know the user's password");
+    return fail(Errc::kDenied, "the broker's SCRAM signature is invalid");
   return {};
 }
 

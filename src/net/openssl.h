@@ -4,6 +4,8 @@
 
 #include <openssl/err.h>
 #include <openssl/hmac.h>
+#include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 #include <openssl/rand.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -17,7 +19,9 @@ namespace spool::net {
   X(ASN1_STRING_get0_data)                  \
   X(ASN1_STRING_length)                     \
   X(BIO_ctrl_pending)                       \
+  X(BIO_free)                               \
   X(BIO_new)                                \
+  X(BIO_new_mem_buf)                        \
   X(BIO_read)                               \
   X(BIO_s_mem)                              \
   X(BIO_write)                              \
@@ -27,27 +31,44 @@ namespace spool::net {
   X(EVP_DecodeBlock)                        \
   X(EVP_Digest)                             \
   X(EVP_EncodeBlock)                        \
+  X(EVP_PKEY_free)                          \
+  X(EVP_sha1)                               \
   X(EVP_sha256)                             \
   X(EVP_sha512)                             \
   X(GENERAL_NAMES_free)                     \
   X(HMAC)                                   \
+  X(OPENSSL_cipher_name)                    \
+  X(OPENSSL_sk_free)                        \
   X(OPENSSL_sk_num)                         \
   X(OPENSSL_sk_value)                       \
+  X(OSSL_PROVIDER_try_load)                 \
+  X(PEM_read_bio_PrivateKey)                \
+  X(PEM_read_bio_X509)                      \
+  X(PEM_write_bio)                          \
+  X(PEM_write_bio_PrivateKey)               \
+  X(PEM_write_bio_X509)                     \
+  X(PKCS12_free)                            \
+  X(PKCS12_parse)                           \
   X(PKCS5_PBKDF2_HMAC)                      \
   X(RAND_bytes)                             \
   X(SSL_CTX_check_private_key)              \
   X(SSL_CTX_ctrl)                           \
   X(SSL_CTX_free)                           \
   X(SSL_CTX_get0_certificate)               \
+  X(SSL_CTX_get_cert_store)                 \
   X(SSL_CTX_load_verify_dir)                \
   X(SSL_CTX_load_verify_file)               \
   X(SSL_CTX_new)                            \
+  X(SSL_CTX_set_cipher_list)                \
+  X(SSL_CTX_set_ciphersuites)               \
   X(SSL_CTX_set_default_passwd_cb)          \
   X(SSL_CTX_set_default_passwd_cb_userdata) \
   X(SSL_CTX_set_default_verify_paths)       \
   X(SSL_CTX_set_num_tickets)                \
   X(SSL_CTX_set_verify)                     \
+  X(SSL_CTX_use_PrivateKey)                 \
   X(SSL_CTX_use_PrivateKey_file)            \
+  X(SSL_CTX_use_certificate)                \
   X(SSL_CTX_use_certificate_chain_file)     \
   X(SSL_ctrl)                               \
   X(SSL_do_handshake)                       \
@@ -65,9 +86,13 @@ namespace spool::net {
   X(SSL_set_connect_state)                  \
   X(SSL_write)                              \
   X(TLS_method)                             \
+  X(X509_STORE_add_cert)                    \
+  X(X509_STORE_set_flags)                   \
   X(X509_VERIFY_PARAM_set1_ip_asc)          \
+  X(X509_free)                              \
   X(X509_get_ext_d2i)                       \
-  X(X509_verify_cert_error_string)
+  X(X509_verify_cert_error_string)          \
+  X(d2i_PKCS12)
 
 struct OpenSsl {
 #define SPOOL_OPENSSL_MEMBER(name) decltype(&::name) name = nullptr;

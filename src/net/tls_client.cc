@@ -1,6 +1,7 @@
 #include "net/tls_client.h"
 
 #include <cstring>
+#include <sstream>
 #include <string_view>
 #include <sys/stat.h>
 #include <utility>
@@ -29,6 +30,84 @@ bool is_folder(const std::string& path) {
   return ::stat(path.c_str(), &st) == 0 && S_ISDIR(st.st_mode);
 }
 
+Result<void> check_tls_property(const OpenSsl& o, long result, std::string_view what) {
+  if (result == 1) return {};
+  return fail(Errc::kUsage, fmt::format("cannot use {}: {}", what, tls_problem(o)));
+}
+
+auto pem_reader(const OpenSsl& o, const std::string& pem) {
+  return std::unique_ptr<BIO, decltype(o.BIO_free)>(o.BIO_new_mem_buf(pem.c_str(), -1), o.BIO_free);
+}
+
+/// Adds trusted certificates, or else the client's certificate and its chain.
+Result<void> add_certificates(const OpenSsl& o, SSL_CTX* c, const std::string& pem, bool trusted) {
+  const auto in = pem_reader(o, pem);
+  std::string no_password;
+  long result = 0;
+  while (X509* const x = o.PEM_read_bio_X509(in.get(), nullptr, give_password, &no_password)) {
+    result = trusted       ? o.X509_STORE_add_cert(o.SSL_CTX_get_cert_store(c), x)
+             : result == 0 ? o.SSL_CTX_use_certificate(c, x)
+                           : o.SSL_CTX_ctrl(c, SSL_CTRL_CHAIN_CERT, 1, x);
+    o.X509_free(x);
+    if (result != 1) break;
+  }
+  TRY(check_tls_property(o, result, trusted ? "the CA certificates" : "the client certificate"));
+  o.ERR_clear_error();  // reaching the end of the text counts as an error
+  return {};
+}
+
+Result<void> set_identity(const OpenSsl& o, SSL_CTX* c, TlsClientOptions options) {
+  if (!options.certificate_pem.empty())
+    TRY(add_certificates(o, c, options.certificate_pem, false));
+  else if (options.certificate.empty())
+    return {};
+  else if (o.SSL_CTX_use_certificate_chain_file(c, options.certificate.c_str()) != 1)
+    return fail(tls_file_problem(o, options.certificate, "contains no certificate"));
+  const std::string& file = options.key.empty() ? options.certificate : options.key;
+  if (options.key_pem.empty() && !file.empty()) {
+    if (o.SSL_CTX_use_PrivateKey_file(c, file.c_str(), SSL_FILETYPE_PEM) == 1 &&
+        o.SSL_CTX_check_private_key(c) == 1)
+      return {};
+    return fail(tls_file_problem(
+        o, file, "is not the certificate's private key, or the key password is wrong"));
+  }
+  EVP_PKEY* const key = o.PEM_read_bio_PrivateKey(pem_reader(o, options.key_pem).get(), nullptr,
+                                                  give_password, &options.key_password);
+  const bool used = key != nullptr && o.SSL_CTX_use_PrivateKey(c, key) == 1;
+  o.EVP_PKEY_free(key);
+  return check_tls_property(o, used ? o.SSL_CTX_check_private_key(c) : 0,
+                            "the client's private key (check the key and ssl.key.password)");
+}
+
+Result<void> set_algorithms(const OpenSsl& o, SSL_CTX* c, TlsClientOptions options) {
+  if (options.ciphers.starts_with("TLS_")) {
+    // Java has one list of IANA names; OpenSSL has one list for each TLS version.
+    std::istringstream names(std::exchange(options.ciphers, {}));
+    std::string tls13;
+    for (std::string name; std::getline(names >> std::ws, name, ',');) {
+      name = o.OPENSSL_cipher_name(name.substr(0, name.find(' ')).c_str());
+      std::string& list = name.starts_with("TLS_") ? tls13 : options.ciphers;
+      if (name != "(NONE)") list += (list.empty() ? "" : ":") + name;
+    }
+    if (tls13.empty() && options.ciphers.empty())
+      return fail(Errc::kUsage, "ssl.cipher.suites names no cipher suite that OpenSSL supports");
+    TRY(check_tls_property(o, o.SSL_CTX_set_ciphersuites(c, tls13.c_str()), "ssl.cipher.suites"));
+    if (tls13.empty()) o.SSL_CTX_ctrl(c, SSL_CTRL_SET_MAX_PROTO_VERSION, TLS1_2_VERSION, nullptr);
+    if (options.ciphers.empty()) options.tls13_only = true;
+  }
+  CHECK(o.SSL_CTX_ctrl(c, SSL_CTRL_SET_MIN_PROTO_VERSION,
+                       options.tls13_only ? TLS1_3_VERSION : TLS1_2_VERSION, nullptr) == 1);
+  if (!options.ciphers.empty())
+    TRY(check_tls_property(o, o.SSL_CTX_set_cipher_list(c, options.ciphers.c_str()),
+                           "ssl.cipher.suites"));
+  const auto set_list = [&](int command, std::string& list, std::string_view name) {
+    return check_tls_property(o, list.empty() ? 1 : o.SSL_CTX_ctrl(c, command, 0, list.data()),
+                              name);
+  };
+  TRY(set_list(SSL_CTRL_SET_GROUPS_LIST, options.curves, "ssl.curves.list"));
+  return set_list(SSL_CTRL_SET_SIGALGS_LIST, options.signature_algorithms, "ssl.sigalgs.list");
+}
+
 class Files final : public TlsClient {
  public:
   Files(const OpenSsl& o, ClientContext context, bool verify_host)
@@ -55,7 +134,7 @@ Result<std::shared_ptr<TlsClient>> TlsClient::load(const TlsClientOptions& optio
   ClientContext context(o.SSL_CTX_new(o.TLS_method()), o.SSL_CTX_free);
   CHECK(context != nullptr);
   SSL_CTX* const c = context.get();
-  CHECK(o.SSL_CTX_ctrl(c, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION, nullptr) == 1);
+  TRY(set_algorithms(o, c, options));
   o.SSL_CTX_set_verify(c, options.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
   o.SSL_CTX_set_default_passwd_cb(c, give_password);
   o.SSL_CTX_set_default_passwd_cb_userdata(
@@ -64,19 +143,19 @@ Result<std::shared_ptr<TlsClient>> TlsClient::load(const TlsClientOptions& optio
     return fail(tls_file_problem(o, file, what));
   };
   const std::string& authorities = options.authorities;
-  if (authorities.empty())
+  if (!options.authorities_pem.empty())
+    TRY(add_certificates(o, c, options.authorities_pem, true));
+  else if (authorities.empty())
     CHECK(o.SSL_CTX_set_default_verify_paths(c) == 1);
   else if ((is_folder(authorities) ? o.SSL_CTX_load_verify_dir(c, authorities.c_str())
                                    : o.SSL_CTX_load_verify_file(c, authorities.c_str())) != 1)
     return flaw(authorities, "contains no CA certificate");
-  if (!options.certificate.empty()) {
-    const std::string& key = options.key.empty() ? options.certificate : options.key;
-    if (o.SSL_CTX_use_certificate_chain_file(c, options.certificate.c_str()) != 1)
-      return flaw(options.certificate, "contains no certificate");
-    if (o.SSL_CTX_use_PrivateKey_file(c, key.c_str(), SSL_FILETYPE_PEM) != 1 ||
-        o.SSL_CTX_check_private_key(c) != 1)
-      return flaw(key, "is not the certificate's private key, or the key password is wrong");
+  if (!options.crl.empty()) {
+    if (o.SSL_CTX_load_verify_file(c, options.crl.c_str()) != 1)
+      return flaw(options.crl, "contains no certificate revocation list");
+    o.X509_STORE_set_flags(o.SSL_CTX_get_cert_store(c), X509_V_FLAG_CRL_CHECK);
   }
+  TRY(set_identity(o, c, options));
   o.SSL_CTX_set_default_passwd_cb_userdata(c, nullptr);
   o.SSL_CTX_set_default_passwd_cb(c, nullptr);
   return std::shared_ptr<TlsClient>(

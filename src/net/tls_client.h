@@ -18,6 +18,12 @@ struct TlsClientOptions {
   std::string key_password;
   bool verify = true;       ///< that an authority has signed the server's
   bool verify_host = true;  ///< that it is for the host that was dialled
+  /// PEM text, used instead of the corresponding file.
+  std::string authorities_pem, certificate_pem, key_pem;
+  std::string crl;      ///< a file of certificate revocation lists
+  std::string ciphers;  ///< an OpenSSL cipher list, or IANA names separated by commas
+  std::string curves, signature_algorithms;
+  bool tls13_only = false;
 };
 
 /// Files, read once. Thread-safe.

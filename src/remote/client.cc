@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/text_file.h"
 #include "kafka/errors.h"
 #include "remote/retry.h"
 #include "remote/servers.h"
@@ -50,6 +51,34 @@ std::string plain_reason(std::string text) {
 bool is_final(rd_kafka_resp_err_t code) {
   return code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
          code == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED;
+}
+
+/// Properties of the Java client that only recent versions of librdkafka know.
+bool is_recent_property(std::string_view name) {
+  return name == "client.dns.lookup" || name == "enable.metrics.push" || name == "group.protocol" ||
+         name == "group.remote.assignor" || name == "retry.backoff.max.ms" ||
+         name.starts_with("metadata.recovery.");
+}
+
+/// Adjusts the defaults that librdkafka would reject next to one of the user's properties.
+void fit_defaults(const Settings& user, Properties& defaults) {
+  const auto given = [&](std::string_view name, std::int64_t otherwise) {
+    const std::string* const text = user.find(name);
+    std::int32_t value = 0;
+    return text != nullptr && number(*text, value) && value > 0 ? value : otherwise;
+  };
+  constexpr std::int64_t kResponseOverhead = 512;
+  for (auto& [name, text] : defaults) {
+    std::int64_t n = 0;
+    if (!number(text, n)) continue;
+    if (name == "fetch.max.bytes")
+      n = std::max(std::min(n, given("receive.message.max.bytes", INT32_MAX) - kResponseOverhead),
+                   given("message.max.bytes", 0));
+    if (name == "reconnect.backoff.max.ms") n = std::max(n, given("reconnect.backoff.ms", 0));
+    if (name == "linger.ms") n = std::min(n, given("message.timeout.ms", INT32_MAX) / 4);
+    if (name == "transaction.timeout.ms") n = std::max(n, given("message.timeout.ms", 0));
+    text = std::to_string(n);
+  }
 }
 
 /// A command opens several clients with the same properties, but should warn once.
@@ -118,9 +147,16 @@ Result<std::unique_ptr<Client>> Client::open(
 Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)>& configure) {
   rd_kafka_conf_t* const conf = rd_.conf_new();
   std::array<char, 512> why{};
+  const auto warn = [&](const std::string& text) {
+    if (options_.tell && is_new_warning(text)) options_.tell(text);
+  };
   const auto set = [&](const std::string& name, const std::string& value) -> Result<void> {
-    if (rd_.conf_set(conf, name.c_str(), value.c_str(), why.data(), why.size()) == RD_KAFKA_CONF_OK)
+    const auto result = rd_.conf_set(conf, name.c_str(), value.c_str(), why.data(), why.size());
+    if (result == RD_KAFKA_CONF_OK) return {};
+    if (result == RD_KAFKA_CONF_UNKNOWN && is_recent_property(name)) {
+      if (options_.log) warn(fmt::format("skipping {}: it needs a newer librdkafka", name));
       return {};
+    }
     return fail(Errc::kUsage, fmt::format("property {}: {} (-X list shows all)", name, why.data()));
   };
   const auto set_all = [&]() -> Result<void> {
@@ -135,14 +171,23 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     };
     defaults.insert(defaults.end(), options_.presets.begin(), options_.presets.end());
     std::vector<Override> overrides = options_.overrides;
+    overrides.push_back({"partitioner", ""});  // spool assigns partitions itself
     if (role == Role::kConsumer)
       overrides.push_back(
           {"allow.auto.create.topics", "false", "looking up a topic must not create it"});
+    fit_defaults(options_.settings, defaults);
     Resolved result = resolve(defaults, options_.settings, overrides);
     for (const std::string& warning : result.warnings)
-      if (options_.tell && is_new_warning(warning)) options_.tell(warning);
+      warn(warning);
     resolved_ = std::move(result.settings);
-    const bool tunnelled = rd_.version() < kScramVersion && logs_in_by_scram(options_.settings);
+    const bool old_scram = rd_.version() < kScramVersion;
+    const bool tunnelled =
+        (old_scram && logs_in_by_scram(resolved_)) || needs_native_tls(resolved_);
+    if (const std::string* const mechanism = resolved_.find("sasl.mechanism");
+        old_scram && mechanism != nullptr && mechanism->starts_with("SCRAM-"))
+      if (const auto property = unsupported_security(resolved_))
+        warn(fmt::format("with the property '{}', SCRAM on Kafka 4 needs librdkafka 2.6.1 or later",
+                         *property));
     if (tunnelled) TRY(begin_tunnel(conf));
     for (const auto& [name, value] : resolved_.properties)
       if (!tunnelled || !is_of_security(name)) TRY(set(name, value));
@@ -161,12 +206,13 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
   handle_ = rd_.new_(type, conf, why.data(), why.size());
   if (handle_ != nullptr) return {};
   rd_.conf_destroy(conf);
-  return fail(Errc::kUsage, fmt::format("librdkafka does not take the properties: {}", why.data()));
+  return fail(Errc::kUsage,
+              fmt::format("librdkafka rejected the client properties: {}", why.data()));
 }
 
 /// Its errors are the ones to tell: librdkafka knows only that there is no connection.
 Result<void> Client::begin_tunnel(rd_kafka_conf_t* conf) {
-  TRY_ASSIGN(auto connecting, own_connections(options_, "servers are reached"));
+  TRY_ASSIGN(auto connecting, own_connections(options_, "brokers are reached"));
   connecting.timeout_ms = options_.reach_ms;
   tunnel_ = std::make_unique<Tunnel>(std::move(connecting), [this](const Error& error) {
     take_error(RD_KAFKA_RESP_ERR__TRANSPORT, error.message());
@@ -210,7 +256,7 @@ void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
       problem_ = plain_reason(std::move(reason));
     if (!is_final(code)) return;
     if (!reached_) {
-      const std::string& why = problem_.empty() ? "no server answers" : problem_;
+      const std::string& why = problem_.empty() ? "no broker responded" : problem_;
       const bool dropped = code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN &&
                            (problem_.empty() || is_disconnect(problem_));
       if (!refusal_ || !dropped) refusal_from_ms_ = dropped ? steady_ms() + kReconnectMs : 0;
@@ -220,8 +266,8 @@ void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
       return;
     }
     if (std::exchange(told_, true)) return;
-    told = fmt::format("no server of the cluster answers, trying again{}{}",
-                       problem_.empty() ? "" : ": ", problem_);
+    told = fmt::format("all brokers are unreachable, retrying{}{}", problem_.empty() ? "" : ": ",
+                       problem_);
   }
   if (options_.tell) options_.tell(told);
 }
@@ -401,9 +447,9 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   if (code == RD_KAFKA_RESP_ERR__TIMED_OUT && gives_up())
     problem = Error{Errc::kCancelled, 0, "cancelled"};
   else if (code == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION)
-    problem = Error{Errc::kUnreachable, 0, "cannot ask for offsets: a partition has no leader now"};
+    problem = Error{Errc::kUnreachable, 0, "cannot list offsets: a partition has no leader now"};
   else if (code != RD_KAFKA_RESP_ERR_NO_ERROR)
-    problem = error_of(rd_, code, "cannot ask for offsets", last_problem());
+    problem = error_of(rd_, code, "cannot list offsets", last_problem());
   for (int i = 0; i < list->cnt && !problem; ++i) {
     const rd_kafka_topic_partition_t& p = list->elems[i];
     const TopicPartition at{p.topic, PartitionId(p.partition)};
@@ -420,7 +466,7 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   if (problem) return fail(std::move(*problem));
   if (beyond.empty()) return out;
   if (beyond.size() == wanted.size() && beyond == wanted)
-    return fail(Errc::kUnreachable, "the cluster does not say where its partitions end");
+    return fail(Errc::kUnreachable, "the cluster did not return the log end offsets");
   TRY_ASSIGN(const auto ends, list_offsets(beyond));
   out.insert(ends.begin(), ends.end());
   return out;
@@ -431,7 +477,7 @@ Result<std::string> describe_properties() {
   char* text = nullptr;
   std::size_t size = 0;
   std::FILE* const file = ::open_memstream(&text, &size);
-  if (file == nullptr) return fail(system_error(errno, "cannot make room for a text"));
+  if (file == nullptr) return fail(system_error(errno, "cannot list the client properties"));
   rd->conf_properties_show(file);
   (void)std::fclose(file);
   std::string out(text, size);

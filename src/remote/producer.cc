@@ -11,6 +11,8 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/text_file.h"
+#include "remote/java_config.h"
 
 namespace spool::remote {
 
@@ -47,7 +49,21 @@ rd_kafka_vu_t field(rd_kafka_vtype_t type) {
 /// Makes acks, idempotence and transactions consistent, whichever source each comes from.
 void configure_delivery(const Producer::Options& o, Client::Options& client) {
   auto& forced = client.overrides;
+  const std::string in_flight = "max.in.flight.requests.per.connection";
+  const auto given = [&](std::string_view name) {
+    const std::string* const text = client.settings.find(name);
+    int value = 0;
+    return text != nullptr && number(*text, value) ? value : -1;
+  };
+  const auto limit_in_flight = [&] {
+    if (given(in_flight) > 5)
+      forced.push_back({in_flight, "5", "brokers keep records in order for at most 5 requests"});
+  };
   if (!o.transactional_id.empty()) {
+    limit_in_flight();
+    if (given("retries") == 0) forced.push_back({"retries", "", "transactions need retries"});
+    // This is librdkafka's default; as a preset it grows with delivery.timeout.ms.
+    client.presets.emplace(client.presets.begin(), "transaction.timeout.ms", "60000");
     forced.push_back({"transactional.id", o.transactional_id, "spool chooses its own"});
     forced.push_back({"acks", o.acks.value_or("all"), "transactions need acks=all"});
     forced.push_back({"enable.idempotence", "true", "transactions need idempotence"});
@@ -55,13 +71,15 @@ void configure_delivery(const Producer::Options& o, Client::Options& client) {
   }
   forced.push_back({"transactional.id", "", "use produce --transaction to write a transaction"});
   if (o.acks) forced.push_back({"acks", *o.acks});
+  if (given("retries") == 0) client.presets.emplace_back("enable.idempotence", "false");
   const Settings chosen = resolve(client.presets, client.settings, forced).settings;
   const std::string acks = lower(*chosen.find("acks"));
   const bool all = acks == "all" || acks == "-1";
   if (!all) forced.push_back({"enable.idempotence", "false", "idempotence needs acks=all"});
-  if (acks != "0" && (!all || is_false(*chosen.find("enable.idempotence"))))
-    forced.push_back({"max.in.flight.requests.per.connection", "1",
-                      "without idempotence a retry would reorder records"});
+  if (all && !is_false(*chosen.find("enable.idempotence")))
+    limit_in_flight();
+  else if (acks != "0")
+    forced.push_back({in_flight, "1", "without idempotence a retry would reorder records"});
 }
 
 Client::Options configure_producer(const Producer::Options& o) {
@@ -86,7 +104,10 @@ Client::Options configure_producer(const Producer::Options& o) {
   out.overrides = {
       {"delivery.report.only.error", o.report ? "false" : "true", "--report controls reports"},
       {"queuing.strategy", "fifo", "records are stored in input order"},
-      {"partitioner", "", "spool assigns partitions itself (see produce --partitioner)"},
+      {"partitioner", "",
+       configured_partitioner(o.client.settings)
+           ? ""
+           : "spool has no such partitioner (see produce --partitioner)"},
   };
   if (o.codec) out.overrides.push_back({"compression.type", std::string(codec_name(*o.codec))});
   if (o.level) out.overrides.push_back({"compression.level", std::to_string(*o.level)});
@@ -115,7 +136,7 @@ Result<std::unique_ptr<Producer>> Producer::open(Options options) {
   *slot = out.get();
   out->self_ = std::move(slot);
   out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot make an event descriptor"));
+  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
   const std::uint64_t one = 1;
   rd_kafka_queue_t* const queue = out->rd_.queue_get_main(out->client_->handle());
   out->rd_.queue_io_event_enable(queue, out->wake_fd_, &one, sizeof one);
@@ -397,7 +418,7 @@ Result<void> Producer::finish(const std::function<bool()>& give_up) {
   }
   if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
   if (failure_) return fail(*failure_);
-  if (given_up) return fail(Errc::kCancelled, "not everything was acknowledged");
+  if (given_up) return fail(Errc::kCancelled, "some records were not acknowledged");
   return {};
 }
 

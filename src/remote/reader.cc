@@ -28,7 +28,7 @@ void configure_consumer(Client::Options& client, bool read_committed, std::size_
       {"enable.partition.eof", "true", "spool must detect the end of a partition"},
       {"enable.auto.commit", "false", kCommits},
       {"enable.auto.offset.store", "false", kCommits},
-      {"auto.offset.reset", "error", "use -o or --reset to choose where reading starts"},
+      {"auto.offset.reset", "error"},  // the command applies the user's policy
       {"check.crcs", "true", "corrupt records are never delivered"},
   };
   client.presets = {

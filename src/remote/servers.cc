@@ -1,9 +1,13 @@
 #include "remote/servers.h"
 
 #include <algorithm>
+#include <array>
+#include <sstream>
 
 #include <fmt/format.h>
 
+#include "net/openssl.h"
+#include "remote/java_config.h"
 #include "remote/retry.h"
 
 namespace spool::remote {
@@ -20,8 +24,23 @@ struct Security {
   bool tls = false;
   bool sasl = false;
   net::TlsClientOptions files;
+  std::string providers;
   client::Login login{"GSSAPI", "", ""};
 };
+
+using Tls = net::TlsClientOptions;
+constexpr auto kTlsProperties = std::to_array<std::pair<std::string_view, std::string Tls::*>>({
+    {"ssl.ca.pem", &Tls::authorities_pem},
+    {"ssl.certificate.location", &Tls::certificate},
+    {"ssl.certificate.pem", &Tls::certificate_pem},
+    {"ssl.cipher.suites", &Tls::ciphers},
+    {"ssl.crl.location", &Tls::crl},
+    {"ssl.curves.list", &Tls::curves},
+    {"ssl.key.location", &Tls::key},
+    {"ssl.key.password", &Tls::key_password},
+    {"ssl.key.pem", &Tls::key_pem},
+    {"ssl.sigalgs.list", &Tls::signature_algorithms},
+});
 
 Result<void> unheeded(const std::string& name, const std::string& value) {
   return fail(Errc::kUsage, fmt::format("{}={}", name, value));
@@ -36,18 +55,19 @@ Result<bool> take_property(const std::string& name, const std::string& value, Se
     const bool no = small == "false" || small == "f" || small == "0";
     return to || no ? Result<void>() : unheeded(name, value);
   };
-  if (name == "security.protocol") {
+  const auto text = std::ranges::find(kTlsProperties, name, [](const auto& p) { return p.first; });
+  if (text != kTlsProperties.end()) {
+    out.files.*text->second = value;
+  } else if (name == "security.protocol") {
     out.tls = small == "ssl" || small == "sasl_ssl";
     out.sasl = small == "sasl_plaintext" || small == "sasl_ssl";
     if (!out.tls && !out.sasl && small != "plaintext") TRY(unheeded(name, value));
   } else if (name == "ssl.ca.location") {
     out.files.authorities = value == "probe" ? std::string() : value;
-  } else if (name == "ssl.certificate.location") {
-    out.files.certificate = value;
-  } else if (name == "ssl.key.location") {
-    out.files.key = value;
-  } else if (name == "ssl.key.password") {
-    out.files.key_password = value;
+  } else if (name == "ssl.enabled.protocols") {
+    out.files.tls13_only = value == "TLSv1.3";
+  } else if (name == "ssl.providers") {
+    out.providers = value;
   } else if (name == "enable.ssl.certificate.verification") {
     TRY(yes_or_no(out.files.verify));
   } else if (name == "ssl.endpoint.identification.algorithm") {
@@ -60,7 +80,10 @@ Result<bool> take_property(const std::string& name, const std::string& value, Se
   } else if (name == "sasl.password") {
     out.login.password = value;
   } else {
-    return false;
+    // These apply only to other mechanisms, to Windows, or together with ssl.engine.location.
+    return name.starts_with("sasl.kerberos.") ||
+           name.find("sasl.oauthbearer.") != std::string::npos ||
+           name == "ssl.ca.certificate.stores" || name == "ssl.engine.id";
   }
   return true;
 }
@@ -111,26 +134,48 @@ Result<client::Connection::Options> own_connections(const Client::Options& optio
   const auto security = read_security(options.settings);
   if (!security)
     return fail(Errc::kUsage,
-                fmt::format("{} by connections of our own, which know TLS and logins by PLAIN and "
-                            "SCRAM, and not {}",
+                fmt::format("{} by spool's native client, which does not support the property '{}'",
                             what, security.error().context));
   client::Connection::Options out;
   out.give_up = options.give_up;
   if (const std::string* const id = options.settings.find("client.id")) out.client_id = *id;
   if (security->tls) {
+    TRY_ASSIGN(const net::OpenSsl* const ssl, net::load_openssl());
+    std::istringstream providers(security->providers);
+    for (std::string name; std::getline(providers >> std::ws, name, ',');)
+      if (ssl->OSSL_PROVIDER_try_load(nullptr, name.c_str(), 1) == nullptr)
+        return fail(Errc::kUsage, fmt::format("property ssl.providers: cannot load '{}'", name));
     TRY_ASSIGN(out.tls, net::TlsClient::load(security->files));
   }
   if (security->sasl) out.login = security->login;
   return out;
 }
 
-bool suits_own_connections(const Settings& settings) {
+bool needs_native_tls(const Settings& settings) {
+  const auto security = read_security(settings);
+  if (!security) return false;
+  const Tls& tls = security->files;
+  return tls.tls13_only || tls.ciphers.starts_with("TLS_") ||
+         tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");
+}
+
+std::string librdkafka_only_properties(const Settings& settings) {
   Security ignored;
-  return read_security(settings) &&
-         std::all_of(settings.properties.begin(), settings.properties.end(), [&](const auto& p) {
-           return p.first == "client.id" ||
-                  take_property(p.first, p.second, ignored).value_or(false);
-         });
+  std::string out;
+  for (const auto& [name, value] : settings.properties) {
+    // Group members always use librdkafka, and spool itself chooses offsets and partitions.
+    if (name == "client.id" || name == "session.timeout.ms" || name == "auto.offset.reset" ||
+        (name == "acks" && value == "all") ||
+        (name == "partitioner" && configured_partitioner(settings)) ||
+        take_property(name, value, ignored).value_or(false))
+      continue;
+    out += (out.empty() ? "" : ", ") + name;
+  }
+  return out;
+}
+
+bool suits_own_connections(const Settings& settings) {
+  return read_security(settings) && librdkafka_only_properties(settings).empty();
 }
 
 Result<std::unique_ptr<client::Connection>> connect_any(

@@ -20,6 +20,12 @@ namespace spool::remote {
 /// no property says anything that they do not heed.
 [[nodiscard]] bool suits_own_connections(const Settings& settings);
 
+/// The names of the properties that only librdkafka applies, separated by commas.
+[[nodiscard]] std::string librdkafka_only_properties(const Settings& settings);
+/// Whether librdkafka needs the native client for TLS: for an inline certificate chain, IANA cipher
+/// names or a minimum version.
+[[nodiscard]] bool needs_native_tls(const Settings& settings);
+
 /// The first security property that the native client cannot honour.
 [[nodiscard]] std::optional<std::string> unsupported_security(const Settings& settings);
 /// Whether the properties ask for a login by SCRAM, and for nothing that our connections do not

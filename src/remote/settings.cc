@@ -5,7 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "base/properties.h"
 #include "net/listener.h"
+#include "remote/java_config.h"
 
 namespace spool::remote {
 
@@ -18,46 +20,19 @@ std::string_view trim(std::string_view text) {
   return text.substr(begin, text.find_last_not_of(kBlanks) - begin + 1);
 }
 
-bool is_comment(std::string_view line) {
-  return line.starts_with('#') || line.starts_with(';');
-}
-
-/// Takes the next line off the front, with those in which it goes on; `number` counts them all.
-std::string next_line(std::string_view& text, int& number) {
-  std::string out;
-  for (bool goes_on = true; goes_on && !text.empty(); ++number) {
-    const std::string_view whole = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), whole.size() + 1));
-    std::string_view line = trim(whole);
-    goes_on = line.ends_with('\\') && !(out.empty() && is_comment(line));
-    if (goes_on) line.remove_suffix(1);
-    out += line;
-  }
-  return out;
-}
-
 std::optional<std::string_view> section_of(std::string_view line) {
   if (!line.starts_with('[') || !line.ends_with(']')) return std::nullopt;
   return trim(line.substr(1, line.size() - 2));
 }
 
-/// The value of `name="VALUE"` in a login configuration of Java.
-std::optional<std::string> jaas_value(std::string_view text, std::string_view name) {
-  for (std::size_t at = text.find(name); at != std::string_view::npos; at = text.find(name, at)) {
-    const bool begins = at == 0 || text[at - 1] == ' ' || text[at - 1] == '\t';
-    at += name.size();
-    std::string_view rest = trim(text.substr(at));
-    if (!begins || !rest.starts_with('=')) continue;
-    rest = trim(rest.substr(1));
-    if (!rest.starts_with('"')) continue;
-    std::string out;
-    for (std::size_t i = 1; i < rest.size() && rest[i] != '"'; ++i) {
-      if (rest[i] == '\\' && i + 1 < rest.size()) ++i;
-      out += rest[i];
-    }
-    return out;
+/// A backslash starts an escape in a Java file, but is an ordinary character in a kcat file.
+std::optional<std::string> property_value(const PropertyLine& p, bool java_file) {
+  if (p.name == "sasl.jaas.config") {
+    const JaasEntry entry = parse_jaas(p.value.value_or(""));
+    return entry.well_formed && (java_file || !entry.unusual_escape) ? p.value : p.raw;
   }
-  return std::nullopt;
+  if (p.name == "sasl.username" || p.name == "sasl.password") return p.raw;  // unknown to Java
+  return java_file || p.name == "bootstrap.servers" || p.name.ends_with(".pem") ? p.value : p.raw;
 }
 
 /// librdkafka also accepts these with the prefix `topic.`.
@@ -200,9 +175,12 @@ void Settings::set(std::string name, std::string value) {
     return;
   }
   if (name == "sasl.jaas.config") {
-    if (auto user = jaas_value(value, "username")) set("sasl.username", std::move(*user));
-    if (auto password = jaas_value(value, "password")) set("sasl.password", std::move(*password));
-    return;
+    const auto options = parse_jaas(value).options;
+    for (const std::string option : {"username", "password"})
+      if (options.contains(option)) set("sasl." + option, options.at(option));
+    remove_property(*this, name);
+    // translate_java_config() reports any other kind of login.
+    if (options.contains("username") && !options.contains("tokenauth")) return;
   }
   remove_property(*this, name);
   properties.emplace_back(std::move(name), std::move(value));
@@ -218,8 +196,10 @@ const std::string* Settings::find(std::string_view name) const {
 Result<std::pair<std::string, std::string>> parse_property(std::string_view text) {
   const std::size_t equals = text.find('=');
   const std::string_view name = trim(text.substr(0, equals));
-  if (equals == std::string_view::npos || name.empty())
-    return fail(Errc::kUsage, fmt::format("a property is NAME=VALUE, not '{}'", text));
+  if (equals == std::string_view::npos || name.empty() ||
+      name.find_first_of(": \t") != std::string_view::npos)
+    return fail(Errc::kUsage, fmt::format("-X needs NAME=VALUE, but '{}' is not followed by '='",
+                                          name.substr(0, name.find_first_of(": \t"))));
   return std::pair(std::string(name), std::string(trim(text.substr(equals + 1))));
 }
 
@@ -227,41 +207,41 @@ Result<void> read_settings(std::string_view text, const std::string& path,
                            const std::optional<std::string>& profile, Settings& out) {
   bool found = !profile;
   bool counts = true;
-  const std::string_view all = text;
-  int read = 0;
-  while (!text.empty()) {
-    const int number = read + 1;
-    const std::string line = next_line(text, read);
-    if (line.empty() || is_comment(line)) continue;
-    if (const auto section = section_of(line)) {
+  std::string names;
+  TRY_ASSIGN(const auto lines, parse_properties(text, path));
+  std::vector<const PropertyLine*> chosen;
+  const PropertyLine* malformed = nullptr;
+  for (const PropertyLine& p : lines) {
+    if (const auto section = section_of(p.text)) {
       counts = profile && *section == *profile;
       found = found || counts;
-      continue;
+      names += fmt::format("{}{}", names.empty() ? "; it has " : ", ", *section);
+    } else if (p.name.empty() ||
+               (p.separator == 0 && !p.name.starts_with("ssl.") && !is_java_property(p.name))) {
+      malformed = &p;
+      break;
+    } else if (counts) {
+      chosen.push_back(&p);
     }
-    auto property = parse_property(line);
-    // The line may hold a password: it is not repeated.
-    if (!property)
-      return fail(Errc::kUsage,
-                  fmt::format("'{}', line {}: neither NAME=VALUE nor [PROFILE]", path, number));
-    if (counts) out.set(std::move(property->first), std::move(property->second));
   }
+  const bool java_file = std::ranges::any_of(chosen, [](const PropertyLine* p) {
+    return p->separator != '=' || is_java_property(p->name) ||
+           (p->name == "bootstrap.servers" && p->value != p->raw);
+  });
+  // A line may hold a password, so it is never quoted.
+  const auto invalid = [&](const PropertyLine* p, std::string_view cause) {
+    return fail(Errc::kUsage, fmt::format("'{}', line {}: {}", path, p->line, cause));
+  };
+  for (const PropertyLine* p : chosen) {
+    auto value = property_value(*p, java_file);
+    if (!value) return invalid(p, R"(malformed \uXXXX escape; write a backslash as \\)");
+    if (p->name == "username" || p->name == "password")
+      return invalid(p, "to continue sasl.jaas.config, end the previous line with a backslash");
+    out.set(p->name, std::move(*value));
+  }
+  if (malformed != nullptr) return invalid(malformed, "neither NAME=VALUE nor [PROFILE]");
   if (found) return {};
-  std::string names;
-  for (const std::string& name : profile_names(all))
-    names += (names.empty() ? "; it has " : ", ") + name;
   return fail(Errc::kUsage, fmt::format("'{}' has no profile '{}'{}", path, *profile, names));
-}
-
-std::vector<std::string> profile_names(std::string_view text) {
-  std::vector<std::string> out;
-  int read = 0;
-  while (!text.empty()) {
-    const std::string line = next_line(text, read);
-    const auto section = section_of(line);
-    if (section && std::find(out.begin(), out.end(), *section) == out.end())
-      out.emplace_back(*section);
-  }
-  return out;
 }
 
 }  // namespace spool::remote

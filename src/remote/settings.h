@@ -1,10 +1,8 @@
 #pragma once
 /// How a cluster is reached: its servers and librdkafka's properties, from options and from a file.
 ///
-/// The file has lines `NAME = VALUE`; blanks around both are ignored, a line that begins with # or
-/// ; is a comment, and one that ends with a backslash goes on in the next one. `[NAME]` begins a
-/// profile; what stands before the first one counts for all.
-/// Java's clients write the login as `sasl.jaas.config`: its user and password are taken out.
+/// The file is a Java or kcat properties file. `[NAME]` begins a profile; properties before the
+/// first one apply to all. `sasl.jaas.config` supplies the user name and password.
 
 #include <optional>
 #include <string>
@@ -63,9 +61,6 @@ struct Resolved {
 /// profile that is not there those that are. `path` is for messages.
 [[nodiscard]] Result<void> read_settings(std::string_view text, const std::string& path,
                                          const std::optional<std::string>& profile, Settings& out);
-
-/// The profiles of a file, in its order.
-[[nodiscard]] std::vector<std::string> profile_names(std::string_view text);
 
 /// NAME=VALUE. Errc::kUsage.
 [[nodiscard]] Result<std::pair<std::string, std::string>> parse_property(std::string_view text);

@@ -18,7 +18,6 @@ from transactions import Producer
 
 FETCH = 1
 BY_LIBRDKAFKA = ["-X", "check.crcs=true"]  # our own connections do not heed that
-ALSO_ENDS_BY_LIBRDKAFKA = ["-X", "sasl.kerberos.service.name=x"]
 
 
 def start(brokers, *argv, **more):
@@ -138,7 +137,7 @@ def test_a_topic_that_is_made_again(root):
 
 def test_an_open_transaction(root):
     """What it hides is there: who has read that, or asks for it, waits for its end."""
-    for number, more in enumerate(([], ALSO_ENDS_BY_LIBRDKAFKA)):
+    for number, more in enumerate(([], BY_LIBRDKAFKA)):
         server = Server(os.path.join(root, f"log{number}"))
         brokers = f"127.0.0.1:{server.port}"
         equal(run(brokers, "produce", "t", stdin=lines(3)), (0, b"", b""))

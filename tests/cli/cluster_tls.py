@@ -230,7 +230,7 @@ def test_logins(root):
         nowhere = os.path.join(root, "nowhere")
         said = spool("replay", "t", "--verbatim", "--to-dir", nowhere, *login, "-X", "sasl.password=x",
                      status=7)
-        assert "does not let us in" in said, said
+        assert "SASL authentication" in said, said
         said = spool("replay", "t", "--verbatim", "--to-dir", nowhere, *login, "-X",
                      "sasl.mechanism=GSSAPI", status=2)
         assert "sasl.mechanism=GSSAPI" in said, said

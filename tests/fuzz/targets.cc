@@ -16,6 +16,7 @@
 #include "format/format_out.h"
 #include "format/json_record.h"
 #include "format/utf8.h"
+#include "fuzz/properties.h"
 #include "group/offset_records.h"
 #include "io/atomic_file.h"
 #include "kafka/frame.h"
@@ -270,6 +271,7 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"json_stream", fuzz_json_stream},
     {"offsets", fuzz_offsets},
     {"peer", fuzz_peer},
+    {"properties", fuzz_properties},
     {"values", fuzz_values},
 });
 

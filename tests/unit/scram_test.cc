@@ -32,7 +32,8 @@ TEST(Scram, RefusesWhatIsNoAnswerToIt) {
        {"", "r=mine,s=AAAA,i=4096", "r=theirs,s=AAAA,i=4096", "r=mine1,s=AAA,i=4096",
         "r=mine1,i=4096", "r=mine1,s=AAAA,i=0", "r=mine1,s=AAAA,i=99999999", "r=mine1,s=AAAA"})
     EXPECT_FALSE(scram.last(bad)) << bad;
-  EXPECT_TRUE(scram.last("r=mine1,s=AAAA,i=1"));
+  EXPECT_FALSE(scram.last("r=mine1,s=AAAA,i=4095"));
+  EXPECT_TRUE(scram.last("r=mine1,s=AAAA,i=4096"));
   EXPECT_FALSE(scram.check("v=AAAA"));
 }
 

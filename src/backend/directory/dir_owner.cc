@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/server_options.h"
+#include "base/properties.h"
 #include "client/local_server.h"
 #include "kafka/messages/metadata.h"
 
@@ -18,16 +19,9 @@ Result<std::string> owner_of(const LogEnv& env) {
 }
 
 std::string property(const std::string& text, std::string_view name) {
-  for (std::size_t at = 0; at < text.size();) {
-    const std::size_t end = std::min(text.find('\n', at), text.size());
-    std::string_view line = std::string_view(text).substr(at, end - at);
-    at = end + 1;
-    if (!line.starts_with(name) || line.substr(name.size(), 1) != "=") continue;
-    line.remove_prefix(name.size() + 1);
-    while (!line.empty() && (line.back() == '\r' || line.back() == ' '))
-      line.remove_suffix(1);
-    return std::string(line);
-  }
+  if (const auto lines = parse_properties(text, "meta.properties"))
+    for (const PropertyLine& line : *lines)
+      if (line.name == name) return line.value.value_or(line.raw);
   return {};
 }
 

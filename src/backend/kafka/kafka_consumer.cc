@@ -12,6 +12,7 @@
 #include "remote/admin.h"
 #include "remote/group_reader.h"
 #include "remote/retry.h"
+#include "remote/servers.h"
 #include "remote/transactions.h"
 
 namespace spool {
@@ -296,6 +297,9 @@ Result<std::unique_ptr<Consumer>> KafkaBackend::consumer(const ConsumerOptions& 
                 "--control is for directories, not for a cluster: librdkafka does not show "
                 "transaction markers");
   if (options.stored) TRY(require_native("replay --verbatim"));
+  if (const auto names = remote::librdkafka_only_properties(options_.settings);
+      options.stored && !names.empty() && options_.tell)
+    options_.tell("replay --verbatim fetches with the native client, which ignores: " + names);
   if (options.batch_headers)
     (void)native_or_warn("the format's batch attributes, producer ids and epochs are unknown");
   std::unique_ptr<remote::GroupReader> group;

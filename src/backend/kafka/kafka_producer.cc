@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "record/batch.h"
 #include "remote/admin.h"
+#include "remote/java_config.h"
 #include "remote/retry.h"
 
 namespace spool {
@@ -367,7 +368,10 @@ Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& 
     return fail(Errc::kUsage,
                 "--fsync is for directories, not for a cluster: the brokers decide when to sync; "
                 "use --acks");
-  auto out = std::make_unique<KafkaProducer>(*this, options);
+  ProducerOptions configured = options;
+  if (const auto kind = remote::configured_partitioner(options_.settings))
+    configured.default_partitioner = *kind;
+  auto out = std::make_unique<KafkaProducer>(*this, configured);
   TRY(out->connect());  // proceeds in the background while topics are looked up
   return out;
 }
