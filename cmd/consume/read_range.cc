@@ -67,6 +67,7 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& co
   out.skip_damaged = options.skip_damaged;
   out.follow = options.follow;
   out.batch_headers = printer.prints_batch_header();
+  out.last_stable = options.format && options.format->find("%|") != std::string::npos;
   out.few_records = options.count && *options.count <= 1000;
   out.resumable = options.group.commits();
   out.group = options.group.name;
@@ -96,6 +97,11 @@ Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
   for (const PartitionId p : *options.partitions)
     TRY(check(p, ""));
   return *options.partitions;
+}
+
+bool starts_from_end(const ConsumeOptions& options, PartitionId partition) {
+  const auto from = bounds_for(options, partition, {}).from;
+  return from && (from->kind == Bound::Kind::kEnd || from->kind == Bound::Kind::kFromEnd);
 }
 
 void start_at(Consumer& consumer, PartitionReader& reader, Offset offset) {

@@ -20,6 +20,9 @@ namespace spool {
 [[nodiscard]] Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
                                                                  const ConsumeOptions& options);
 
+/// Whether the options count the start back from the end of the log.
+[[nodiscard]] bool starts_from_end(const ConsumeOptions& options, PartitionId partition);
+
 struct RangeQuery {
   Consumer::OffsetsQuery offsets = {};
   bool from_log_start = false;  ///< ignores the start that the options give

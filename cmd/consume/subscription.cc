@@ -117,6 +117,8 @@ Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partit
   for (ConsumedPartition* p : partitions) {
     if (p->resolved) continue;
     p->resolved = p->fetcher->available;
+    if (starts_from_end(options_, p->at().partition))
+      p->start_counted_from = p->fetcher->high_watermark;
     if (draining_) p->end = p->fetcher->last_stable;
   }
   return {};
@@ -243,7 +245,10 @@ Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedParti
 /// Sets the start. True if that offset is to be committed even if no record follows.
 Result<bool> Subscription::choose_start(ConsumedPartition& p, std::optional<Offset> committed) {
   const Fetcher& log = *p.fetcher;
-  if (std::exchange(p.explicit_start, false)) return true;
+  // A standby member does not rewind a group that has since passed the end that it saw.
+  const bool passed =
+      committed && *committed > p.start_counted_from && *committed <= log.high_watermark;
+  if (std::exchange(p.explicit_start, false) && !passed) return true;
   if (committed && *committed <= log.high_watermark) {
     start_at(consumer_, p, *committed);
     return false;

@@ -38,7 +38,8 @@ struct ConsumedPartition : PartitionReader {
   bool resolved = false;        ///< its range is known
   bool deferred = false;        ///< it had no leader when the command began
   bool explicit_start = false;  ///< the options give its start, and that has not been used yet
-  std::optional<Offset> uncommitted;  ///< where it was released under --commit never
+  Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time
+  std::optional<Offset> uncommitted;     ///< where it was released under --commit never
 };
 
 /// For one thread, except for commit().

@@ -37,6 +37,7 @@ struct ConsumerOptions {
   bool skip_damaged = false;  ///< damage is reported, counted and skipped
   bool follow = false;
   bool batch_headers = false;  ///< the caller uses codec, producer id or epochs of batches
+  bool last_stable = false;    ///< the caller shows the last stable offset, so it must be exact
   bool stored = false;         ///< the caller copies batches with Access::kStored
   bool few_records = false;    ///< a hint: small fetches will do
   bool resumable = false;      ///< offsets outlive the command, in a group or a file

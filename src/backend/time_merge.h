@@ -28,7 +28,10 @@ class TimeMerge {
   struct Head {
     RecordTime record;
     PartitionReader* reader;
-    bool operator>(const Head& other) const { return record > other.record; }
+    /// A total order: a reopened reader must come first again, though topics may tie on the rest.
+    bool operator>(const Head& other) const {
+      return record != other.record ? record > other.record : reader->at() > other.reader->at();
+    }
   };
 
   [[nodiscard]] Result<void> advance(PartitionReader& reader);

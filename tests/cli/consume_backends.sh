@@ -6,6 +6,30 @@ need_librdkafka
 seq 1000 | spool produce t -z gzip --transaction
 # The newest record by time is the first by offset.
 printf '{"timestamp":%s000000000,"value":"%s"}\n' 1769 newest 1767 a 1767 b 1768 c | spool produce late -J
+
+# Records of two topics that tie on time, partition and offset, and do not fit in the merge together.
+for topic in big1 big2; do
+	head -c 7000000 /dev/zero | spool produce $topic -w --timestamp 1767000000
+done
+run timeout -s KILL 60 spool replay big2 big1 --speed max -F '%t\n'
+expect_ok
+expect_out 'big1\nbig2\n'
+
+# A standby member with -o end continues where the group is by the time it takes over.
+echo 0 | spool produce standby
+start spool consume standby -g standby -f -c 3 >active
+active=$pid
+eventually 30 lines active 1
+start spool consume standby -g standby -f -c 1 -o end >taken_over
+two_members() {
+	spool groups describe standby --state --format jsonl | grep -q '"members":2'
+}
+eventually 30 two_members
+seq 3 | spool produce standby
+finish "$active" 30
+finish "$pid" 30
+expect_file taken_over '3\n'
+
 serve_cluster "$D"
 
 for native in auto minimal; do

@@ -71,7 +71,8 @@ class DirectoryConsumer final : public Consumer {
 
   Result<void> load_offsets(const std::vector<Fetcher*>& fetchers, OffsetsQuery query) override {
     for (Fetcher* f : fetchers)
-      TRY(static_cast<DirectoryFetcher*>(f)->load_offsets(query.last_stable));
+      TRY(static_cast<DirectoryFetcher*>(f)->load_offsets(query.last_stable ||
+                                                          options.last_stable));
     return {};
   }
 

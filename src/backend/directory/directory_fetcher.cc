@@ -39,8 +39,11 @@ bool DirectoryReads::poll() {
   if (!options_.follow || steady_ms() < next_poll_ms_) return false;
   next_poll_ms_ = steady_ms() + kUnwatchedPollMs;
   bool overflow = watcher_.fd() < 0;
-  const auto tokens = overflow ? std::vector<int>() : watcher_.drain(overflow);
-  const auto changed = [&](int token) { return overflow || std::ranges::count(tokens, token) > 0; };
+  auto tokens = overflow ? std::vector<int>() : watcher_.drain(overflow);
+  std::ranges::sort(tokens);
+  const auto changed = [&](int token) {
+    return overflow || std::ranges::binary_search(tokens, token);
+  };
   const bool root = !root_watched_ || changed(kRootToken);
   for (const auto& [token, f] : followed_) {
     if (f->watch_ == Watch::kRoot && !root) continue;

@@ -250,8 +250,8 @@ Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
   if (!fully_assigned()) return std::nullopt;
   for (const TopicPartition& at : options.static_assignment ? chosen : group_->assignment())
     if (topics_.contains(at.topic) && owned_.insert(at).second) change.assigned.push_back(at);
+  if (owned_.size() == change.assigned.size()) rejected_ = false;  // a new generation
   if (change.assigned.empty()) return std::nullopt;
-  rejected_ = false;
   (void)reads_.watch.deleted(0);  // the group may have seen first that a topic was created again
   return change;
 }
