@@ -131,11 +131,13 @@ Result<Endpoint> cluster_endpoint(const Args& args, const std::optional<std::str
         Errc::kUsage,
         "no broker address: give -b HOST:PORT, or set bootstrap.servers in the config file");
   TRY(remote::resolve_servers(settings));
-  TRY_ASSIGN(auto translated, remote::translate_java_config(settings));
-  settings = std::move(translated.settings);
-  if (out.common.verbose && !translated.skipped.empty())
-    say("skipping Java-only properties: " + translated.skipped);
-  for (const std::string& warning : translated.warnings)
+  auto translated = remote::translate_java_config(settings);
+  if (!translated) return fail(settings.locate(translated.error()));
+  translated->settings.origins = settings.origins;
+  settings = std::move(translated->settings);
+  if (out.common.verbose && !translated->skipped.empty())
+    say("skipping Java-only properties: " + translated->skipped);
+  for (const std::string& warning : translated->warnings)
     if (!out.common.quiet) say(warning);
   out.partitioner = remote::configured_partitioner(settings).value_or(out.partitioner);
   // Java's `none` is librdkafka's `error`.

@@ -30,9 +30,9 @@ bool all_digits(std::string_view text) {
 }
 
 /// Walks over a text; every `take_` either takes what it names or leaves the place as it was.
-class Cursor {
+class TextScanner {
  public:
-  explicit Cursor(std::string_view text) : rest_(text) {}
+  explicit TextScanner(std::string_view text) : rest_(text) {}
   [[nodiscard]] bool done() const { return rest_.empty(); }
   [[nodiscard]] char peek() const { return rest_.empty() ? '\0' : rest_.front(); }
   [[nodiscard]] std::string_view rest() const { return rest_; }
@@ -107,7 +107,8 @@ struct Unit {
 /// Takes `NUMBER UNIT` pairs from long to short units until the text ends or `stop` is next.
 /// Returns the sum, or nullopt; at least one pair must be there.
 template <std::size_t N>
-std::optional<std::int64_t> take_units(Cursor& in, const std::array<Unit, N>& units, char stop) {
+std::optional<std::int64_t> take_units(TextScanner& in, const std::array<Unit, N>& units,
+                                       char stop) {
   std::int64_t sum = 0;
   std::size_t next_unit = 0;
   do {
@@ -134,7 +135,7 @@ std::optional<std::int64_t> take_units(Cursor& in, const std::array<Unit, N>& un
 std::optional<std::int64_t> iso_duration(std::string_view upper) {
   static constexpr std::array<Unit, 2> kDates{{{"W", kWeekMs}, {"D", kDayMs}}};
   static constexpr std::array<Unit, 3> kTimes{{{"H", kHourMs}, {"M", kMinuteMs}, {"S", kSecondMs}}};
-  Cursor in(upper);
+  TextScanner in(upper);
   if (in.done()) return std::nullopt;
   std::int64_t sum = 0;
   if (in.peek() != 'T') {
@@ -154,7 +155,7 @@ std::string abbreviate_units(std::string_view text) {
   static constexpr auto kWords = std::to_array<std::string_view>(
       {"millisecond", "second", "sec", "minute", "min", "hour", "hr", "day", "week"});
   std::string out;
-  for (Cursor in(text); !in.done();) {
+  for (TextScanner in(text); !in.done();) {
     if (!out.empty()) in.take(' ');
     const std::string_view count = in.take("an ") || in.take("a ") ? "1" : in.take_digits();
     out += count;
@@ -185,7 +186,7 @@ std::optional<std::int64_t> duration_ms(std::string_view text) {
     return iso_duration(upper);
   }
   const std::string abbreviated = abbreviate_units(text);
-  Cursor in(abbreviated);
+  TextScanner in(abbreviated);
   return take_units(in, kUnits, '\0');
 }
 
@@ -195,7 +196,7 @@ struct CivilTime {
   std::optional<std::chrono::minutes> zone;  ///< east of UTC; nullopt = local
 };
 
-bool take_day(Cursor& in, CivilTime& out) {
+bool take_day(TextScanner& in, CivilTime& out) {
   const int year = in.take_number(4);
   if (year < 0 || !in.take('-')) return false;
   const int month = in.take_number(2);
@@ -207,7 +208,7 @@ bool take_day(Cursor& in, CivilTime& out) {
   return out.day.ok();
 }
 
-bool take_clock(Cursor& in, CivilTime& out) {
+bool take_clock(TextScanner& in, CivilTime& out) {
   int hour = in.take_number(2);
   if (hour < 0) hour = in.take_number(1);
   if (hour < 0 || hour > 23 || !in.take(':')) return false;
@@ -229,7 +230,7 @@ bool take_clock(Cursor& in, CivilTime& out) {
   return true;
 }
 
-bool take_zone(Cursor& in, CivilTime& out) {
+bool take_zone(TextScanner& in, CivilTime& out) {
   if (in.done()) return true;
   in.take(' ');
   const bool utc = in.take("UTC") || in.take("utc") || in.take("GMT");
@@ -258,11 +259,11 @@ bool take_zone(Cursor& in, CivilTime& out) {
 
 /// A whole civil time, or nullopt.
 std::optional<CivilTime> civil_time(std::string_view text) {
-  Cursor in(text);
+  TextScanner in(text);
   CivilTime out;
   if (!take_day(in, out)) return std::nullopt;
   if (in.done()) return out;
-  if (Cursor zone = in; zone.peek() == ' ' && take_zone(zone, out) && zone.done()) return out;
+  if (TextScanner zone = in; zone.peek() == ' ' && take_zone(zone, out) && zone.done()) return out;
   if (!in.take('T') && !in.take('t') && !in.take(' ')) return std::nullopt;
   if (!take_clock(in, out) || !take_zone(in, out) || !in.done()) return std::nullopt;
   return out;
@@ -313,7 +314,7 @@ std::optional<std::int64_t> time_of_day(std::string_view text, std::string_view 
   CivilTime out;
   out.day = *day;
   if (text.empty()) return epoch_ms(out);
-  Cursor in(text.substr(1));
+  TextScanner in(text.substr(1));
   if (!take_clock(in, out) || !take_zone(in, out) || !in.done()) return std::nullopt;
   return epoch_ms(out);
 }
@@ -335,7 +336,7 @@ std::optional<std::int64_t> time_ms(std::string_view text, TimestampMs now) {
     if (text.size() <= kSecondsDigitsMax) return scaled(text, "", kSecondMs);
     return std::nullopt;
   }
-  Cursor in(text);
+  TextScanner in(text);
   const std::string_view whole = in.take_digits();
   // In a shorter number, a comma is more likely to separate thousands.
   const bool fraction = in.take('.') || (whole.size() == kSecondsDigitsMax && in.take(','));

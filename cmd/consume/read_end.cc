@@ -6,7 +6,7 @@ namespace spool {
 
 void say_damages(const ConsumeOptions& options, std::int64_t damages, bool and_more) {
   if (and_more && !options.skip_damaged)
-    return say("use --skip-damaged to read the records after the damage");
+    return say("use --skip-damaged to read the records after the damage (with -b, use -o OFFSET)");
   if (damages == 0) return;
   const std::string_view times = damages == 1 ? "time" : "times";
   say(and_more ? fmt::format("found damaged data {} more {}", damages, times)

@@ -157,7 +157,8 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
       if (options_.log) warn(fmt::format("skipping {}: it needs a newer librdkafka", name));
       return {};
     }
-    return fail(Errc::kUsage, fmt::format("property {}: {} (-X list shows all)", name, why.data()));
+    return fail(options_.settings.locate(
+        {Errc::kUsage, 0, fmt::format("property {}: {} (-X list shows all)", name, why.data())}));
   };
   const auto set_all = [&]() -> Result<void> {
     Properties defaults{

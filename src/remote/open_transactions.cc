@@ -125,9 +125,9 @@ Result<void> end_transaction(RawTopic& topic, const OpenTransaction& t) {
           told.transaction_states.front().error_code != ErrorCode::kNone)
         return {};
     }
-    TRY(client::fence_transaction(server, t.id));
-    ended = true;
-    return {};
+    auto fenced = client::fence_transaction(server, t.id);
+    ended = fenced.has_value();
+    return fenced;
   }));
   if (ended) return {};
   return fail(Errc::kConflict,

@@ -170,6 +170,7 @@ Result<void> resolve_servers(Settings& settings) {
 void Settings::set(std::string name, std::string value) {
   if (name.starts_with("topic.compression.") && value == "inherit") return;  // the default
   name = canonical_name(name);
+  std::erase_if(origins, [&](const auto& origin) { return origin.first == name; });
   if (name == "bootstrap.servers") {
     servers = std::move(value);
     return;
@@ -184,6 +185,14 @@ void Settings::set(std::string name, std::string value) {
   }
   remove_property(*this, name);
   properties.emplace_back(std::move(name), std::move(value));
+}
+
+Error Settings::locate(Error error) const {
+  const auto position = [&](const auto& origin) { return error.context.find(origin.first); };
+  const auto first = std::ranges::min_element(origins, {}, position);
+  if (first != origins.end() && position(*first) != std::string::npos)
+    error.context.insert(0, first->second);
+  return error;
 }
 
 const std::string* Settings::find(std::string_view name) const {
@@ -238,6 +247,8 @@ Result<void> read_settings(std::string_view text, const std::string& path,
     if (p->name == "username" || p->name == "password")
       return invalid(p, "to continue sasl.jaas.config, end the previous line with a backslash");
     out.set(p->name, std::move(*value));
+    out.origins.emplace_back(canonical_name(p->name),
+                             fmt::format("'{}', line {}: ", path, p->line));
   }
   if (malformed != nullptr) return invalid(malformed, "neither NAME=VALUE nor [PROFILE]");
   if (found) return {};

@@ -20,10 +20,14 @@ struct Settings {
   std::string servers;  ///< HOST:PORT,..; empty: not said
   /// One entry per property, under its canonical name.
   Properties properties;
+  /// The file and line of each property that a config file has set.
+  Properties origins = {};
 
   /// Replaces any earlier value, whichever alias or `topic.` prefix it was given with.
   void set(std::string name, std::string value);
   [[nodiscard]] const std::string* find(std::string_view name) const;
+  /// Adds the file and line of the first property that the error names, if a file has set it.
+  [[nodiscard]] Error locate(Error error) const;
 };
 
 /// A value that takes precedence over `-X` and the config file.

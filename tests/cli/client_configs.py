@@ -156,6 +156,16 @@ def test_client_certificates(root):
     equal(c.server.end()[0], 0)
 
 
+def test_errors_name_the_line(root):
+    server = Server(f"{root}/log")
+    for line in "no.such.property=1", f"ssl.truststore.location={root}/missing.jks":
+        Path(root, "client.properties").write_text(f"# comment\nsecurity.protocol=SSL\n{line}\n")
+        done = subprocess.run([SPOOL, "topics", "list", "-b", f"127.0.0.1:{server.port}", "--command-config",
+                               f"{root}/client.properties"], capture_output=True, text=True, check=False)
+        equal(done.returncode, 2)
+        assert "client.properties', line 3: " in done.stderr, done.stderr
+
+
 def test_properties_take_effect(root):
     Path(root, "server.properties").write_text(
         "! comment\r\nnum.partitions 3\r\ndelete.topic.enable=FALSE\r\n"
