@@ -24,7 +24,6 @@ namespace spool::remote {
   X(conf_set_connect_cb)                      \
   X(conf_set_dr_msg_cb)                       \
   X(conf_set_rebalance_cb)                    \
-  X(destroy)                                  \
   X(destroy_flags)                            \
   X(opaque)                                   \
   X(poll)                                     \
@@ -84,14 +83,10 @@ namespace spool::remote {
   X(incremental_unassign)                     \
   X(rebalance_protocol)                       \
   X(assignment_lost)                          \
-  X(pause_partitions)                         \
-  X(resume_partitions)                        \
-  X(seek_partitions)                          \
   X(consumer_poll)                            \
   X(consumer_close)                           \
   X(commit_queue)                             \
   X(committed)                                \
-  X(event_type)                               \
   X(event_error)                              \
   X(event_error_string)                       \
   X(event_topic_partition_list)               \
@@ -102,7 +97,6 @@ namespace spool::remote {
   X(AdminOptions_set_validate_only)           \
   X(topic_result_error)                       \
   X(topic_result_error_string)                \
-  X(topic_result_name)                        \
   X(NewTopic_new)                             \
   X(NewTopic_destroy)                         \
   X(NewTopic_set_config)                      \
@@ -121,7 +115,6 @@ namespace spool::remote {
   X(CreatePartitions_result_topics)           \
   X(ConfigResource_new)                       \
   X(ConfigResource_destroy)                   \
-  X(ConfigResource_name)                      \
   X(ConfigResource_error)                     \
   X(ConfigResource_error_string)              \
   X(ConfigResource_configs)                   \
@@ -145,7 +138,6 @@ namespace spool::remote {
   X(DescribeConsumerGroups)                   \
   X(event_DescribeConsumerGroups_result)      \
   X(DescribeConsumerGroups_result_groups)     \
-  X(ConsumerGroupDescription_group_id)        \
   X(ConsumerGroupDescription_error)           \
   X(ConsumerGroupDescription_state)           \
   X(ConsumerGroupDescription_member_count)    \
