@@ -339,7 +339,8 @@ Result<void> Appender::open_same_life(Offset last) {
   if (tail_.cut) TRY(raise_epoch());
   if (tail_.transactional) TRY(note_transactions());
   // A roll that was cut short by a kill may not have synced the names.
-  if (point < last) TRY(env_.fs.sync_dir(place_.dir));
+  // The recovery point may be at the new segment even then, since it follows every sync.
+  if (point < last || (tail_.size == 0 && last > Offset(0))) TRY(env_.fs.sync_dir(place_.dir));
   if (tail_.next_offset >= point) return {};
   return place_.ours ? pass_lost_end(point, false) : lower_recovery_point(last);
 }

@@ -128,6 +128,16 @@ Result<void> ReplayResume::scan(const LogEnv& env, const PartitionPlace& place, 
                             "spans {} to {}; remove the file to start over",
                             place.name(), from.value(), path_, view.log_start.value(),
                             view.log_end.value()));
+  // The log end offset never falls below the recovery point, so it does not show a lost end.
+  if (from > view.log_start) {
+    const auto last = Cursor(env, place, from - 1).next();
+    if (last ? *last == Cursor::Step::kEnd && place.dense_now()
+             : last.error().code == Errc::kCorrupt)
+      return fail(Errc::kConflict,
+                  fmt::format("cannot resume: {} has lost offset {}, which it had when '{}' was "
+                              "written; remove the file to start over",
+                              place.name(), from.value() - 1, path_));
+  }
   Cursor cursor(env, place, from);
   for (;;) {
     TRY(env.go_on());

@@ -105,7 +105,9 @@ class Directory:
     def run(self, *argv, data=b""):
         done = subprocess.run([self.spool, *argv], input=data, stdout=subprocess.PIPE,
                               stderr=subprocess.PIPE, env=self.environ, timeout=100)
-        if done.returncode != 0 or done.stderr:
+        # A random timestamp may look like seconds.
+        said = [line for line in done.stderr.splitlines() if b"is read as milliseconds" not in line]
+        if done.returncode != 0 or said:
             raise Failure(f"status {done.returncode} of spool {' '.join(map(repr, argv))}: "
                           f"{done.stderr[:500]!r}")
         return done.stdout
