@@ -54,6 +54,7 @@ int run_command(std::string_view name, const Args& args) {
       return usage_error(
           name,
           {Errc::kUsage, 0, fmt::format("'{}' is not a librdkafka property{}", property, hint)});
+  if (args.has("exec") || args.has("transaction")) note_inherited_descriptors();
   const auto on_cluster = asks_for_cluster(name, args);
   if (!on_cluster) return usage_error(name, on_cluster.error());
   if (name == "produce") return run_produce(args);
@@ -85,7 +86,6 @@ std::string unknown_command_hint(const CommandLine& line) {
 int run_program(int argc, char** argv) {
   keep_standard_descriptors();
   raise_file_limit();
-  note_inherited_descriptors();
   before_signal_exit = compact_what_was_kept;
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may grow no more is an error like a full disk
   const std::vector<std::string> args(argv + 1, argv + argc);

@@ -427,8 +427,9 @@ int run_consume(const Args& args) {
   const auto backend = open_source(*endpoint, *options);
   if (!backend) return report_failure("consume", backend.error());
   std::int64_t damages = 0;
-  const auto consumer =
-      (*backend)->consumer(consumer_options(*options, endpoint->common, *printer, damages));
+  ConsumerOptions reading = consumer_options(*options, endpoint->common, *printer, damages);
+  reading.record_headers = !printer->value_as_it_stands() || !options->headers.empty();
+  const auto consumer = (*backend)->consumer(reading);
   if (!consumer) return report_failure("consume", consumer.error());
   ConsumeLoop loop(**consumer, *options, endpoint->common, *printer, args);
   return loop.finish(loop.run(**backend), damages);

@@ -293,8 +293,7 @@ Result<void> Subscription::start_assigned() {
     TRY(consumer_.load_offsets(
         fetchers_of(assigned),
         {options_.follow || group_.reset == ResetPolicy::kLatest, may_defer()}));
-  const Access access =
-      options_.follow || group_.name || group_.exec ? Access::kInterleaved : Access::kSequential;
+  const Access access = options_.follow || group_.exec ? Access::kInterleaved : Access::kSequential;
   for (ConsumedPartition* p : assigned) {
     if (!p->resolved || !p->fetcher->available) {
       note_unavailable(*p);

@@ -94,10 +94,9 @@ void append_optional(const std::optional<std::string_view>& bytes, std::string& 
     out += "null";
 }
 
-void append_integer(std::int64_t n, std::string& out) {
-  std::array<char, 24> digits;
-  const std::to_chars_result end = std::to_chars(digits.data(), digits.data() + digits.size(), n);
-  out.append(digits.data(), end.ptr);
+void append_integer(std::int64_t value, std::string& out) {
+  const fmt::format_int text(value);
+  out.append(text.data(), text.size());
 }
 
 }  // namespace

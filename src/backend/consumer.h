@@ -36,6 +36,7 @@ struct ConsumerOptions {
   bool control = false;       ///< transaction markers are returned as records
   bool skip_damaged = false;  ///< damage is reported, counted and skipped
   bool follow = false;
+  bool record_headers = true;  ///< false: the backend may leave them out
   bool batch_headers = false;  ///< the caller uses codec, producer id or epochs of batches
   bool last_stable = false;    ///< the caller shows the last stable offset, so it must be exact
   bool stored = false;         ///< the caller copies batches with Access::kStored
@@ -55,6 +56,7 @@ enum class Access : std::uint8_t {
   kSequential,   ///< to a known end; other partitions may wait meanwhile
   kInterleaved,  ///< in turns with other partitions; next() never blocks
   kMerged,       ///< record by record beside other partitions; next() blocks
+  kScan,         ///< a short range, by itself; next() blocks
   kStored,       ///< through next_stored()
 };
 

@@ -53,11 +53,11 @@ bool is_final(rd_kafka_resp_err_t code) {
          code == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED;
 }
 
-/// Properties of the Java client that only recent versions of librdkafka know.
+/// Properties that only recent versions of librdkafka know.
 bool is_recent_property(std::string_view name) {
   return name == "client.dns.lookup" || name == "enable.metrics.push" || name == "group.protocol" ||
-         name == "group.remote.assignor" || name == "retry.backoff.max.ms" ||
-         name.starts_with("metadata.recovery.");
+         name == "group.remote.assignor" || name == "fetch.queue.backoff.ms" ||
+         name == "retry.backoff.max.ms" || name.starts_with("metadata.recovery.");
 }
 
 /// Adjusts the defaults that librdkafka would reject next to one of the user's properties.
@@ -154,7 +154,8 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     const auto result = rd_.conf_set(conf, name.c_str(), value.c_str(), why.data(), why.size());
     if (result == RD_KAFKA_CONF_OK) return {};
     if (result == RD_KAFKA_CONF_UNKNOWN && is_recent_property(name)) {
-      if (options_.log) warn(fmt::format("skipping {}: it needs a newer librdkafka", name));
+      if (options_.log && options_.settings.find(name) != nullptr)
+        warn(fmt::format("skipping {}: it needs a newer librdkafka", name));
       return {};
     }
     return fail(options_.settings.locate(

@@ -64,6 +64,8 @@ Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
   const std::uint64_t one = 1;
   out->rd_.queue_io_event_enable(queue, out->wake_fd_, &one, sizeof one);
   out->rd_.queue_destroy(queue);
+  // With a group, librdkafka connects when its main thread next wakes up, which may take a second.
+  (void)out->rd_.unsubscribe(out->client_->handle());
   return out;
 }
 

@@ -35,6 +35,7 @@ void configure_consumer(Client::Options& client, bool read_committed, std::size_
       // Also how long librdkafka pauses when enough is read ahead, so that this must be seldom: a
       // message takes about 400 bytes beside its own, and 40 MB are the most.
       {"fetch.error.backoff.ms", "20"},
+      {"fetch.queue.backoff.ms", "20"},
       {"queued.min.messages", std::to_string(std::max<std::size_t>(80'000 / n, 100))},
       {"queued.max.messages.kbytes", std::to_string(std::max<std::size_t>(12'288 / n, 64))},
       {"fetch.message.max.bytes",
@@ -74,7 +75,7 @@ Error problem_of(const Rdkafka& rd, const rd_kafka_message_t& message) {
                   text);
 }
 
-const RecordView& MessageView::of(const rd_kafka_message_t& message) {
+const RecordView& MessageView::of(const rd_kafka_message_t& message, bool with_headers) {
   const auto text = [](const void* data, std::size_t size) -> std::optional<std::string_view> {
     if (data == nullptr) return std::nullopt;
     return std::string_view(static_cast<const char*>(data), size);
@@ -88,7 +89,8 @@ const RecordView& MessageView::of(const rd_kafka_message_t& message) {
   record_.headers = &headers_;
   headers_.clear();
   rd_kafka_headers_t* headers = nullptr;
-  if (rd_.message_headers(&message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR) return record_;
+  if (!with_headers || rd_.message_headers(&message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR)
+    return record_;
   const char* name = nullptr;
   const void* value = nullptr;
   std::size_t size = 0;
@@ -179,6 +181,13 @@ int Reader::poll(const Handler& handler) {
   return std::max(n, 0);
 }
 
+void Reader::wake_broker(const TopicPartition& at, int timeout_ms) {
+  std::int64_t first = 0;
+  std::int64_t end = 0;
+  (void)rd_.query_watermark_offsets(client_->handle(), at.topic.c_str(), at.partition.value(),
+                                    &first, &end, timeout_ms);
+}
+
 Reader::Message Reader::next_of(const TopicPartition& at, int timeout_ms) {
   const auto found = topics_.find(at.topic);
   if (found == topics_.end()) return {nullptr, rd_.message_destroy};
@@ -186,12 +195,7 @@ Reader::Message Reader::next_of(const TopicPartition& at, int timeout_ms) {
   Message out{rd_.consume(found->second.handle, p, std::min(kSoonMs, timeout_ms)),
               rd_.message_destroy};
   if (out != nullptr || timeout_ms == 0) return out;
-  // When enough was read ahead, librdkafka 2.0 looks again after a second, whatever was taken
-  // since, or when it has something else to do with the server.
-  std::int64_t first = 0;
-  std::int64_t end = 0;
-  (void)rd_.query_watermark_offsets(client_->handle(), at.topic.c_str(), p, &first, &end,
-                                    timeout_ms);
+  wake_broker(at, timeout_ms);
   return {rd_.consume(found->second.handle, p, timeout_ms), rd_.message_destroy};
 }
 

@@ -28,8 +28,8 @@ enum class Arrival : std::uint8_t {
 class MessageView {
  public:
   explicit MessageView(const Rdkafka& rd) : rd_(rd) {}
-  /// Valid until the next call.
-  [[nodiscard]] const RecordView& of(const rd_kafka_message_t& message);
+  /// Valid until the next call. Asking for headers costs an allocation even if there are none.
+  [[nodiscard]] const RecordView& of(const rd_kafka_message_t& message, bool with_headers);
   /// Of the last message: its time is the broker's.
   [[nodiscard]] bool append_time() const { return append_time_; }
 
@@ -78,6 +78,9 @@ class Reader {
   using Message = std::unique_ptr<rd_kafka_message_t, void (*)(rd_kafka_message_t*)>;
   /// The next message of a partition that was started alone; null when none comes within the time.
   [[nodiscard]] Message next_of(const TopicPartition& at, int timeout_ms);
+  /// Once its queue has been full, librdkafka 2.0 fetches again only after a second, unless it has
+  /// another request for that broker. This sends one.
+  void wake_broker(const TopicPartition& at, int timeout_ms);
 
  private:
   struct Topic {

@@ -101,7 +101,7 @@ def test_an_end_that_comes_too_early(root):
     between = Between(log, lambda key, version, frame: frame)
     for part in (0, 5), (5, 8):
         equal(run(between.address, "produce", "t", stdin=lines(*part)), (0, b"", b""))
-    for argv in (["consume", "t", *BY_LIBRDKAFKA], ["consume", "t", "-g", "g"],
+    for argv in (["consume", "t", *BY_LIBRDKAFKA], ["consume", "t", "-g", "g", *BY_LIBRDKAFKA],
                  ["consume", "t", "-n", "7"], ["replay", "t", "--to-dir", copy, "--resume", copy + "d"]):
         between.change = NewLeader()
         wanted = lines(1, 8) if "-n" in argv else b"" if "replay" in argv else lines(8)

@@ -124,7 +124,7 @@ Result<TopicInfo> KafkaConsumer::metadata(const std::string& name) {
 
 Result<TopicInfo> KafkaConsumer::find_topic(const std::string& name) {
   // A short read is over before librdkafka would have started.
-  if (options.stored || (backend_.capabilities().fast_paths && !options.follow && !group_)) {
+  if (options.stored || (backend_.capabilities().fast_paths && !options.follow)) {
     backend_.set_native_optional();
     if (options.stored) backend_.set_native_required(options.timeout_ms);
     const auto topic = backend_.native_topic(name);

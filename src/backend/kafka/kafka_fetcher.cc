@@ -15,6 +15,10 @@ constexpr std::size_t kCollectedBatchBytes = std::size_t{32} << 10;
 constexpr std::size_t kBacklogBytes = std::size_t{256} << 10;
 /// A partition whose backlog has not moved for this long makes way for the others.
 constexpr std::int64_t kBacklogStallMs = 200;
+// Roughly when librdkafka's queue counts as full, and for how long it then stops fetching.
+constexpr std::size_t kQueueFullBytes = std::size_t{8} << 20;
+constexpr std::size_t kMessageOverhead = 128;
+constexpr int kQueueBackoffMs = 25;
 constexpr std::size_t kFetchedBatchMax = std::size_t{1} << 30;
 /// Enough for a few records, which may be all that the command wants.
 constexpr std::int32_t kFirstFetchBytes = std::int32_t{64} << 10;
@@ -86,7 +90,7 @@ void KafkaReads::receive(KafkaFetcher& f, const rd_kafka_message_t& message) {
     return;
   }
   if (offset < f.fetched_) return;
-  const RecordView& record = view_->of(message);
+  const RecordView& record = view_->of(message, options_.record_headers);
   const auto append_time = view_->append_time() ? std::optional(record.timestamp) : std::nullopt;
   if (building_ != &f || offset != f.fetched_ || append_time != append_time_ ||
       builder_.size() >= kCollectedBatchBytes)
@@ -143,17 +147,26 @@ Result<void> KafkaReads::poll() {
   if (!shared_ || !make_room()) return {};
   shared_->clear_wake();
   auto last = open_.end();
+  std::size_t bytes = 0;
   shared_->poll([&](const rd_kafka_message_t& message, int number) {
     if (last == open_.end() || last->first != number) last = open_.find(number);
     if (last != open_.end()) receive(*last->second, message);
+    bytes += message.len + kMessageOverhead;
   });
   seal();
+  if (bytes > kQueueFullBytes && last != open_.end()) {
+    throttled_ = last->second->at;
+    wake_ms_ = steady_ms() + kQueueBackoffMs;
+  } else if (throttled_ && steady_ms() >= wake_ms_) {
+    shared_->wake_broker(*std::exchange(throttled_, std::nullopt), kFetchTickMs);
+  }
   return {};
 }
 
 void KafkaReads::prepare_wait(WaitSet& wait) {
   const bool full =
       std::ranges::any_of(open_, [](const auto& f) { return f.second->backlogged(); });
+  if (throttled_ && !full) wait.at_most(wake_ms_ - steady_ms());
   if (shared_ && !full) wait.add(shared_->wake_fd());
   wait.at_most(full || options_.batch_headers ? kFetchTickMs : kWatchMs);
 }
@@ -161,7 +174,7 @@ void KafkaReads::prepare_wait(WaitSet& wait) {
 Result<void> KafkaFetcher::seek(Offset from, Access access, std::size_t peers) {
   if (access == Access::kStored && native_ && from == fetched_) return {};
   close();
-  access_ = access;
+  access_ = access == Access::kScan ? Access::kMerged : access;
   peers_ = peers;
   position_ = from;
   fetched_ = std::min(from, high_watermark);  // a broker rejects an offset beyond its log
@@ -169,7 +182,7 @@ Result<void> KafkaFetcher::seek(Offset from, Access access, std::size_t peers) {
   if (access == Access::kStored ||
       (reads_.options_.batch_headers && reads_.backend_.capabilities().native())) {
     client_ = Client::kNativeRequired;
-  } else if (access == Access::kSequential && reads_.fast_path_) {
+  } else if ((access == Access::kSequential || access == Access::kScan) && reads_.fast_path_) {
     client_ = Client::kNativeOptional;
   } else {
     client_ = Client::kLibrdkafka;
@@ -370,7 +383,7 @@ Result<std::optional<BatchView>> KafkaFetcher::next_stored() {
 Result<std::int64_t> KafkaFetcher::scan(Offset from, Offset to, RecordTimes& times) {
   std::int64_t count = 0;
   if (from >= to) return count;
-  TRY(seek(from, Access::kMerged, kScanPeers));
+  TRY(seek(from, Access::kScan, kScanPeers));
   while (position_ < to) {
     TRY_ASSIGN(const Batch batch, next(to));
     for (const RecordView* r = batch.first; r != nullptr && r->offset < to;

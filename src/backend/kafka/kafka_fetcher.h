@@ -53,6 +53,8 @@ class KafkaReads {
   bool fast_path_;                      ///< until it fails once
   KafkaFetcher* pipelining_ = nullptr;  ///< has a native fetch outstanding; the others wait
   std::int64_t next_ends_ms_ = 0;
+  std::optional<TopicPartition> throttled_;  ///< librdkafka may have paused it for a full queue
+  std::int64_t wake_ms_ = 0;
   Decompressor decompressor_;
   // The batch that messages are being collected into.
   BatchBuilder builder_;
