@@ -78,6 +78,7 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"consume", "-G", "'spool consume TOPIC -g GROUP'"},
     {"consume", "--consumer-property", "-X K=V"},
     {"consume", "--consumer.config", "--command-config FILE"},
+    {"consume", "--since", "--from TIME"},
     {"consume", "--include", "'spool consume $(spool topics list --regex RE)'"},
     {"consume", "--whitelist", "'spool consume $(spool topics list --regex RE)'"},
     {"consume", "--skip-message-on-error", "--skip-damaged"},
@@ -142,7 +143,7 @@ constexpr auto kCommandGuesses = std::to_array<std::pair<std::string_view, std::
     {"check fsck", "topics verify"},
     {"lag consumer-groups", "groups describe"},
     {"seek rewind", "reset-offsets -g GROUP"},
-    {"cp mirror backup", "replay TOPIC --to-dir DIR --speed max"},
+    {"cp mirror backup", "replay TOPIC --to-dir DIR --verbatim"},
     {"start run broker", "serve"},
     {"version", "--version"},
 });

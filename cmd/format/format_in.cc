@@ -122,7 +122,7 @@ struct InputParser::Input {
   [[nodiscard]] Result<bool> more(std::size_t n, std::string_view subject) {
     if (eof)
       return misfit(buffer.size(),
-                    fmt::format("the input ends within the {} that begins at byte {}, ends",
+                    fmt::format("the {} that starts at byte {} is incomplete: the input ends",
                                 subject, at + 1));
     needed = n;
     return false;

@@ -96,11 +96,13 @@ Result<void> PlanRows::add(const PlanRow& row, const std::string& place) {
   std::int32_t index = 0;
   std::int64_t next = 0;
   if (!check_topic_name(topic->value)) return bad(*topic, "topic name");
-  if (!spool::number(partition->value, index) || index < 0) return bad(*partition, "partition");
   // Data frames write a column that has empty cells as floating point.
-  std::string_view digits = offset->value;
-  if (digits.ends_with(".0")) digits.remove_suffix(2);
-  if (!spool::number(digits, next) || next < 0) return bad(*offset, "offset");
+  const auto digits = [](std::string_view text) {
+    return text.ends_with(".0") ? text.substr(0, text.size() - 2) : text;
+  };
+  if (!spool::number(digits(partition->value), index) || index < 0)
+    return bad(*partition, "partition");
+  if (!spool::number(digits(offset->value), next) || next < 0) return bad(*offset, "offset");
   if (group != nullptr && group->value.empty())
     return invalid(place, "the group is empty; name it in every row, or remove the field");
   if (topic_id != nullptr && !topic_id->value.empty()) {

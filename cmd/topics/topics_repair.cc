@@ -45,7 +45,7 @@ Result<bool> repair_list(Store& store, bool apply, const Common& common, std::ve
   const std::string file = join_path(store.root(), "spool.topics");
   TRY_ASSIGN(const auto planned, plan_catalogue(store));
   if (!planned) return true;
-  rows.push_back({"", -1, {file, 0, Offset(-1), Offset(-1), "is kept, and made anew", true}});
+  rows.push_back({"", -1, {file, 0, Offset(-1), Offset(-1), "is saved, and rebuilt", true}});
   for (const CatalogueEntry& t : planned->topics)
     rows.push_back({t.name,
                     -1,
@@ -113,8 +113,8 @@ int topics_repair(const TopicsCall& call) {
     rows.push_back({"",
                     -1,
                     {f.file, 0, Offset(-1), Offset(-1),
-                     checkpoint ? "is kept, and made anew of the lines that can be read"
-                                : "is put aside: it is made anew when it is needed",
+                     checkpoint ? "is saved, and rebuilt from its readable lines"
+                                : "is moved aside, and rebuilt when it is needed",
                      true}});
     if (!apply) continue;
     const auto mended = checkpoint ? mend_checkpoint(**store, f.file) : put_aside(**store, f.file);

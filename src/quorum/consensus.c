@@ -698,11 +698,11 @@ void consensus_leader_died(struct consensus* c, uint64_t leader) {
 /* --- the leader's */
 
 static const char* not_now(const struct consensus* c, int change) {
-  if (c->raft.state != RAFT_LEADER) return "this node does not lead";
-  if (c->raft.leader_state.transferee != 0) return "this node is handing over";
+  if (c->raft.state != RAFT_LEADER) return "this node is not the quorum leader";
+  if (c->raft.leader_state.transferee != 0) return "a leadership transfer is in progress";
   if (change &&
       (c->raft.configuration_uncommitted_index != 0 || c->raft.leader_state.promotee_id != 0))
-    return "another change of the members is under way";
+    return "another membership change is in progress";
   return NULL;
 }
 

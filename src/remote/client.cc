@@ -60,6 +60,21 @@ bool is_recent_property(std::string_view name) {
          name == "retry.backoff.max.ms" || name.starts_with("metadata.recovery.");
 }
 
+/// librdkafka requires an order between some consumer properties that the Java client does not.
+void fit_consumer(Settings& settings) {
+  const auto value_of = [&](std::string_view name, int otherwise) {
+    const std::string* const text = settings.find(name);
+    int n = 0;
+    return text != nullptr && number(*text, n) ? n : otherwise;
+  };
+  if (const int n = value_of("max.poll.interval.ms", INT32_MAX);
+      n < 45'000 && settings.find("session.timeout.ms") == nullptr)
+    settings.set("session.timeout.ms", std::to_string(n));
+  if (const int n = value_of("fetch.max.bytes", INT32_MAX);
+      n >= 1000 && n < value_of("message.max.bytes", 1'000'000))
+    settings.set("message.max.bytes", std::to_string(n));
+}
+
 /// Adjusts the defaults that librdkafka would reject next to one of the user's properties.
 void fit_defaults(const Settings& user, Properties& defaults) {
   const auto given = [&](std::string_view name, std::int64_t otherwise) {
@@ -158,8 +173,13 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
         warn(fmt::format("skipping {}: it needs a newer librdkafka", name));
       return {};
     }
+    // librdkafka quotes the value, which may have swallowed the next property and its password.
+    const std::string reason =
+        result == RD_KAFKA_CONF_INVALID && value.find('=') != std::string::npos
+            ? "invalid value; give each property its own line or -X"
+            : plain_reason(why.data());
     return fail(options_.settings.locate(
-        {Errc::kUsage, 0, fmt::format("property {}: {} (-X list shows all)", name, why.data())}));
+        {Errc::kUsage, 0, fmt::format("property {}: {} (-X list shows all)", name, reason)}));
   };
   const auto set_all = [&]() -> Result<void> {
     Properties defaults{
@@ -182,6 +202,7 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     for (const std::string& warning : result.warnings)
       warn(warning);
     resolved_ = std::move(result.settings);
+    if (role == Role::kConsumer) fit_consumer(resolved_);
     const bool old_scram = rd_.version() < kScramVersion;
     const bool tunnelled =
         (old_scram && logs_in_by_scram(resolved_)) || needs_native_tls(resolved_);

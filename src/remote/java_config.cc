@@ -7,6 +7,7 @@
 
 #include "base/keystore_formats.h"
 #include "base/properties.h"
+#include "base/text_file.h"
 #include "io/posix_fs.h"
 #include "net/keystore.h"
 
@@ -176,6 +177,14 @@ class Translator {
       set(name, value.empty() ? "none" : value);
     } else if (name == "ssl.enabled.protocols" && tls_ && value == "TLSv1.3") {
       set(name, value);
+    } else if (name == "connections.max.idle.ms" && value == "-1") {
+      set(name, "0");  // librdkafka's way to say "never"
+    } else if (name == "batch.size" && value == "0") {
+      set(name, "1");
+    } else if (int n = 0; target.ends_with("message.max.bytes") &&
+                          target != "receive.message.max.bytes" && number(value, n) &&
+                          n > 1'000'000'000) {
+      set(target, "1000000000");  // librdkafka's maximum
     } else if (name == "partitioner.ignore.keys" && lower(value) == "true") {
       if (get("partitioner.class").empty()) set("partitioner", "sticky");
     } else if (name == fmt::format("compression.{}.level", get("compression.type"))) {

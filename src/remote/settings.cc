@@ -142,6 +142,9 @@ Override isolation_level(bool read_committed) {
 }
 
 Result<void> resolve_servers(Settings& settings) {
+  if (settings.servers.find('@') != std::string::npos)
+    return fail(Errc::kUsage,
+                "a broker address cannot contain a login: set sasl.username and sasl.password");
   std::string servers;
   for (std::string_view rest = settings.servers; !rest.empty();) {
     std::string_view server = rest.substr(0, rest.find(','));

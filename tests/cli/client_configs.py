@@ -156,6 +156,22 @@ def test_client_certificates(root):
     equal(c.server.end()[0], 0)
 
 
+def test_values_that_only_java_allows(root):
+    server = Server(f"{root}/log")
+    for n, setting in enumerate(["max.poll.interval.ms=30000", "fetch.max.bytes=524288", "connections.max.idle.ms=-1",
+                                 "batch.size=0", "max.request.size=2147483647",
+                                 "max.partition.fetch.bytes=2147483647"]):
+        how = [f"t{n}", "-b", f"127.0.0.1:{server.port}", "-X", setting]
+        run("produce", *how, given="a\n")
+        equal(run("consume", *how, "-g", f"g{n}")[0], "a\n")
+
+
+def test_a_misplaced_password_is_not_printed(root):
+    address = f"127.0.0.1:{Server(f'{root}/log').port}"
+    run("topics", "list", "-b", address, "-X", f"security.protocol=SASL_SSL,sasl.password={PASSWORD}", status=2)
+    run("topics", "list", "-b", f"{USER}:{PASSWORD}@{address}", status=2)
+
+
 def test_errors_name_the_line(root):
     server = Server(f"{root}/log")
     for line in "no.such.property=1", f"ssl.truststore.location={root}/missing.jks":

@@ -168,9 +168,9 @@ TEST(InputParser, WhatDoesNotFitIsSaidWithItsByte) {
   EXPECT_EQ(read("%H %h{%k=%v }\\n", "1000001 "),
             "ERROR: count of headers 1000001 is out of range at byte 1");
   EXPECT_EQ(read("%V{big32}%v", "\0\0\0\5abc"s),
-            "ERROR: the input ends within the value that begins at byte 5, ends at byte 8");
+            "ERROR: the value that starts at byte 5 is incomplete: the input ends at byte 8");
   EXPECT_EQ(read("%V{big32}%v", "\0\0"s),
-            "ERROR: the input ends within the length of the value that begins at byte 1, ends at "
+            "ERROR: the length of the value that starts at byte 1 is incomplete: the input ends at "
             "byte 3");
 }
 
