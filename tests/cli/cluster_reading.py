@@ -4,6 +4,7 @@ is made again under its name, a transaction is open."""
 
 import collections
 import os
+import re
 import signal
 import socket
 import struct
@@ -16,7 +17,7 @@ from cluster_tls import frame_of, send
 from serve import SLOW, SPOOL, Client, Server, batch, equal, main
 from transactions import Producer
 
-FETCH = 1
+FETCH, API_VERSIONS = 1, 18
 BY_LIBRDKAFKA = ["-X", "check.crcs=true"]  # our own connections do not heed that
 
 
@@ -80,6 +81,8 @@ class NewLeader:
         self.since = None
 
     def __call__(self, key, version, frame):
+        if key == API_VERSIONS:  # newer clients would fetch in a version that this cannot edit
+            return frame[:6] + re.sub(rb"(\x00\x01\x00[\x00-\x04]\x00)[\x0c-\x20]", b"\\1\x0b", frame[6:], count=1)
         if key != FETCH or version != 11 or frame[14:18] != struct.pack(">i", 1):
             return frame
         self.since = self.since or time.monotonic()

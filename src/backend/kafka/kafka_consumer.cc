@@ -39,6 +39,7 @@ class KafkaConsumer final : public Consumer {
   void unsubscribe(const std::string& topic) override {
     reads_.forget(topic);
     topics_.erase(topic);
+    replace_group_ = group_ && caches_topic_ids(group_->client());
     resubscribe_ = true;
     std::erase_if(owned_, [&](const TopicPartition& at) { return at.topic == topic; });
   }
@@ -65,7 +66,8 @@ class KafkaConsumer final : public Consumer {
     reads_.prepare_wait(wait);
     if (!group_) return;
     wait.add(group_->wake_fd());
-    if (resubscribe_ || (owned_.empty() && group_->revoking())) wait.at_most(0);
+    if (replace_group_ ? owned_.empty() : resubscribe_ || (owned_.empty() && group_->revoking()))
+      wait.at_most(0);
   }
 
   Result<std::optional<Rebalance>> poll_group() override;
@@ -109,6 +111,7 @@ class KafkaConsumer final : public Consumer {
   std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
   std::set<TopicPartition> owned_;                          ///< assigned, and not yet released
   bool resubscribe_ = false;
+  bool replace_group_ = false;  ///< once all partitions are released
   std::int64_t next_metadata_ms_ = 0;
   std::atomic<bool> rejected_{false};  ///< the last commit was
   std::atomic<bool> fenced_{false};    ///< a commit was rejected since the revocation began
@@ -172,7 +175,7 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
                                                      const std::vector<PartitionId>& partitions) {
   resubscribe_ = true;
   // librdkafka delays the join until it has the topic's metadata.
-  if (group_) (void)group_->client().metadata(topic.name);
+  if (group_ && !replace_group_) (void)group_->client().metadata(topic.name);
   if (!topics_.insert_or_assign(topic.name, partitions).second) {
     backend_.forget_topic(topic.name);  // it has more partitions now
     return std::nullopt;
@@ -227,8 +230,14 @@ Result<void> KafkaConsumer::load_offsets(const std::vector<Fetcher*>& fetchers,
 
 Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
   if (!group_) return std::nullopt;
+  if (replace_group_ && owned_.empty()) {
+    group_.reset();
+    TRY_ASSIGN(group_, remote::GroupReader::open(
+                           {backend_.options(), *options.group, options.read_committed}));
+    replace_group_ = false;
+  }
   std::set<TopicPartition> chosen;
-  if (std::exchange(resubscribe_, false)) {
+  if (!replace_group_ && std::exchange(resubscribe_, false)) {
     std::vector<std::string> names;
     for (const auto& [name, partitions] : topics_) {
       names.push_back(name);
@@ -237,12 +246,12 @@ Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
     }
     if (!options.static_assignment) TRY(group_->subscribe(names));
   }
-  if (!group_->revoking()) fenced_ = false;
+  if (!group_->revoking() && !replace_group_) fenced_ = false;
   TRY(group_->poll(owned_.empty()));
 
   Rebalance change;
   change.urgent = true;
-  if (group_->revoking()) {
+  if (group_->revoking() || replace_group_) {
     (group_->lost() || fenced_ ? change.lost : change.revoking)
         .assign(owned_.begin(), owned_.end());
     return change;

@@ -62,6 +62,14 @@ void KafkaReads::forget(const std::string& topic) {
   watch.remove(topic);
   backend_.forget_topic(topic);
   std::erase_if(known_topics_, [&](const auto& known) { return known.first == topic; });
+  if (!shared_ || !caches_topic_ids(shared_->client())) return;
+  for (const auto& [number, f] : open_) {
+    f->stop_fetching();
+    f->ready = true;
+  }
+  throttled_.reset();
+  merged_.reset();
+  shared_.reset();
 }
 
 void KafkaReads::seal() {

@@ -17,6 +17,12 @@ namespace spool {
 
 class KafkaFetcher;
 
+/// From 2.4 on, librdkafka may corrupt its metadata cache and crash when a topic's id changes (seen
+/// in 2.8; librdkafka issue 4964). Such an instance is replaced once one of its topics is deleted.
+[[nodiscard]] inline bool caches_topic_ids(const remote::Client& client) {
+  return client.rd().version() >= 0x020400ff;
+}
+
 /// What the fetchers of one consumer share.
 class KafkaReads {
  public:
@@ -35,6 +41,13 @@ class KafkaReads {
 
  private:
   friend class KafkaFetcher;
+
+  /// From 2.4 on, librdkafka may corrupt its metadata cache and crash when a topic's id changes
+  /// (seen in 2.8; librdkafka issue 4964). Such an instance is replaced once one of its topics is
+  /// deleted.
+  [[nodiscard]] inline bool caches_topic_ids(const remote::Client& client) {
+    return client.rd().version() >= 0x020400ff;
+  }
   [[nodiscard]] Result<remote::Reader*> open(std::unique_ptr<remote::Reader>& reader,
                                              std::size_t peers, int wait_ms);
   [[nodiscard]] Result<void> poll_native_ends();
