@@ -166,6 +166,13 @@ class Checks final : public Helpers {
     const Item& item = items_[active.item];
     outcomes_[active.item] = {item.topic->name, item.partition.value(), active.check.findings(),
                               active.error};
+    // Files that vanish because the topic is being deleted are no damage.
+    if (active.error || !active.check.findings().empty()) {
+      const auto confirm = store_.place(*item.topic, item.partition).confirm;
+      if (const auto there = confirm ? confirm() : Result<void>();
+          !there && there.error().code == Errc::kDeleted)
+        outcomes_[active.item] = {item.topic->name, item.partition.value(), {}, std::nullopt};
+    }
     batches_ += active.check.batches();
     records_ += active.check.records();
   }
