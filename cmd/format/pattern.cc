@@ -201,6 +201,11 @@ Result<Regex> Regex::compile_whole(const std::string& text, std::string_view opt
 
 bool Regex::matches(std::string_view text) const {
   if (text.find('\0') != std::string_view::npos) return matches(without_nul(text, nul_));
+#ifdef __SANITIZE_ADDRESS__
+  // The sanitizer's regexec() ignores REG_STARTEND and reads up to a NUL.
+  const std::string terminated(text);
+  text = terminated;
+#endif
   std::array<regmatch_t, 1> span{};
   span[0].rm_so = 0;
   span[0].rm_eo = static_cast<regoff_t>(text.size());
