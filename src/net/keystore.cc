@@ -34,8 +34,10 @@ Result<void> pkcs12_to_pem(const OpenSsl& o, std::string_view bytes, const std::
   const std::unique_ptr<PKCS12, decltype(o.PKCS12_free)> store(
       o.d2i_PKCS12(nullptr, &at, std::ssize(bytes)), o.PKCS12_free);
   if (!store) return fail(Errc::kUsage, "it is not in PEM, PKCS12 or JKS format");
-  // Older versions of keytool and OpenSSL encrypt certificates with RC2.
-  [[maybe_unused]] static const auto* const legacy = o.OSSL_PROVIDER_try_load(nullptr, "legacy", 1);
+  // Older versions of keytool and OpenSSL encrypt certificates with RC2. The provider stays loaded;
+  // `volatile` keeps its handle visible to leak checkers.
+  [[maybe_unused]] static const OSSL_PROVIDER* volatile legacy =
+      o.OSSL_PROVIDER_try_load(nullptr, "legacy", 1);
   o.ERR_clear_error();
   EVP_PKEY* key = nullptr;
   X509* leaf = nullptr;
