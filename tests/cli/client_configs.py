@@ -109,7 +109,7 @@ def test_sasl_services(root):
     c.accepts(SCRAM, trust, "ssl.truststore.type=PKCS12", "ssl.endpoint.identification.algorithm=",
               "ssl.enabled.protocols=TLSv1.2,TLSv1.3", "sasl.kerberos.service.name=kafka",
               "ssl.cipher.suites=HIGH", "ssl.curves.list=P-256", "ssl.sigalgs.list=ECDSA+SHA256",
-              "ssl.providers=default")
+              "ssl.providers=default", LSAN_OPTIONS="detect_leaks=0")  # the provider is never unloaded
     c.accepts(plain, LOGIN, "ssl.truststore.certificates=" + c.inline("trust.pem"))
     c.accepts(plain, LOGIN, trust, "ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384")
     c.accepts(plain, LOGIN, trust, "ssl.cipher.suites=TLS_AES_256_GCM_SHA384, TLS_AES_128_GCM_SHA256")
