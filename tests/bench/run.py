@@ -658,8 +658,8 @@ def cannot_be(row):
     return row["value"] > 100 * row["limit"]
 
 
-def main():
-    parser = argparse.ArgumentParser(usage="run.py [OPTIONS]; see the head of the file")
+def main(kind=Bench):
+    parser = argparse.ArgumentParser(usage="%(prog)s [OPTIONS]; see the head of the file")
     parser.add_argument("--spool", default=os.environ.get("SPOOL", "build/release/spool"))
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--check", action="store_true")
@@ -667,7 +667,7 @@ def main():
     parser.add_argument("--only", action="append", default=[])
     parser.add_argument("--list", action="store_true")
     args = parser.parse_args()
-    cases = [c for c in Bench.CASES
+    cases = [c for c in kind.CASES
              if not args.only or any(c[0].startswith(o) or o.startswith(c[0]) for o in args.only)]
     if args.list:
         print("\n".join(name for name, _ in cases))
@@ -680,7 +680,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     over, wrong = [], []
     with tempfile.TemporaryDirectory(prefix="spool-bench.") as root:
-        bench = Bench(spool, args.quick, root)
+        bench = kind(spool, args.quick, root)
         for name, case in cases:
             for row in case(bench, name):
                 if args.only and not any(row["name"].startswith(o) for o in args.only):

@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""Speed and memory of JSON pipelines on 2,000,000 lines, compared with jq, ripgrep and cat.
+
+    pipelines.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
+
+Options and output are those of run.py. Needs jq, rg and a C compiler. Outputs are removed before
+each run, and every case checks its result.
+"""
+
+import os
+import random
+import shutil
+import sys
+
+import run
+
+
+class Pipelines(run.Bench):
+    def __init__(self, spool, quick, root):
+        super().__init__(spool, quick, root)
+        self.runs = 1 if quick else 5
+        self.out = self.path("out")
+        self.expected = self.path("expected")
+        self.target = self.path("target")
+        for tool in ("jq", "rg", os.environ.get("CC", "cc")):
+            if not shutil.which(tool):
+                raise SystemExit(f"pipelines.py: {tool} is not installed")
+
+    def lines(self):
+        if self.lines_path is None:
+            self.lines_path = self.path("lines")
+            rng = random.Random(1)
+            countries = ("DE", "US", "FR", "GB", "IN", "BR", "JP", "PL")
+            with open(self.lines_path, "w", encoding="ascii") as f:
+                for n in range(self.lines_count):
+                    r = rng.getrandbits(48)
+                    f.write(f'{{"id":{n},"user":{{"id":"u{r % 99991}"}},"at":{1700000000 + n},'
+                            f'"country":"{countries[r % 8]}","amount":{r % 499},'
+                            f'"url":"/products/{r % 9973}/view"}}\n')
+                f.flush()
+                os.fsync(f.fileno())
+        return self.lines_path
+
+    def consume(self, *options):
+        return [self.spool, "-d", self.log(), "consume", "t", *options]
+
+    def produce(self, *options):
+        return [self.spool, "-d", self.target, "produce", "t", *options]
+
+    def dump(self):
+        path = self.path("dump")
+        if not os.path.exists(path):
+            self.seconds(self.consume("-J"), stdout=path)
+            self.seconds(["sync", path])
+        return path
+
+    def clean(self, out):
+        shutil.rmtree(self.target, ignore_errors=True)
+        if os.path.exists(out):
+            os.unlink(out)
+
+    def compare(self, name, ours, reference, limit, stdin=None):
+        """Yields the rows of a case, and leaves the last outputs for it to check."""
+        def timed(argv, out):
+            self.clean(out)
+            return self.seconds(argv, stdin=stdin, stdout=out)
+
+        if reference[0] == "jq":  # too slow to repeat
+            mine, _ = self.turns(self.runs, lambda: timed(ours, self.out), None)
+            other, measure = timed(reference, self.expected), "faster"
+        else:
+            mine, other = self.turns(self.runs, lambda: timed(ours, self.out),
+                                     lambda: timed(reference, self.expected))
+            measure = "ratio"
+        yield self.row(name, "ms", mine * 1e3, other * 1e3, measure, limit)
+        self.clean(self.out)
+        used = self.peak(ours, stdin=stdin, stdout=self.out)
+        yield self.row(name + "-memory", "MB", used / run.MB, 0, "most", 32)
+
+    def where(self, name):
+        test = '.country == "DE" and .amount > 100'
+        yield from self.compare(name, self.consume("--where", test, "-F", r"%v{.url}\n"),
+                                ["jq", "-rc", f"select({test}) | .url", self.lines()], 10)
+        self.same(self.out, self.expected)
+
+    def grep(self, name):
+        for kind, literal in (("rare", "products/1234"), ("common", '"country":"DE"')):
+            yield from self.compare(f"{name}-{kind}", self.consume("--grep", literal),
+                                    ["rg", literal, self.lines()], 2)
+            self.same(self.out, self.expected)
+
+    def consume_json(self, name):
+        yield from self.compare(name, self.consume("-J"), ["cat", self.dump()], 2)
+        self.same(self.out, self.expected)
+
+    def produce_json(self, name):
+        yield from self.compare(name, self.produce("-J", "--fsync", "never"), ["cat"], 4,
+                                stdin=self.dump())
+        self.seconds([self.spool, "-d", self.target, "consume", "t"], stdout=self.out)
+        self.same(self.out, self.lines())
+
+    def keyed(self, name):
+        """The key is the text before the first comma, which differs on every line."""
+        argv = self.produce("-K", ",", "--partitions")
+        yield from self.compare(name, [*argv, "1000"], [*argv, "12"], 4, stdin=self.lines())
+        self.seconds([self.spool, "-d", self.target, "consume", "t", "-K", ","], stdout=self.out)
+        if os.path.getsize(self.out) != os.path.getsize(self.lines()):
+            raise SystemExit("pipelines.py: the partitions do not hold what was produced")
+
+    CASES = (
+        ("where", where),
+        ("grep", grep),
+        ("consume-json", consume_json),
+        ("produce-json", produce_json),
+        ("partitions", keyed),
+    )
+
+
+if __name__ == "__main__":
+    sys.exit(run.main(Pipelines))
