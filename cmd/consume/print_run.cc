@@ -1,9 +1,14 @@
 #include "consume/print_run.h"
 
+#include <algorithm>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "backend/relay.h"
 #include "backend/signals.h"
+#include "format/byte_scan.h"
+#include "format/parsed_record.h"
 #include "log/find_batch.h"
 #include "record/batch.h"
 
@@ -19,6 +24,10 @@ constexpr std::int64_t kPrintRunMax = std::int64_t{64} << 20;
 constexpr std::size_t kPrintPiece = std::size_t{256} << 10;
 constexpr std::int64_t kPrintedBatchMax = std::int64_t{2} << 20;
 constexpr std::size_t kDecompressedMax = std::size_t{8} << 20;
+/// Formatting can multiply the size of a piece, so these limits bound the memory of a thread.
+constexpr std::size_t kFormattedMax = std::size_t{3} << 20;
+constexpr std::size_t kFormattedRecordMax = std::size_t{256} << 10;
+constexpr std::size_t kCompressedPiece = std::size_t{32} << 10;
 constexpr int kPauseTurns = 32;
 
 /// How far something is in the log.
@@ -31,7 +40,9 @@ struct Reached {
 /// What both threads share, each at its turn.
 struct Run {
   const Cursor& cursor;
-  const Printer& printer;
+  const TopicPartition& at;
+  const std::string_view required;
+  const bool values_only;
   Output& output;
   const std::function<void(Offset, std::size_t)>& before_write;
   const std::shared_ptr<File> file;
@@ -43,7 +54,9 @@ struct Run {
 
 class PrintHand {
  public:
-  explicit PrintHand(Run& run) : run_(run) {}
+  PrintHand(Run& run, const Printer& printer) : run_(run), printer_(printer) {
+    if (!printer.plain()) formatted_.reserve(2 * kFormattedMax);
+  }
 
   /// Reads the next batches, as far as they are plainly in order.
   [[nodiscard]] bool take() {
@@ -72,6 +85,7 @@ class PrintHand {
         break;  // the cursor tells
       whole = end;
       run_.taken.next = h.next_offset();
+      if (!printer_.plain() && h.codec() != Codec::kNone && whole >= kCompressedPiece) break;
     }
     in_.resize(whole);
     run_.taken.position += static_cast<std::int64_t>(whole);
@@ -80,21 +94,22 @@ class PrintHand {
 
   void make() {
     out_.clear();
+    formatted_.clear();
+    complete_ = 0;
     done_ = begin_;
     done_.records = 0;
     Bytes left = in_.bytes();
     for (sound_ = true; sound_ && !left.empty();) {
-      const std::size_t before = out_.size();
       sound_ = print_batch(left);
-      if (!sound_) out_.resize(before);
+      if (sound_) complete_ = text().size();
     }
   }
 
   [[nodiscard]] bool give() {
     if (pending_signal() != 0) return false;
-    if (!out_.empty()) {
-      if (run_.before_write) run_.before_write(done_.next, out_.size());
-      if (!run_.output.write_through(out_.text())) return false;
+    if (complete_ > 0) {
+      if (run_.before_write) run_.before_write(done_.next, complete_);
+      if (!run_.output.write_through(text().substr(0, complete_))) return false;
     }
     done_.records += run_.printed.records;
     run_.printed = done_;
@@ -102,6 +117,10 @@ class PrintHand {
   }
 
  private:
+  [[nodiscard]] std::string_view text() const {
+    return printer_.plain() ? out_.text() : formatted_;
+  }
+
   [[nodiscard]] bool takes(const BatchHeader& h, Offset due) const {
     return h.plausible() && h.size() <= kPrintedBatchMax && !h.control() && !h.transactional() &&
            run_.cursor.accepts(h, due) && h.next_offset() <= run_.limit;
@@ -112,12 +131,17 @@ class PrintHand {
     BatchView batch;
     if (check_batch(left, batch.header) != BatchState::kWhole) return false;
     batch.bytes = left.first(static_cast<std::size_t>(batch.header.size()));
-    auto records = open_records(batch, decompressor_, kDecompressedMax, scratch_);
+    auto records = open_records(batch, decompressor_,
+                                printer_.plain() ? kDecompressedMax : kFormattedMax, scratch_);
     if (!records) return false;
     std::optional<std::string_view> value;
     std::int64_t count = 0;
-    for (; records->next_value(value); ++count)
-      run_.printer.print_plain(value, records->block_end(), out_);
+    if (printer_.plain()) {
+      for (; records->next_value(value); ++count)
+        printer_.print_plain(value, records->block_end(), out_);
+    } else if (!format_records(batch.header, *records, count)) {
+      return false;
+    }
     if (!records->ok()) return false;
     left = left.subspan(batch.bytes.size());
     done_.position += batch.header.size();
@@ -126,9 +150,49 @@ class PrintHand {
     return true;
   }
 
+  /// False if the output would take too much memory.
+  [[nodiscard]] bool format_records(const BatchHeader& header, RecordIterator& records,
+                                    std::int64_t& count) {
+    RecordContext context;
+    context.topic = run_.at.topic;
+    context.partition = run_.at.partition.value();
+    context.attributes = static_cast<std::int16_t>(header.attributes);
+    const std::vector<HeaderView> no_headers;
+    RecordView bare;
+    bare.headers = &no_headers;
+    const auto next = [&]() -> const RecordView* {
+      if (!run_.values_only) return records.next();
+      return records.next_value(bare.value) ? &bare : nullptr;
+    };
+    // One search of the batch rules out all values before the next occurrence of the literal.
+    const std::string_view required = run_.required;
+    const char* found = nullptr;
+    while (const RecordView* const record = next()) {
+      if (!required.empty() && record->value) {
+        const char* const value = record->value->data();
+        if (found == nullptr || found < value) {
+          const std::string_view rest(value, reinterpret_cast<const char*>(records.block_end()));
+          found = value + std::min(find_literal(rest, required), rest.size());
+        }
+        if (found >= value + record->value->size()) continue;
+      }
+      if (!printer_.wants(*record)) continue;
+      if (formatted_.size() > kFormattedMax ||
+          content_bytes(record->key, record->value, *record->headers) > kFormattedRecordMax)
+        return false;
+      context.record = record;
+      printer_.print(context, formatted_);
+      ++count;
+    }
+    return true;
+  }
+
   Run& run_;
+  const Printer& printer_;
   Buffer in_;
-  Buffer out_;
+  Buffer out_;                ///< output of a plain printer
+  std::string formatted_;     ///< output of any other
+  std::size_t complete_ = 0;  ///< bytes of output from complete batches
   Buffer scratch_;
   Decompressor decompressor_;
   Reached begin_;
@@ -138,25 +202,40 @@ class PrintHand {
 
 }  // namespace
 
-std::int64_t PrintRun::print(RecordStream& stream, Offset limit) {
+PrintRun::PrintRun(const ConsumeOptions& options, const Printer& printer, Output& output,
+                   std::function<void(Offset, std::size_t)> before_write)
+    : printer_(printer),
+      values_only_(!options.json && !options.key_delimiter && !options.key_glob &&
+                   options.headers.empty()),
+      output_(output),
+      before_write_(std::move(before_write)) {
+  // -F can number records, which needs them in order.
+  if (options.format || options.unbuffered || options.group.ack_fd) return;
+  if (auto second = Printer::make(options)) second_printer_.emplace(std::move(*second));
+  if (options.grep)
+    if (const auto regex = Regex::compile(*options.grep, "--grep")) required_ = regex->required();
+}
+
+std::optional<std::int64_t> PrintRun::print(RecordStream& stream, const TopicPartition& at,
+                                            Offset limit) {
   if (pause_ > 0) {
     --pause_;
-    return 0;
+    return std::nullopt;
   }
   const Cursor* const cursor = stream.at_next_batch();
   const auto place = cursor != nullptr ? cursor->next_place() : std::nullopt;
-  if (!place) return 0;
+  if (!place) return std::nullopt;
   pause_ = kPauseTurns;
   const auto st = place->file->stat();
-  if (!st || st->size - place->position < kRunBytesMin) return 0;
+  if (!st || st->size - place->position < kRunBytesMin) return std::nullopt;
   const Reached begin{place->position, place->next, 0};
-  Run run{*cursor, printer_,        output_, before_write_, place->file,
-          limit,   place->position, begin,   begin};
-  PrintHand one(run);
-  PrintHand other(run);
+  Run run{*cursor,     at,    required_,       values_only_, output_, before_write_,
+          place->file, limit, place->position, begin,        begin};
+  PrintHand one(run, printer_);
+  PrintHand other(run, *second_printer_);
   Relay().run(one, other);
   const Reached& end = run.printed;
-  if (end.position == place->position) return 0;
+  if (end.position == place->position) return std::nullopt;
   stream.go_on(end.position, end.next, end.position - place->position);
   pause_ = 0;
   return end.records;

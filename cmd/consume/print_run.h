@@ -1,5 +1,5 @@
 #pragma once
-/// Many batches in a row, printed as their values and a delimiter, by two threads. Each of them
+/// Many batches in a row, filtered and printed by two threads. Each of them
 /// takes whole pieces of the log from reading to writing: a piece that went from thread to thread
 /// would go from one processor's cache to the other's, which can take longer than all the rest.
 ///
@@ -8,10 +8,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
+#include <string>
 
 #include "base/ids.h"
 #include "format/output.h"
 #include "format/printer.h"
+#include "group/offset_store.h"
 #include "log/record_stream.h"
 
 namespace spool {
@@ -19,17 +22,24 @@ namespace spool {
 class PrintRun {
  public:
   /// `before_write` is told the offset behind a piece and how many bytes it prints, before they are
-  /// written; by either thread, in turns. The output must not escape, and the printer be plain().
-  PrintRun(const Printer& printer, Output& output,
-           std::function<void(Offset next, std::size_t bytes)> before_write = {})
-      : printer_(printer), output_(output), before_write_(std::move(before_write)) {}
+  /// written; by either thread, in turns. The output must not escape.
+  PrintRun(const ConsumeOptions& options, const Printer& printer, Output& output,
+           std::function<void(Offset next, std::size_t bytes)> before_write);
+
+  /// Whether print() can be used with these options.
+  [[nodiscard]] bool supported() const { return second_printer_.has_value(); }
 
   /// Prints what there is of a long run below `limit`, and lets the stream go on behind it;
-  /// gives the records, 0 where there is no such run. False ends up in output.failed().
-  [[nodiscard]] std::int64_t print(RecordStream& stream, Offset limit);
+  /// gives the records printed, nullopt where there is no such run. False ends up in
+  /// output.failed().
+  [[nodiscard]] std::optional<std::int64_t> print(RecordStream& stream, const TopicPartition& at,
+                                                  Offset limit);
 
  private:
   const Printer& printer_;
+  std::optional<Printer> second_printer_;  ///< for the other thread
+  std::string required_;                   ///< a value without these bytes fails --grep
+  const bool values_only_;                 ///< nothing else of a record is filtered or printed
   Output& output_;
   const std::function<void(Offset, std::size_t)> before_write_;
   int pause_ = 0;  ///< turns until it is worth to look again

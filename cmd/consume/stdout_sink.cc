@@ -25,7 +25,7 @@ class StdoutSink final : public Sink {
         mark_each_(marks_ && context.delivery.is_pipe()),
         plain_(context.printer.plain() && !context.options.group.ack_fd &&
                !context.options.unbuffered),
-        run_(context.printer, output_, [this](Offset next, std::size_t bytes) {
+        run_(context.options, context.printer, output_, [this](Offset next, std::size_t bytes) {
           mark(*run_partition_, next, bytes);
           committer_.publish();
         }) {
@@ -43,13 +43,15 @@ class StdoutSink final : public Sink {
   }
 
   bool deliver_segments(ConsumedPartition& p) override {
-    if (!plain_ || mark_each_ || output_.escapes() || p.until_time) return false;
+    // count_partly_written() can find the record boundaries only in plain output.
+    if (marks_ && !plain_) return false;
+    if (!run_.supported() || mark_each_ || output_.escapes() || p.until_time) return false;
     RecordStream* const stream = p.segments();
     if (stream == nullptr) return false;
     run_partition_ = &p;
-    const std::int64_t records = run_.print(*stream, p.limit());
-    context_.records += records;
-    return records > 0;
+    const auto records = run_.print(*stream, p.at(), p.limit());
+    context_.records += records.value_or(0);
+    return records.has_value();
   }
 
   Result<void> poll() override { return acks_ ? read_acks() : Result<void>(); }

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cli/values.h"
+#include "format/byte_scan.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -178,6 +179,8 @@ std::optional<std::size_t> json_error_position(std::string_view text) {
 }
 
 std::optional<std::size_t> lone_surrogate_position(std::string_view text) {
+  if (find_literal(text, "\\ud") == text.npos && find_literal(text, "\\uD") == text.npos)
+    return std::nullopt;
   std::size_t at = text.find('\\');
   while (at != std::string_view::npos) {
     if (at + 1 >= text.size() || text[at + 1] != 'u') {

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdint>
-#include <cstring>
 #include <deque>
 #include <limits>
 #include <utility>
@@ -17,6 +15,7 @@
 #include "format/escapes.h"
 #include "format/json_check.h"
 #include "format/json_normalize.h"
+#include "format/json_simple.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -24,119 +23,6 @@ namespace {
 
 namespace dom = simdjson::dom;
 using simdjson::dom::element_type;
-
-/// For each byte: '\0' as it is, 'u' as \u00XX, else the letter behind the backslash.
-constexpr std::array<char, 256> kEscapes = [] {
-  std::array<char, 256> table{};
-  for (std::size_t c = 0; c < 0x20; ++c)
-    table[c] = 'u';
-  table['\b'] = 'b';
-  table['\f'] = 'f';
-  table['\n'] = 'n';
-  table['\r'] = 'r';
-  table['\t'] = 't';
-  table['"'] = '"';
-  table['\\'] = '\\';
-  return table;
-}();
-
-char escape_of(char c) {
-  return kEscapes[static_cast<unsigned char>(c)];
-}
-
-constexpr std::uint64_t repeated(std::uint64_t byte) {
-  return byte * 0x0101010101010101U;
-}
-
-/// True when none of the eight bytes needs an escape. Exact for bytes below 0x80; for others the
-/// high bit is masked off first, so they never raise an alarm.
-bool eight_are_plain(const char* p) {
-  std::uint64_t word = 0;
-  std::memcpy(&word, p, sizeof word);
-  constexpr std::uint64_t kHigh = repeated(0x80);
-  const auto zero_bytes = [](std::uint64_t v) { return (v - repeated(0x01)) & ~v & kHigh; };
-  const std::uint64_t control = (word - repeated(0x20)) & ~word & kHigh;
-  return (control | zero_bytes(word ^ repeated('"')) | zero_bytes(word ^ repeated('\\'))) == 0;
-}
-
-void append_json_text(std::string_view text, std::string& out) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  out += '"';
-  std::size_t run = 0;
-  for (std::size_t i = 0; i < text.size();) {
-    if (i + 8 <= text.size() && eight_are_plain(text.data() + i)) {
-      i += 8;
-      continue;
-    }
-    const char escape = escape_of(text[i]);
-    if (escape != '\0') {
-      out.append(text.data() + run, i - run);
-      out += '\\';
-      out += escape;
-      if (escape == 'u') {
-        const auto byte = static_cast<unsigned char>(text[i]);
-        out += "00";
-        out += kDigits[byte >> 4];
-        out += kDigits[byte & 0xf];
-      }
-      run = i + 1;
-    }
-    ++i;
-  }
-  out.append(text.data() + run, text.size() - run);
-  out += '"';
-}
-
-void append_optional(const std::optional<std::string_view>& bytes, std::string& out) {
-  if (bytes)
-    append_json_bytes(*bytes, out);
-  else
-    out += "null";
-}
-
-void append_integer(std::int64_t value, std::string& out) {
-  const fmt::format_int text(value);
-  out.append(text.data(), text.size());
-}
-
-}  // namespace
-
-void append_json_bytes(std::string_view bytes, std::string& out) {
-  if (is_utf8(bytes)) return append_json_text(bytes, out);
-  out += "{\"base64\":\"";
-  append_base64(bytes, Padding::kPadded, out);
-  out += "\"}";
-}
-
-void append_json_record(const RecordContext& context, std::string& out) {
-  const RecordView& record = *context.record;
-  out += "{\"topic\":";
-  append_json_bytes(context.topic, out);
-  out += ",\"partition\":";
-  append_integer(context.partition, out);
-  out += ",\"offset\":";
-  append_integer(record.offset.value(), out);
-  out += ",\"timestamp\":";
-  append_integer(record.timestamp.value(), out);
-  out += context.append_time() ? ",\"timestamp_type\":\"append\",\"key\":"
-                               : ",\"timestamp_type\":\"create\",\"key\":";
-  append_optional(record.key, out);
-  out += ",\"value\":";
-  append_optional(record.value, out);
-  out += ",\"headers\":[";
-  const char* separator = "[";
-  for (const HeaderView& header : *record.headers) {
-    out += separator;
-    separator = ",[";
-    append_json_bytes(header.name, out);
-    out += ',';
-    append_optional(header.value, out);
-    out += ']';
-  }
-  out += "]}";
-}
-
-namespace {
 
 constexpr std::size_t kPartsKeep = std::size_t{1} << 20;
 
@@ -169,6 +55,7 @@ JsonField json_field(std::string_view name) {
 
 struct JsonRecordParser::Impl {
   dom::parser parser;
+  Buffer simple_strings;
   std::deque<std::string> decoded;  ///< a deque: growing moves no string that is lent out
   std::size_t decoded_used = 0;
   std::string_view unknown;  ///< the first unrecognized field of the record
@@ -272,6 +159,7 @@ void JsonRecordParser::Impl::fit(std::size_t bytes) {
 Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool padded) {
   impl_->fit(line.size());
   impl_->warning.clear();
+  if (padded && parse_simple_record(line, impl_->simple_strings, out)) return {};
   dom::element root;
   const simdjson::error_code code =
       impl_->parser.parse(line.data(), line.size(), !padded).get(root);

@@ -6,10 +6,12 @@
 #include <fnmatch.h>
 #include <langinfo.h>
 #include <locale.h>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "format/byte_scan.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -157,6 +159,31 @@ std::string without_nul(std::string_view text, char stand_in) {
   return out;
 }
 
+/// The longest literal part of an expression, and whether that is all of it. Empty if the
+/// expression has operators other than `.`, `.*`, `^` and `$`, or may name the stand-in for NUL.
+std::pair<std::string, bool> longest_literal(std::string_view text) {
+  constexpr std::string_view kOperators = R"(.^$*+?|()[]{}\)";
+  std::string longest;
+  std::string part;
+  bool whole = true;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '.' || c == '^' || c == '$') {
+      if (text.substr(i).starts_with(".*")) ++i;
+      if (part.size() > longest.size()) longest = part;
+      part.clear();
+      whole = false;
+    } else if (c == '\\' && text.find_first_of(kOperators, i + 1) == i + 1) {
+      part += text[++i];
+    } else if (c == '\0' || c == '\x01' || (c != '}' && kOperators.find(c) != text.npos)) {
+      return {};
+    } else {
+      part += c;
+    }
+  }
+  return {part.size() > longest.size() ? part : longest, whole};
+}
+
 }  // namespace
 
 /// `shown`: as the user wrote it.
@@ -176,6 +203,9 @@ Result<Regex> Regex::compile_both(const std::string& text, std::string_view opti
   Regex out;
   out.ascii_ = is_ascii(text);
   out.nul_ = stand_in_for_nul(text);
+  // In other multibyte encodings, the bytes of one character can occur inside another.
+  if (locale.characters == nullptr || locale.utf8)
+    std::tie(out.required_, out.literal_) = longest_literal(text);
   if (locale.characters != nullptr && !(locale.utf8 && (same_by_bytes(text) || !is_utf8(text)))) {
     const WithCharacters with;
     TRY_ASSIGN(out.chars_, compile_now(text, option, shown));
@@ -200,6 +230,8 @@ Result<Regex> Regex::compile_whole(const std::string& text, std::string_view opt
 }
 
 bool Regex::matches(std::string_view text) const {
+  if (find_literal(text, required_) == std::string_view::npos) return false;
+  if (literal_) return true;
   if (text.find('\0') != std::string_view::npos) return matches(without_nul(text, nul_));
 #ifdef __SANITIZE_ADDRESS__
   // The sanitizer's regexec() ignores REG_STARTEND and reads up to a NUL.

@@ -29,6 +29,8 @@ class Regex {
   [[nodiscard]] static Result<Regex> compile_whole(const std::string& text,
                                                    std::string_view option);
   [[nodiscard]] bool matches(std::string_view text) const;
+  /// Bytes that every matching text contains; may be empty.
+  [[nodiscard]] std::string_view required() const { return required_; }
 
  private:
   struct Free {
@@ -46,6 +48,8 @@ class Regex {
 
   Compiled chars_;  ///< null where bytes tell the same
   Compiled bytes_;  ///< several times faster; null where only chars_ is right
+  std::string required_;
+  bool literal_ = false;  ///< containing required_ is also sufficient
   bool ascii_ = false;
   char nul_ = '\x01';  ///< what a NUL byte is matched as
 };

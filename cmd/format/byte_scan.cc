@@ -1,0 +1,37 @@
+#include "format/byte_scan.h"
+
+#include <algorithm>
+
+namespace spool {
+
+std::size_t find_literal(std::string_view text, std::string_view literal) {
+  constexpr std::size_t kProbedMax = 128;  // memmem() stays linear for longer literals
+  if (literal.size() < 2 || text.size() < literal.size() + kScanBytes) return text.find(literal);
+  if (literal.size() > kProbedMax) {
+    const auto* const found = static_cast<const char*>(
+        ::memmem(text.data(), text.size(), literal.data(), literal.size()));
+    return found == nullptr ? text.npos : static_cast<std::size_t>(found - text.data());
+  }
+  // Three bytes select the candidates. Quotes are too common in JSON to be useful for that.
+  const std::size_t first = literal.front() == '"' ? 1 : 0;
+  const std::size_t last = literal.size() - (literal.back() == '"' ? 2 : 1);
+  const std::size_t middle = (first + 2 * last) / 3;
+  const ByteVector a = ByteVector{} + static_cast<unsigned char>(literal[first]);
+  const ByteVector b = ByteVector{} + static_cast<unsigned char>(literal[middle]);
+  const ByteVector c = ByteVector{} + static_cast<unsigned char>(literal[last]);
+  const auto candidates = [&](const char* p) {
+    return high_bits((load_vector(p + first) == a) & (load_vector(p + middle) == b) &
+                     (load_vector(p + last) == c));
+  };
+  const std::size_t final_block = text.size() - literal.size() + 1 - kScanBytes;
+  for (std::size_t at = 0;; at = std::min(at + kScanBytes, final_block)) {
+    const char* const p = text.data() + at;
+    for (auto bits = candidates(p) | candidates(p + 16) << 16; bits != 0; bits &= bits - 1) {
+      const auto i = static_cast<std::size_t>(std::countr_zero(bits));
+      if (std::memcmp(p + i, literal.data(), literal.size()) == 0) return at + i;
+    }
+    if (at == final_block) return text.npos;
+  }
+}
+
+}  // namespace spool

@@ -1,0 +1,16 @@
+#pragma once
+/// The fast path of JsonRecordParser: one pass over a record in the form that consume -J prints.
+
+#include <string_view>
+
+#include "base/buffer.h"
+#include "format/parsed_record.h"
+
+namespace spool {
+
+/// Fields may be missing or in any order. Returns false for any other form, and for every record
+/// that could cause an error or a warning: the general parser must then read the line.
+/// kScanBytes after `line` must be readable. `out` borrows from `strings`.
+[[nodiscard]] bool parse_simple_record(std::string_view line, Buffer& strings, ParsedRecord& out);
+
+}  // namespace spool

@@ -1,0 +1,48 @@
+#!/usr/bin/env python3
+# ctest: threads
+"""consume filters and formats a large log on two threads. The result must equal that of the
+record-by-record path, which -c selects.
+
+$SPOOL names the program."""
+
+import json
+import os
+import random
+import subprocess
+import sys
+import tempfile
+
+
+def records():
+    rng = random.Random(1)
+    for n in range(9000):
+        words = [rng.randbytes(700).hex(), *rng.sample(["needle", "need", "le", '"é\n', "\0"], 2)]
+        rng.shuffle(words)
+        value = None if n % 97 == 0 else "".join(words)
+        yield json.dumps({
+            "key": rng.choice([None, "needle", "k"]),
+            "value": "needle" * 50_000 if n == 7000 else value,  # too large for the two threads
+            "headers": rng.choice([[], [["h", "needle"]]]),
+            "timestamp": 1_700_000_000_000 + n,
+        })
+
+
+def main(directory):
+    def spool(*args, stdin=b""):
+        done = subprocess.run([os.environ["SPOOL"], "-d", directory, *args], input=stdin,
+                              capture_output=True, check=True, timeout=120)
+        return done.stdout, done.stderr
+
+    text = "\n".join(records()).encode()
+    for codec in ("none", "zstd"):
+        spool("produce", codec, "-J", "-z", codec, "-p", "1", "--partitions", "2", stdin=text)
+        for options in (["-J"], ["--grep", "needle"], ["--grep", "^need.e", "-J", "-o", "77"],
+                        ["--grep", "absent"], ["--key", "k", "-K", ":"], ["--header", "h=n*"]):
+            argv = ["consume", codec, "-p", "1", *options]
+            got = spool(*argv)
+            if got != spool(*argv, "-c", "99999") or bool(got[0]) == ("absent" in options[-1]):
+                sys.exit(f"FAIL: {argv}")
+
+
+with tempfile.TemporaryDirectory() as scratch:
+    main(scratch)
