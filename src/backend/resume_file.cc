@@ -23,9 +23,9 @@ std::string id_text(const std::optional<Uuid>& id) {
 }
 
 /// The blank-separated fields of a line.
-class Fields {
+class ResumeFields {
  public:
-  explicit Fields(std::string_view line) : rest_(line) {}
+  explicit ResumeFields(std::string_view line) : rest_(line) {}
 
   std::string_view text() {
     const std::size_t end = rest_.find(' ');
@@ -67,7 +67,7 @@ class Fields {
 };
 
 bool parse_line(std::string_view line, ReplayProgress& out) {
-  Fields f(line);
+  ResumeFields f(line);
   const std::string_view what = f.text();
   if (what == "source") {
     auto& s = out.sources.emplace_back();

@@ -39,6 +39,26 @@ class BatcherThreads : public LogTest {
     return reported;
   }
 
+  /// Adds `rounds` records to each partition of a new topic; returns the reports per partition.
+  std::vector<int> spread(Process& p, const std::string& name, int rounds, std::size_t padding) {
+    AppenderCache appenders(*p.store);
+    std::vector<int> reported(kPartitions);
+    Batcher::Options options;
+    options.report = true;
+    options.on_stored = [&](const StoredRecord* r) {
+      if (r != nullptr) ++reported[static_cast<std::size_t>(r->partition.value())];
+    };
+    Batcher batcher(appenders, options);
+    Batcher::Topic& topic = batcher.add_topic(p.create(name, kPartitions), {});
+    const std::string key(padding, 'k');
+    for (int i = 0; i < rounds * kPartitions; ++i)
+      (void)batcher.add(topic, PartitionId(i % kPartitions), kStart, key, std::to_string(i), {});
+    finished_ = batcher.finish();
+    must(appenders.close_all());
+    return reported;
+  }
+
+  static constexpr int kPartitions = 80;
   std::size_t batch_bytes_ = Batcher::kBatchBytesDefault;
   Result<void> finished_;
   std::pair<std::int64_t, std::int64_t> acknowledged_;
@@ -106,6 +126,33 @@ TEST_F(BatcherThreads, AWriteThatFailsTakesNothingFromWhatIsStored) {
       stored.push_back(fmt::format("a:{}:{}", now[i].offset, now[i].value.value_or("null")));
     EXPECT_EQ(of_a, stored);
     EXPECT_EQ(acknowledged_.first, std::ssize(stored));
+  }
+}
+
+TEST_F(BatcherThreads, KeepsOrderWhenOpenBatchesExceedTheirMemory) {
+  auto p = new_process();
+  EXPECT_EQ(spread(*p, "t", 40, 4000), std::vector<int>(kPartitions, 40));
+  must(finished_);
+  for (int partition = 0; partition < kPartitions; ++partition) {
+    int count = 0;
+    const auto records = p->read("t", partition).records;
+    for (const auto& record : records)
+      EXPECT_EQ(record.value, std::to_string(partition + kPartitions * count++));
+    EXPECT_EQ(count, 40);
+  }
+}
+
+TEST_F(BatcherThreads, OneFailedSyncAmongManyPartitionsIsNotRetried) {
+  FaultFs fs;
+  auto p = new_process(fs);
+  int topics = 0;
+  for (const std::string file : {"partition.metadata.tmp", "00000000000000000000.log"}) {
+    fs.plan({.call = Call::kSync, .only = "-30/" + file});
+    const auto reported = spread(*p, fmt::format("t{}", ++topics), 1, 0);
+    EXPECT_EQ(fs.fired(), 1);
+    EXPECT_FALSE(finished_);
+    EXPECT_EQ(reported[29], 1);
+    EXPECT_EQ(reported[30], 0);
   }
 }
 

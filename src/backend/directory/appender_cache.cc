@@ -31,20 +31,26 @@ AppenderCache::AppenderCache(Store& store, bool reads_too)
     : store_(store), open_max_(by_file_limit(reads_too)), server_(store.root(), server_options()) {}
 
 /// Needs mutex_. Only this cache hands pointers out: one that nobody has cannot get a user now.
-std::shared_ptr<client::PartitionWriter> AppenderCache::take_idle() {
-  const auto idle = std::find_if(entries_.begin(), entries_.end(),
-                                 [](const Entry& e) { return e.appender.use_count() == 1; });
-  if (idle == entries_.end()) return nullptr;
-  auto appender = std::move(idle->appender);
-  by_name_.erase(idle->name);
-  entries_.erase(idle);
-  return appender;
+std::vector<AppenderCache::Writer> AppenderCache::take_idle() {
+  // Closing syncs, which is cheaper for several partitions at once.
+  const std::size_t wanted = std::min(open_max_ / 8 + 1, kStepMax);
+  std::vector<Writer> idle;
+  for (auto entry = entries_.begin(); entry != entries_.end() && idle.size() < wanted;) {
+    if (entry->appender.use_count() > 1) {
+      ++entry;
+      continue;
+    }
+    idle.push_back(std::move(entry->appender));
+    by_name_.erase(entry->name);
+    entry = entries_.erase(entry);
+  }
+  return idle;
 }
 
 Result<std::shared_ptr<client::PartitionWriter>> AppenderCache::get(const TopicInfo& topic,
                                                                     PartitionId partition) {
   std::string name = fmt::format("{}-{}", topic.name, partition.value());
-  std::shared_ptr<client::PartitionWriter> idle;
+  std::vector<Writer> idle;
   std::shared_ptr<client::PartitionWriter> made;
   {
     const std::lock_guard guard(mutex_);
@@ -53,13 +59,13 @@ Result<std::shared_ptr<client::PartitionWriter>> AppenderCache::get(const TopicI
       return found->second->appender;
     }
     if (entries_.size() >= open_max_) idle = take_idle();
-    if (!idle && entries_.size() >= open_max_) return std::shared_ptr<client::PartitionWriter>();
+    if (entries_.size() >= open_max_) return std::shared_ptr<client::PartitionWriter>();
     made = std::make_shared<client::PartitionWriter>(store_.env(), store_.place(topic, partition),
                                                      server_);
     entries_.push_back({name, made});
     by_name_.emplace(std::move(name), std::prev(entries_.end()));
   }
-  if (idle) TRY(idle->close());
+  TRY(close(idle));
   return made;
 }
 
@@ -68,17 +74,41 @@ DirLocks::Operation AppenderCache::operation() {
   return begun ? std::move(*begun) : DirLocks::Operation();  // appending says what is wrong
 }
 
+std::vector<Result<void>> AppenderCache::create_missing(std::span<const Writer> writers) {
+  const auto begun = store_.env().locks.begin();
+  if (!begun) return std::vector<Result<void>>(writers.size());  // left to the append
+  return pool_.run(writers.size(), [&](std::size_t i) {
+    // An existing log may need recovery, which takes too much memory to run concurrently.
+    if (store_.env().fs.stat(writers[i]->place().dir)) return Result<void>();
+    return writers[i]->open_alone();
+  });
+}
+
+std::vector<Result<void>> AppenderCache::sync(std::span<const Writer> writers) {
+  return pool_.run(writers.size(), [&](std::size_t i) { return writers[i]->sync(); });
+}
+
+Result<void> AppenderCache::close(std::span<const Writer> writers) {
+  Result<void> result;
+  while (!writers.empty()) {
+    const std::size_t step = std::min(writers.size(), kStepMax);
+    for (const auto& closed : pool_.run(step, [&](std::size_t i) { return writers[i]->close(); }))
+      if (!closed && result) result = closed;
+    writers = writers.subspan(step);
+  }
+  return result;
+}
+
 Result<void> AppenderCache::close_all() {
-  std::list<Entry> entries;
+  std::vector<Writer> writers;
   {
     const std::lock_guard guard(mutex_);
-    entries.swap(entries_);
+    for (Entry& e : entries_)
+      writers.push_back(std::move(e.appender));
+    entries_.clear();
     by_name_.clear();
   }
-  Result<void> result;
-  for (const Entry& e : entries)
-    if (auto closed = e.appender->close(); !closed && result) result = closed;
-  return result;
+  return close(writers);
 }
 
 }  // namespace spool

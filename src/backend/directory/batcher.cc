@@ -19,17 +19,22 @@ namespace {
 /// enough to stay in the caches.
 constexpr std::size_t kQueuedBytesMax = std::size_t{2} << 20;
 /// Open batches of all partitions together.
-constexpr std::size_t kOpenBytesMax = std::size_t{8} << 20;
+constexpr std::size_t kOpenBytesMax = std::size_t{6} << 20;
 /// A record above this goes through alone: its memory is there twice, and not more often.
 constexpr std::size_t kLargeRecord = std::size_t{1} << 20;
 /// Without reports nobody waits for a sync before the input pauses; this bounds what the last one
 /// has to do.
 constexpr std::size_t kUnsyncedBytesMax = std::size_t{32} << 20;
+/// Every partition costs a sync, so the bound is multiplied by one per 256 of them, up to four.
+constexpr std::size_t unsynced_bytes_max(std::size_t partitions) {
+  return kUnsyncedBytesMax * std::min<std::size_t>(1 + partitions / 256, 4);
+}
 /// Of what waits to be reported.
 constexpr std::size_t kKeptBytesMax = std::size_t{4} << 20;
 /// Turns between partitions that are remembered for reports; more, and what is open is sent.
 constexpr std::size_t kRunsMax = std::size_t{64} << 10;
 constexpr std::size_t kSpareBuilders = 6;
+constexpr std::size_t kReusingLanesMax = 64;
 /// A disk that answers late is waited for so long after a signal; other processes and readers, see
 /// signal_overdue(), are given up before.
 constexpr std::int64_t kDiskGraceMs = 5000;
@@ -142,7 +147,10 @@ bool Batcher::make_room(Lane& lane, std::size_t bytes) {
     if (!send_all()) return false;
     drain();
   }
-  if (!lane.builder) lane.builder = spare_builder();
+  // A reused builder keeps its capacity, which adds up when many small batches are open.
+  if (!lane.builder)
+    lane.builder = bytes > 0 && open_.size() > kReusingLanesMax ? std::make_unique<BatchBuilder>()
+                                                                : spare_builder();
   if (!std::exchange(lane.listed, true)) open_.push_back(&lane);
   return true;
 }
@@ -187,7 +195,9 @@ bool Batcher::take_in(Lane& lane, std::size_t before, std::int32_t records) {
   }
   if (options_.fsync == Fsync::kRecord || lane.builder->size() >= lane.topic->batch_bytes) {
     if (!send(lane)) return false;
-  } else if ((open_bytes_ > kOpenBytesMax || runs_.size() >= kRunsMax) && !send_all()) {
+  } else if (runs_.size() >= kRunsMax) {
+    if (!send_all()) return false;
+  } else if (open_bytes_ > kOpenBytesMax && !send_oldest()) {
     return false;
   }
   return !options_.report || wait_for_reports();
@@ -255,6 +265,18 @@ bool Batcher::send_all() {
   }
   open_.clear();
   open_bytes_ = 0;
+  return true;
+}
+
+/// Sends only what the queue has room for, so that building and appending overlap. The other
+/// batches keep growing, which halves the number of appends when keys are spread evenly.
+bool Batcher::send_oldest() {
+  while (!open_.empty() && open_bytes_ > kOpenBytesMax - kQueuedBytesMax / 2) {
+    Lane& lane = *open_.front();
+    open_.pop_front();
+    lane.listed = false;
+    if (!send(lane)) return false;
+  }
   return true;
 }
 
@@ -518,6 +540,37 @@ Result<void> Batcher::open_now(const Lane& lane) {
   return appender->open();
 }
 
+/// Creates the partition of `first` together with other new ones that have a batch queued. Each
+/// lane keeps its result until its turn: a failed sync must not be retried.
+Result<void> Batcher::create_queued(Lane& first) {
+  if (options_.hold) return {};
+  if (first.created) return *first.created;
+  std::vector<Lane*> lanes{&first};
+  {
+    const std::lock_guard guard(mutex_);
+    for (const Batch& batch : to_append_) {
+      if (lanes.size() == AppenderCache::kStepMax) break;
+      if (!batch.lane->created && std::ranges::count(lanes, batch.lane) == 0)
+        lanes.push_back(batch.lane);
+    }
+  }
+  std::vector<AppenderCache::Writer> writers(1);
+  TRY_ASSIGN(writers.front(), appender_of(first));
+  for (const Lane* lane : std::span(lanes).subspan(1)) {
+    TRY_ASSIGN(auto writer, appenders_.get(lane->topic->info, lane->partition));
+    if (!writer) break;  // at the limit of open files
+    writers.push_back(std::move(writer));
+  }
+  // A single partition is created by its append.
+  const auto results =
+      writers.size() > 1 ? appenders_.create_missing(writers) : std::vector<Result<void>>(1);
+  for (std::size_t i = 0; i < results.size(); ++i)
+    lanes[i]->created = results[i];
+  const std::lock_guard guard(mutex_);
+  lanes_used_ += results.size();
+  return results.front();
+}
+
 void Batcher::append_loop() {
   const NudgedThread nudged;  // a lock is not waited for for ever after a signal
   for (;;) {
@@ -540,7 +593,9 @@ void Batcher::append_loop() {
       run = take_run();
       appending_ = true;
     }
-    if (const auto done = append_run(run); !done) fail_with(done.error(), std::move(run));
+    auto done = create_queued(*run.front().lane);
+    if (done) done = append_run(run);
+    if (!done) fail_with(done.error(), std::move(run));
     run.clear();
     const std::lock_guard guard(mutex_);
     appending_ = false;
@@ -557,7 +612,8 @@ void Batcher::append_loop() {
 bool Batcher::sync_wanted() const {
   if (to_sync_.empty()) return false;
   return sync_now_ || options_.report || options_.fsync != Fsync::kBatch || append_done_ ||
-         unsynced_bytes_ > kUnsyncedBytesMax || (hurry_ && !appending_ && to_append_.empty());
+         unsynced_bytes_ > unsynced_bytes_max(lanes_used_) ||
+         (hurry_ && !appending_ && to_append_.empty());
 }
 
 /// Syncs what the batches are in, and lets their appenders go. The first failure; `batches` keeps
@@ -568,10 +624,14 @@ std::optional<Error> Batcher::sync_all(std::vector<Batch>& batches) {
     appenders.emplace(b.appender, true);
   std::optional<Error> first;
   if (options_.fsync == Fsync::kBatch) {
-    for (auto& [appender, good] : appenders) {
-      const auto synced = appender->sync();
-      good = synced.has_value();
-      if (!good && !first) first = synced.error();
+    std::vector<AppenderCache::Writer> writers;
+    writers.reserve(appenders.size());
+    for (const auto& entry : appenders)
+      writers.push_back(entry.first);
+    const auto synced = appenders_.sync(writers);
+    for (std::size_t i = 0; i < writers.size(); ++i) {
+      appenders[writers[i]] = synced[i].has_value();
+      if (!synced[i] && !first) first = synced[i].error();
     }
   }
   if (first) {

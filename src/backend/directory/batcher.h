@@ -135,6 +135,7 @@ class Batcher {
     std::unique_ptr<BatchBuilder> builder;  ///< the open batch, or none
     bool listed = false;                    ///< in open_
     Unreported unreported;                  ///< the sync thread's own
+    std::optional<Result<void>> created;    ///< set by create_queued(); the append thread's own
   };
 
   [[nodiscard]] std::unique_ptr<BatchBuilder> spare_builder();
@@ -142,12 +143,14 @@ class Batcher {
   [[nodiscard]] bool take_in(Lane& lane, std::size_t before, std::int32_t records);
   [[nodiscard]] bool send(Lane& lane);
   [[nodiscard]] bool send_all();
+  [[nodiscard]] bool send_oldest();
   [[nodiscard]] bool wait_for_reports();
   void drain();
   /// Waits for `done` on room_; false when it takes no end after a signal. Needs mutex_.
   [[nodiscard]] bool wait_for_room(std::unique_lock<std::mutex>& guard, auto done);
   [[nodiscard]] Result<std::shared_ptr<client::PartitionWriter>> appender_of(const Lane& lane);
   void renew_operation();
+  [[nodiscard]] Result<void> create_queued(Lane& first);
   void append_loop();
   void sync_loop();
   [[nodiscard]] Result<void> open_now(const Lane& lane);
@@ -168,7 +171,7 @@ class Batcher {
   AppenderCache& appenders_;
   const Options options_;
   std::vector<std::unique_ptr<Topic>> topics_;
-  std::vector<Lane*> open_;  ///< those that may have an open batch
+  std::deque<Lane*> open_;  ///< those that may have an open batch, oldest first
   std::vector<Run> runs_;
   std::int64_t added_ = 0;
   std::int64_t open_records_ = 0;
@@ -200,6 +203,7 @@ class Batcher {
   bool input_waits_ = false;  ///< wants to be woken when the append thread is idle
   std::size_t kept_bytes_ = 0;
   std::size_t unsynced_bytes_ = 0;
+  std::size_t lanes_used_ = 0;
   std::optional<Error> error_;
   std::vector<Run> dropped_;  ///< what batches that are not stored knew of the input
 
