@@ -1,5 +1,6 @@
 #include "format/format_out.h"
 
+#include <algorithm>
 #include <array>
 #include <ctime>
 #include <utility>
@@ -15,7 +16,8 @@
 namespace spool {
 namespace {
 
-constexpr std::string_view kTextModifiers = "hex, base64, base64raw, unpack[...]";
+constexpr std::string_view kTextModifiers =
+    "hex, base64, base64raw, unpack[...], or a jq path such as .id";
 /// Conversions of strftime(3) that glibc has; %s is done by us, since theirs is local time.
 constexpr std::string_view kConversions = "aAbBcCdDeFgGhHIjklmMnpPrRStTuUVwWxXyYzZ%";
 constexpr std::string_view kConversionFlags = "_-0^#EO";
@@ -190,7 +192,13 @@ Result<> OutputFormat::compile_text(const FormatToken& token, Kind kind, std::ve
   Op op;
   op.kind = kind;
   const bool unpack = token.text == "unpack";
-  if (token.has_modifier) {
+  if (token.text.starts_with('.')) {
+    if (kind == Kind::kTopic) return format_error(token, "%t takes no JSON path");
+    op.encoding = TextFormat::kField;
+    TRY_ASSIGN(op.field,
+               JsonQuery::path(token.text, fmt::format("%{}{{{}}}", token.verb, token.text),
+                               kind == Kind::kValue));
+  } else if (token.has_modifier) {
     if (token.text == "hex")
       op.encoding = TextFormat::kHex;
     else if (token.text == "base64")
@@ -330,6 +338,16 @@ bool OutputFormat::prints_batch_header() const {
   });
 }
 
+void OutputFormat::report_failures() const {
+  const auto report = [](const Op& op) {
+    if (op.field) op.field->report_failures("printed nothing for");
+  };
+  for (const Op& op : ops_) {
+    report(op);
+    std::ranges::for_each(op.inner, report);
+  }
+}
+
 void OutputFormat::append(const RecordContext& context, std::string& out) const {
   for (const Op& op : ops_)
     append_op(op, context, out);
@@ -353,6 +371,8 @@ void OutputFormat::append_text(const Op& op, std::optional<std::string_view> tex
       return append_base64(*text, Padding::kRaw, out);
     case TextFormat::kUnpack:
       return append_unpacked(op.text, *text, out);
+    case TextFormat::kField:
+      return op.field->append(*text, out);
   }
 }
 

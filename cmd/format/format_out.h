@@ -3,6 +3,7 @@
 ///
 ///   %t %p %o %e          topic, partition, offset, leader epoch
 ///   %k %v %s             key, value, value again (kcat's name)
+///   %k{.a} %v{.a}        a field of a JSON key or value
 ///   %K %V %S %H          lengths of key and value (-1 = null), count of headers
 ///   %R                   length of the value as four bytes, big endian (-1 = null)
 ///   %h  %h{...}          headers: `n=v,n=v`; or a format of %k %v %K %V, applied to each
@@ -26,6 +27,7 @@
 
 #include "base/result.h"
 #include "format/format_tokens.h"
+#include "format/json_query.h"
 #include "format/record_context.h"
 
 namespace spool {
@@ -38,11 +40,12 @@ class OutputFormat {
   [[nodiscard]] static Result<OutputFormat> compile(std::string_view format,
                                                     std::string_view null_marker);
 
-  /// Appends one record. Allocates nothing but what `out` needs to grow. A record without a
-  /// timestamp prints -1, as {iso} and {strftime[...]} too.
+  /// Appends one record. A record without a timestamp prints -1, as {iso} and {strftime[...]} too.
   void append(const RecordContext& context, std::string& out) const;
   /// Whether it prints a field of the batch that librdkafka does not return.
   [[nodiscard]] bool prints_batch_header() const;
+  /// Prints on stderr how many JSON fields could not be printed, if any.
+  void report_failures() const;
 
  private:
   enum class Kind : std::uint8_t {
@@ -74,13 +77,14 @@ class OutputFormat {
     kHighWatermark,
     kNumber,
   };
-  enum class TextFormat : std::uint8_t { kPlain, kHex, kBase64, kBase64Raw, kUnpack };
+  enum class TextFormat : std::uint8_t { kPlain, kHex, kBase64, kBase64Raw, kUnpack, kField };
   struct Op {
     Kind kind = Kind::kLiteral;
     NumberFormat number = NumberFormat::kAscii;
     TextFormat encoding = TextFormat::kPlain;
     std::string text;  ///< literal, strftime or unpack format
     std::vector<Op> inner;
+    std::optional<JsonQuery> field;
   };
 
   [[nodiscard]] static Result<std::vector<Op>> compile_ops(std::string_view format,

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "format/encoding.h"
 #include "format/escapes.h"
+#include "format/json_syntax.h"
 
 namespace spool {
 namespace {
@@ -57,9 +58,12 @@ Result<> take_nested(std::string_view format, std::size_t& at, FormatToken& toke
   return unclosed(format, token.position, token.verb);
 }
 
-/// A modifier: `name}` or `name[argument]}`.
+/// A modifier: `name}`, `name[argument]}` or `.path}`.
 Result<> take_modifier(std::string_view format, std::size_t& at, FormatToken& token) {
   const std::size_t start = at;
+  if (format.substr(at).starts_with('.'))
+    while (at < format.size() && format[at] != '}')
+      at = format[at] == '"' ? json_string_end(format, at) : at + 1;
   while (at < format.size() && is_name_char(format[at]))
     ++at;
   token.text = format.substr(start, at - start);

@@ -9,7 +9,7 @@
 ///   by
 ///                                                n of their counterparts: `{[(` by `}])`, others
 ///                                                by themselves
-/// `%h{...}` holds a format of its own.
+/// `%h{...}` holds a format of its own. A modifier that starts with a dot is a JSON path.
 ///
 /// What a verb or a modifier means is for format_out and format_in to say; errors are Errc::kUsage
 /// and name the position, counted from 1.

@@ -14,7 +14,9 @@
 #include "cli/endpoint.h"
 #include "cli/progress.h"
 #include "commands.h"
+#include "format/escapes.h"
 #include "produce/feed_run.h"
+#include "produce/field_time.h"
 #include "produce/input.h"
 #include "produce/produce_hints.h"
 #include "produce/produce_options.h"
@@ -79,6 +81,8 @@ class ProduceLoop {
   [[nodiscard]] Flow pace();
   void tee(std::string_view text);
   void warn_about(const ParsedRecord& parsed);
+  [[nodiscard]] Result<TimestampMs> field_timestamp(std::string_view json) const;
+  [[nodiscard]] Result<void> take_fields(ProducerRecord& record);
   [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
   [[nodiscard]] Flow take_plain_lines();
   [[nodiscard]] bool feed();
@@ -106,6 +110,8 @@ class ProduceLoop {
   std::size_t used_ = 0;            ///< of buffer_: records already taken
   TopicProducer* topic_ = nullptr;  ///< of the last record
   std::vector<HeaderView> headers_;
+  std::string field_key_;
+  std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
   SystemClock clock_;
   TimestampMs now_;
   int feed_pause_ = 0;            ///< reads before feed() tries again
@@ -178,12 +184,46 @@ void ProduceLoop::warn_about(const ParsedRecord& parsed) {
   };
   if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
     warn(json->warning());
+  if (options_.timestamp_from) return;
   const std::int64_t ms = parsed.timestamp && !options_.timestamp ? parsed.timestamp->value() : 0;
   if (ms >= 1'000'000'000 && ms < 10'000'000'000 && !std::exchange(warned_of_seconds_, true))
     warn(
         fmt::format("timestamp {} is read as milliseconds, a date in 1970, so retention may delete "
                     "the record at once; if it is in seconds, multiply it by 1000",
                     ms));
+}
+
+Result<TimestampMs> ProduceLoop::field_timestamp(std::string_view json) const {
+  std::string text;
+  TRY_ASSIGN(const bool number, options_.timestamp_from->extract(json, text));
+  if (const auto time = parse_field_time(text, number)) return *time;
+  return fail(Errc::kInvalid,
+              fmt::format("--timestamp-from: {} is not a time from 1970 on in ISO 8601, epoch "
+                          "seconds or epoch milliseconds",
+                          in_quotes(text)));
+}
+
+/// Applies --key-from and --timestamp-from. An error makes the record a bad one.
+Result<void> ProduceLoop::take_fields(ProducerRecord& record) {
+  const std::string_view json = record.value.value_or("");
+  const bool keep = options_.framing.on_bad == FramingOptions::OnBad::kKeyless;
+  if (options_.key_from) {
+    const auto found = options_.key_from->extract(json, field_key_);
+    if (!found && !keep) return fail(found.error());
+    record.key = found ? std::optional<std::string_view>(field_key_) : std::nullopt;
+    const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
+    if (bytes > options_.framing.record_bytes_max)
+      return fail(Errc::kTooLarge,
+                  fmt::format("{} bytes with the key, and --max-record-bytes is {}", bytes,
+                              options_.framing.record_bytes_max));
+  }
+  if (options_.timestamp_from) {
+    const auto time = field_timestamp(json);
+    if (!time && !keep) return fail(time.error());
+    if (!time) ++untimed_;
+    record.timestamp = time.value_or(record.timestamp);
+  }
+  return {};
 }
 
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
@@ -208,6 +248,9 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
                         parsed.value, parsed.headers};
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
   if (options_.key) record.key = *options_.key;
+  if (options_.key_from || options_.timestamp_from)
+    if (const auto taken = take_fields(record); !taken)
+      return reject(taken.error().code, taken.error().context);
   if (!options_.headers.empty()) {
     headers_.assign(parsed.headers.begin(), parsed.headers.end());
     for (const HeaderArgument& h : options_.headers)
@@ -467,6 +510,9 @@ int ProduceLoop::run() {
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
   };
   if (check(start())) options_.producer.transactional ? finish_transaction(pump()) : finish(pump());
+  if (untimed_ > 0 && !common_.quiet)
+    say(fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",
+                    untimed_, untimed_ == 1 ? "" : "s"));
   if (status_ != status::kOk && !interrupted_) return status_;
   if (pending_signal() != 0) die_of(pending_signal());
   if (output_problem_ != 0) return report_unwritten(output_problem_);

@@ -75,8 +75,8 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   if (const auto bad = args.value("on-bad")) {
     if (*bad == "skip") out.on_bad = FramingOptions::OnBad::kSkip;
     if (*bad == "keyless") out.on_bad = FramingOptions::OnBad::kKeyless;
-    if (*bad == "keyless" && !out.key_delimiter)
-      return fail(Errc::kUsage, "--on-bad keyless requires -K");
+    if (*bad == "keyless" && !out.key_delimiter && !args.has("key-from"))
+      return fail(Errc::kUsage, "--on-bad keyless requires -K or --key-from");
   }
   if (const auto n = args.value("max-record-bytes")) {
     TRY_ASSIGN(const std::int64_t bytes, parse_size_bytes(*n));
@@ -146,6 +146,18 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
     TRY_ASSIGN(const Bound time, parse_time_bound(*t, now));
     if (!args.has("quiet")) report_time(time);
     out.timestamp = TimestampMs(time.value);
+  }
+  return {};
+}
+
+Result<void> read_json_fields(const Args& args, ProduceOptions& out) {
+  TRY(exclusive(args, {"key-from", "key", "key-delimiter"}));
+  TRY(exclusive(args, {"timestamp-from", "timestamp"}));
+  if (const auto path = args.value("key-from")) {
+    TRY_ASSIGN(out.key_from, JsonQuery::path(*path, "--key-from"));
+  }
+  if (const auto path = args.value("timestamp-from")) {
+    TRY_ASSIGN(out.timestamp_from, JsonQuery::path(*path, "--timestamp-from"));
   }
   return {};
 }
@@ -238,6 +250,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_framing(args, out.framing));
   TRY(read_sources(args, out));
   TRY(read_placing(args, now, out));
+  TRY(read_json_fields(args, out));
   TRY(read_flow(args, out));
   TRY(read_creation(args, validate_config, out));
   TRY(exclusive(args, {"transaction", "report"}));

@@ -12,6 +12,7 @@
 #include "cli/options.h"
 #include "cli/values.h"
 #include "format/framing.h"
+#include "format/json_query.h"
 #include "store/partitioner.h"
 #include "store/topic_config.h"
 
@@ -22,11 +23,13 @@ struct ProduceOptions {
   std::vector<std::string> files;
   FramingOptions framing;
   std::optional<std::string> key;
+  std::optional<JsonQuery> key_from;
   std::vector<std::string> values;  ///< records that are given by --value
   bool read_input = true;
   bool one_tombstone = false;
   std::vector<HeaderArgument> headers;
   std::optional<TimestampMs> timestamp;
+  std::optional<JsonQuery> timestamp_from;
   std::optional<std::int64_t> count;
   std::optional<double> rate;  ///< records a second
   bool tee = false;
@@ -39,7 +42,7 @@ struct ProduceOptions {
   [[nodiscard]] bool plain_lines() const {
     return framing.mode == FramingOptions::Mode::kDelimiter && framing.delimiter.size() == 1 &&
            !framing.key_delimiter && !framing.null_marker && !framing.tombstones && !key &&
-           headers.empty() && !count && !rate &&
+           headers.empty() && !count && !rate && !key_from && !timestamp_from &&
            producer.partitioner.value_or(producer.default_partitioner) !=
                PartitionerKind::kRoundRobin &&
            producer.partitioner.value_or(producer.default_partitioner) != PartitionerKind::kRandom;

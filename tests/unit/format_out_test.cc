@@ -155,7 +155,7 @@ TEST_F(OutputFormatTest, WhatIsNotKnownIsNamedWithItsPosition) {
   EXPECT_EQ(refusal("%v %q"), "format: unknown verb '%q' at position 4");
   EXPECT_EQ(refusal("%v{rot13}"),
             "format: unknown modifier 'rot13' of %v (expected hex, base64, base64raw, "
-            "unpack[...]) at position 1");
+            "unpack[...], or a jq path such as .id) at position 1");
   EXPECT_EQ(refusal("ab%o{big128}").substr(0, 44), "format: unknown modifier 'big128' of %o (exp");
   EXPECT_EQ(refusal("%v%"), "format '%v%' ends in a lone %; write %% for one");
   EXPECT_EQ(refusal("x%v{hex"), "format 'x%v{hex': the brace after %v at position 2 is not closed");

@@ -1,0 +1,186 @@
+#include "format/json_query.h"
+
+#include <array>
+#include <atomic>
+#include <compare>
+#include <cstdint>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "cli/context.h"
+#include "format/json_check.h"
+#include "format/json_syntax.h"
+#include "format/json_value.h"
+
+namespace spool {
+
+struct JsonQuery::Program {
+  using Kind = JsonExpression::Kind;
+  enum class Outcome : std::uint8_t { kResult, kNotJson, kWrongType };
+
+  std::string text;
+  std::string option;
+  bool on_value = true;
+  JsonExpression root;
+  JsonDocument literal_document;
+  std::vector<JsonElement> literals;  ///< those of the syntax, then true, false and null
+  std::atomic<std::int64_t> not_json = 0;
+  std::atomic<std::int64_t> wrong_type = 0;
+
+  [[nodiscard]] JsonElement null() const { return literals.back(); }
+  [[nodiscard]] JsonElement boolean(bool b) const { return literals.end()[b ? -3 : -2]; }
+  static bool truthy(JsonElement value) {
+    return value.is_bool() ? value.get_bool().value_unsafe() : !value.is_null();
+  }
+
+  /// Replaces `value` with its field or element. False if its type has none.
+  bool descend(JsonElement step, JsonElement& value) const {
+    if (step.is_string() && value.is_object()) {
+      const std::string_view name = step.get_string().value_unsafe();
+      const simdjson::dom::object object = value.get_object().value_unsafe();
+      value = null();
+      // The last of duplicate names wins.
+      for (auto it = object.begin(), end = object.end(); it != end; ++it)
+        if (it.key_equals(name)) value = it.value();
+      return true;
+    }
+    if (step.is_string() || !value.is_array()) return value.is_null();
+    const simdjson::dom::array array = value.get_array().value_unsafe();
+    std::int64_t index = step.is_int64() ? step.get_int64().value_unsafe() : INT64_MAX;
+    if (index < 0)  // array.size() saturates at 24 bits
+      for (auto it = array.begin(); it != array.end(); ++it)
+        ++index;
+    if (index < 0 || array.at(static_cast<std::size_t>(index)).get(value) != simdjson::SUCCESS)
+      value = null();
+    return true;
+  }
+
+  /// False where jq would raise an error.
+  bool evaluate(const JsonExpression& e, JsonElement input, JsonElement& out) const {
+    if (e.kind == Kind::kInput)
+      out = input;
+    else if (e.kind == Kind::kLiteral)
+      out = literals[e.literal];
+    else if (!apply_operator(e, input, out))
+      return false;
+    for (const std::size_t step : e.path)
+      if (!descend(literals[step], out)) return false;
+    return true;
+  }
+
+  bool apply_operator(const JsonExpression& e, JsonElement input, JsonElement& out) const {
+    if (e.kind == Kind::kCompare) {
+      JsonElement right;
+      if (!evaluate(e.operands[0], input, out) || !evaluate(e.operands[1], input, right))
+        return false;
+      const auto order = compare_json(out, right);
+      out = boolean(std::is_eq(order) ? e.if_equal : std::is_lt(order) ? e.if_less : e.if_greater);
+      return true;
+    }
+    for (const JsonExpression& operand : e.operands) {
+      if (!evaluate(operand, input, out)) return false;
+      if (truthy(out) == (e.kind == Kind::kOr)) break;
+    }
+    out = boolean(truthy(out));
+    return true;
+  }
+
+  /// `out` is valid until the thread runs a query on another text.
+  Outcome run(std::string_view json, JsonElement& out) {
+    thread_local std::array<JsonDocument, 2> documents;
+    const JsonElement* const input = documents[on_value ? 0 : 1].parse(json);
+    if (input != nullptr && evaluate(root, *input, out)) return Outcome::kResult;
+    ++(input == nullptr ? not_json : wrong_type);
+    return input == nullptr ? Outcome::kNotJson : Outcome::kWrongType;
+  }
+
+  void print(std::string_view json, JsonElement result, std::string& out) {
+    if (result.is_string()) {
+      out += result.get_string().value_unsafe();
+      return;
+    }
+    if (const auto respelled = respell_negative_zero(json))
+      if (run(*respelled, result) != Outcome::kResult) return;
+    append_compact_json(result, out);
+  }
+};
+
+Result<JsonQuery> JsonQuery::compile(std::string_view text, std::string_view option, bool path_only,
+                                     bool on_value) {
+  TRY_ASSIGN(JsonSyntax syntax, parse_json_syntax(text, option, path_only));
+  JsonQuery query;
+  query.program_ = std::make_shared<Program>();
+  Program& p = *query.program_;
+  p.text = text;
+  p.option = option;
+  p.on_value = on_value;
+  p.root = std::move(syntax.root);
+  syntax.literals.emplace_back("true,false,null");
+  const JsonElement* const all =
+      p.literal_document.parse(fmt::format("[{}]", fmt::join(syntax.literals, ",")));
+  if (all == nullptr)
+    return fail(Errc::kUsage, fmt::format("{}: a literal is nested too deeply", option));
+  const simdjson::dom::array array = all->get_array().value_unsafe();
+  for (const JsonElement literal : array)
+    p.literals.push_back(literal);
+  return query;
+}
+
+Result<JsonQuery> JsonQuery::expression(std::string_view text, std::string_view option) {
+  return compile(text, option, false, true);
+}
+
+Result<JsonQuery> JsonQuery::path(std::string_view text, std::string_view option, bool on_value) {
+  return compile(text, option, true, on_value);
+}
+
+bool JsonQuery::matches(std::string_view json) const {
+  JsonElement result;
+  return program_->run(json, result) == Program::Outcome::kResult && Program::truthy(result);
+}
+
+void JsonQuery::append(std::string_view json, std::string& out) const {
+  JsonElement result;
+  if (program_->run(json, result) == Program::Outcome::kResult) program_->print(json, result, out);
+}
+
+Result<bool> JsonQuery::extract(std::string_view json, std::string& out) const {
+  using Outcome = Program::Outcome;
+  Program& p = *program_;
+  const auto invalid = [&](std::string_view why) {
+    return fail(Errc::kInvalid, fmt::format("{} {}: {}", p.option, p.text, why));
+  };
+  JsonElement result;
+  Outcome outcome = p.run(json, result);
+  const bool number = outcome == Outcome::kResult && result.is_number();
+  // An integer has only one spelling, but a double has lost its own.
+  if (number && result.type() == simdjson::dom::element_type::DOUBLE)
+    outcome = p.run(quote_json_numbers(json), result);
+  if (outcome == Outcome::kWrongType)
+    return invalid("the field is missing: the path indexes a value of the wrong type");
+  if (outcome == Outcome::kNotJson) {
+    if (json.empty()) return invalid("the value is empty or null, not JSON");
+    const auto at = json_error_position(json);
+    return invalid(at ? fmt::format("the value is not JSON (error at byte {})", *at + 1)
+                      : "the JSON value is nested too deeply");
+  }
+  if (result.is_null()) return invalid("the field is missing or null");
+  out.clear();
+  p.print(json, result, out);
+  return number;
+}
+
+void JsonQuery::report_failures(std::string_view outcome) const {
+  const Program& p = *program_;
+  if (const std::int64_t n = p.not_json; n > 0)
+    say(fmt::format("{} {} {} {} not JSON", p.option, outcome, n,
+                    n == 1 ? "value that is" : "values that are"));
+  if (const std::int64_t n = p.wrong_type; n > 0)
+    say(fmt::format("{} {} {} value{} in which a path indexes the wrong type", p.option, outcome, n,
+                    n == 1 ? "" : "s"));
+}
+
+}  // namespace spool

@@ -1,0 +1,41 @@
+#pragma once
+/// Applies an expression or path of spool-json(7) to JSON text.
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace spool {
+
+/// Thread-safe; copies share their failure counts. Each thread caches the last record value and the
+/// last key or header that it parsed, so all queries on a record share one parse.
+class JsonQuery {
+ public:
+  /// Errc::kUsage. `option` names the query in messages.
+  [[nodiscard]] static Result<JsonQuery> expression(std::string_view text, std::string_view option);
+  /// `on_value` selects the cache.
+  [[nodiscard]] static Result<JsonQuery> path(std::string_view text, std::string_view option,
+                                              bool on_value = true);
+
+  /// Whether jq's select() would pass it. A failure is counted and does not match.
+  [[nodiscard]] bool matches(std::string_view json) const;
+  /// Appends the result as `jq -rc` prints it. A failure is counted and appends nothing.
+  void append(std::string_view json, std::string& out) const;
+  /// Sets `out` like append(), but keeps a number as written. Returns whether the result is a
+  /// number. Errc::kInvalid if there is no result or it is null.
+  [[nodiscard]] Result<bool> extract(std::string_view json, std::string& out) const;
+
+  /// Prints the counts of failures, if any, on stderr. `outcome` is a verb such as "skipped".
+  void report_failures(std::string_view outcome) const;
+
+ private:
+  struct Program;
+  [[nodiscard]] static Result<JsonQuery> compile(std::string_view text, std::string_view option,
+                                                 bool path_only, bool on_value);
+
+  std::shared_ptr<Program> program_;
+};
+
+}  // namespace spool

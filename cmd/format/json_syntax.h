@@ -1,0 +1,39 @@
+#pragma once
+/// Parses the subset of jq that spool-json(7) describes.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace spool {
+
+struct JsonExpression {
+  enum class Kind : std::uint8_t { kInput, kLiteral, kCompare, kAnd, kOr };
+  Kind kind = Kind::kInput;
+  std::size_t literal = 0;  ///< kLiteral: index into JsonSyntax::literals
+  /// kCompare: the result for each order of the two operands.
+  bool if_less = false;
+  bool if_equal = false;
+  bool if_greater = false;
+  std::vector<JsonExpression> operands;
+  /// Field names and array indexes to apply to the result, as indexes into JsonSyntax::literals.
+  std::vector<std::size_t> path;
+};
+
+struct JsonSyntax {
+  JsonExpression root;
+  std::vector<std::string> literals;  ///< each is valid JSON
+};
+
+/// Errc::kUsage names `option` and the position, and suggests jq.
+[[nodiscard]] Result<JsonSyntax> parse_json_syntax(std::string_view text, std::string_view option,
+                                                   bool path_only);
+
+/// The position after the quoted string that starts at `text[at]`, or the size if it is not closed.
+[[nodiscard]] std::size_t json_string_end(std::string_view text, std::size_t at);
+
+}  // namespace spool
