@@ -43,7 +43,9 @@ std::optional<std::set<int>> open_descriptors() {
 
 /// Replaces the child of a vfork(), whose signals are blocked, or sets `problem` and exits.
 /// posix_spawn() cannot set a limit, and lowering ours would fail opens in other threads.
-[[noreturn]] void exec_child(char* const* argv, int input, int output, volatile int& problem) {
+[[noreturn]] void exec_child(char* const* argv, int input, int output, bool new_group,
+                             volatile int& problem) {
+  if (new_group) ::setpgid(0, 0);
   if (input >= 0) ::dup2(input, STDIN_FILENO);
   if (output >= 0) ::dup2(output, STDOUT_FILENO);
   if (inherited_descriptors) {
@@ -73,10 +75,10 @@ std::optional<std::set<int>> open_descriptors() {
   ::_exit(kUnknownStatus);
 }
 
-[[gnu::noinline]] pid_t fork_and_exec(char* const* argv, int input, int output,
+[[gnu::noinline]] pid_t fork_and_exec(char* const* argv, int input, int output, bool new_group,
                                       volatile int& problem) {
   const pid_t pid = ::vfork();
-  if (pid == 0) exec_child(argv, input, output, problem);
+  if (pid == 0) exec_child(argv, input, output, new_group, problem);
   if (pid < 0) problem = errno;
   return pid;
 }
@@ -106,7 +108,7 @@ bool ProcessWatch::ended() const {
   return fd_ >= 0 ? ::poll(&exited, 1, 0) > 0 : ::kill(pid_, 0) != 0 && errno == ESRCH;
 }
 
-Result<int> spawn(const std::vector<std::string>& words, int input, int output) {
+Result<int> spawn(const std::vector<std::string>& words, int input, int output, bool new_group) {
   std::vector<std::string> copy = words;
   std::vector<char*> argv;
   for (std::string& word : copy)
@@ -117,7 +119,7 @@ Result<int> spawn(const std::vector<std::string>& words, int input, int output) 
   sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);
   volatile int problem = 0;
-  const pid_t pid = fork_and_exec(argv.data(), input, output, problem);
+  const pid_t pid = fork_and_exec(argv.data(), input, output, new_group, problem);
   if (pid > 0 && problem != 0) ::waitpid(pid, nullptr, 0);
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (problem != 0) return fail(Error{Errc::kIo, problem, "cannot start '" + words.front() + "'"});

@@ -36,8 +36,9 @@ class ProcessWatch {
 
 /// Starts a program, looked for along $PATH, with these as its standard input and output (-1: ours)
 /// and no other descriptor of ours. It gets the signals as a program usually has them, whatever we
-/// do with ours. The process id.
-[[nodiscard]] Result<int> spawn(const std::vector<std::string>& words, int input, int output);
+/// do with ours. With `new_group` it leads a new process group. Returns the process id.
+[[nodiscard]] Result<int> spawn(const std::vector<std::string>& words, int input, int output,
+                                bool new_group = false);
 
 /// How a program that we started has ended, as a shell says it: 128 + n when signal n ended it, 127
 /// where nobody knows. Nothing while it runs.

@@ -1,6 +1,5 @@
 #include "consume/exec.h"
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
@@ -11,11 +10,15 @@
 
 #include "backend/signals.h"
 #include "cli/child.h"
+#include "cli/context.h"
 #include "io/nameless_file.h"
 
 namespace spool {
 
 namespace {
+
+/// Between SIGTERM and SIGKILL for a command that has timed out.
+constexpr std::int64_t kExecKillAfterMs = 1000;
 
 void close_fd(int& fd) {
   if (fd >= 0) ::close(fd);
@@ -32,12 +35,7 @@ ExecPool::~ExecPool() {
   }
 }
 
-bool ExecPool::runs(int lane) const {
-  return std::any_of(running_.begin(), running_.end(),
-                     [&](const Running& r) { return r.lane == lane; });
-}
-
-Result<void> ExecPool::start(int lane, std::string input, Offset first, Offset next) {
+Result<void> ExecPool::start(int lane, std::string_view input) {
   int output = -1;
   if (keep_in_) {
     TRY_ASSIGN(output, open_nameless(*keep_in_));
@@ -46,7 +44,7 @@ Result<void> ExecPool::start(int lane, std::string input, Offset first, Offset n
   if (::pipe2(ends.data(), O_CLOEXEC) != 0)
     return fail(system_error(errno, "cannot create a pipe"));
   ::fcntl(ends[1], F_SETFL, O_NONBLOCK);  // of our end alone: the command's stays as usual
-  const auto pid = spawn({"sh", "-c", command_}, ends[0], output);
+  const auto pid = spawn({"sh", "-c", command_}, ends[0], output, timeout_ms_.has_value());
   ::close(ends[0]);
   if (!pid) {
     ::close(ends[1]);
@@ -55,29 +53,27 @@ Result<void> ExecPool::start(int lane, std::string input, Offset first, Offset n
   }
   Running r;
   r.lane = lane;
-  r.first = first;
-  r.next = next;
+  r.started_ms = steady_ms();
   r.pid = *pid;
   r.pid_fd = static_cast<int>(::syscall(SYS_pidfd_open, *pid, 0));
   r.input_fd = ends[1];
   r.output_fd = output;
-  r.input = std::move(input);
+  r.input = input;
   feed(r);
-  running_.push_back(std::move(r));
+  running_.push_back(r);
   return {};
 }
 
 /// As much as the pipe takes. A command need not read all of its input: its status decides.
 void ExecPool::feed(Running& r) {
-  while (r.input_fd >= 0 && r.written < r.input.size()) {
-    const ssize_t n = ::write(r.input_fd, r.input.data() + r.written, r.input.size() - r.written);
+  while (r.input_fd >= 0 && !r.input.empty()) {
+    const ssize_t n = ::write(r.input_fd, r.input.data(), r.input.size());
     if (n < 0 && errno == EINTR) continue;
     if (n < 0 && errno == EAGAIN) return;
     if (n < 0) break;
-    r.written += static_cast<std::size_t>(n);
+    r.input.remove_prefix(static_cast<std::size_t>(n));
   }
   close_fd(r.input_fd);
-  std::string().swap(r.input);
 }
 
 void ExecPool::add_fds(std::vector<pollfd>& fds) const {
@@ -87,19 +83,38 @@ void ExecPool::add_fds(std::vector<pollfd>& fds) const {
   }
 }
 
+/// Also sends the signals that are due.
+bool ExecPool::has_ended(Running& r) const {
+  if (!r.status) r.status = end_status(r.pid);
+  if (r.status) close_fd(r.pid_fd);
+  const std::int64_t now = steady_ms();
+  if (r.timed_out_ms) {
+    // The shell's children may outlive it, and must not overlap with the next attempt.
+    const bool overdue = now - *r.timed_out_ms >= kExecKillAfterMs;
+    const bool group_empty = ::kill(-r.pid, overdue ? SIGKILL : 0) != 0;
+    return r.status && (overdue || group_empty);
+  }
+  if (r.status) return true;
+  if (timeout_ms_ && now - r.started_ms >= *timeout_ms_) r.timed_out_ms = now;
+  if ((r.timed_out_ms || signal_overdue()) && !std::exchange(r.stopped, true)) {
+    ::kill(timeout_ms_ ? -r.pid : r.pid, SIGTERM);
+    if (timeout_ms_) ::kill(-r.pid, SIGCONT);  // reading the terminal stops a background group
+  }
+  return false;
+}
+
 std::vector<ExecEnd> ExecPool::step() {
   std::vector<ExecEnd> out;
   for (auto r = running_.begin(); r != running_.end();) {
     feed(*r);
-    if (signal_overdue() && !std::exchange(r->stopped, true)) ::kill(r->pid, SIGTERM);
-    const auto status = end_status(r->pid);
-    if (!status) {
+    if (!has_ended(*r)) {
       ++r;
       continue;
     }
     close_fd(r->input_fd);
-    close_fd(r->pid_fd);
-    out.push_back({r->lane, r->first, r->next, *status, std::exchange(r->output_fd, -1)});
+    const bool timed_out = r->timed_out_ms.has_value();
+    out.push_back({r->lane, timed_out, timed_out ? status::kTimeout : *r->status,
+                   std::exchange(r->output_fd, -1)});
     r = running_.erase(r);
   }
   return out;

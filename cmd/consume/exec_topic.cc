@@ -1,7 +1,12 @@
 #include "consume/exec_topic.h"
 
+#include <array>
 #include <cerrno>
 #include <unistd.h>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
 
 #include "base/clock.h"
 #include "cli/context.h"
@@ -30,6 +35,24 @@ FramingOptions framing_of_outputs(const ConsumeOptions& options, std::size_t rec
   return out;
 }
 
+/// Creates a missing topic whose records do not expire.
+Result<void> create_dead_letter_topic(Backend& backend, const std::string& name) {
+  ProducerOptions options;
+  options.transactional = options.commits_offsets = true;  // opens no partition
+  TRY(options.new_config.set("retention.ms", "-1"));
+  TRY_ASSIGN(const auto producer, backend.producer(options));
+  TRY(producer->open_topic(name));
+  return {};
+}
+
+/// Retention counts from the timestamp, so an old one could expire the dead letter on arrival.
+TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& config) {
+  const TimestampMs now = SystemClock().now();
+  const bool expires_soon = config.deletes() && config.retention_ms() >= 0 &&
+                            original.value() < now.value() - config.retention_ms() / 2;
+  return expires_soon || original == kNoTimestamp ? now : original;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<ExecTopic>> ExecTopic::open(Backend& backend,
@@ -38,6 +61,12 @@ Result<std::unique_ptr<ExecTopic>> ExecTopic::open(Backend& backend,
   producing.transactional = producing.commits_offsets = true;
   auto out = std::make_unique<ExecTopic>();
   TRY_ASSIGN(out->producer_, backend.producer(producing));
+  out->group_ = options.group;
+  if (options.group.dead_letter) {
+    TRY(create_dead_letter_topic(backend, *options.group.dead_letter));
+    TRY_ASSIGN(out->dead_letters_, out->producer_->open_topic(*options.group.dead_letter));
+  }
+  if (!options.group.to) return out;
   TRY_ASSIGN(out->topic_, out->producer_->open_topic(*options.group.to));
   out->framing_ = framing_of_outputs(options, out->topic_->record_bytes_max());
   TRY(Framer::make(out->framing_));
@@ -52,6 +81,36 @@ Result<void> ExecTopic::send(const ParsedRecord& parsed, TimestampMs now, Framer
   if (const auto* json = framer.json(); json != nullptr && !json->warning().empty())
     say("warning: " + framer.place() + ": " + json->warning());
   if (topic_->send(*partition, record)) return {};
+  TRY(producer_->finish());
+  return fail(Errc::kCancelled, "cancelled");
+}
+
+Result<void> ExecTopic::hold_dead_letter(const ExecJob& job, int exit_status) {
+  const std::array<std::pair<std::string_view, std::string>, 7> failure{{
+      {"spool.dlq.topic", job.at.topic},
+      {"spool.dlq.partition", std::to_string(job.at.partition.value())},
+      {"spool.dlq.offset", std::to_string(job.first().value())},
+      {"spool.dlq.timestamp", std::to_string(job.original().timestamp.value())},
+      {"spool.dlq.group", *group_.name},
+      {"spool.dlq.exit-status", std::to_string(exit_status)},
+      {"spool.dlq.attempts", std::to_string(job.failures())},
+  }};
+  const OriginalRecord& original = job.original();
+  std::vector<HeaderView> headers;
+  for (const auto& [name, value] : original.headers)
+    if (!name.starts_with("spool.dlq.")) headers.push_back({name, value});
+  for (const auto& [name, value] : failure)
+    headers.push_back({name, value});
+  const ProducerRecord record{dead_letter_timestamp(original.timestamp, dead_letters_->config()),
+                              original.key, original.value, headers};
+  const auto partition = dead_letters_->assign(record, std::nullopt, {});
+  if (!partition)
+    return fail(
+        partition.error().code,
+        fmt::format("--dead-letter: cannot write to '{}': {}; {} is not committed from offset {}",
+                    *group_.dead_letter, partition.error().context, job.name(),
+                    job.first().value()));
+  if (dead_letters_->send(*partition, record)) return {};
   TRY(producer_->finish());
   return fail(Errc::kCancelled, "cancelled");
 }

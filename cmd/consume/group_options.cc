@@ -1,9 +1,11 @@
 #include "consume/group_options.h"
 
+#include <algorithm>
 #include <fcntl.h>
 
 #include <fmt/format.h>
 
+#include "cli/values.h"
 #include "group/offset_records.h"
 #include "produce/produce_options.h"
 
@@ -13,6 +15,43 @@ namespace {
 
 constexpr std::int64_t kBatchMax = 1'000'000;
 constexpr std::int64_t kFdMax = 1 << 20;
+constexpr std::int64_t kExecRetriesMax = INT32_MAX;
+constexpr std::int64_t kExecDurationMaxMs = std::int64_t{365} * 24 * 3600 * 1000;
+
+Result<std::int64_t> read_exec_duration(std::string_view name, const std::string& text,
+                                        std::int64_t min_ms) {
+  auto ms = parse_duration_ms(text);
+  if (!ms) return fail(Errc::kUsage, fmt::format("--{}: {}", name, ms.error().context));
+  if (*ms < min_ms || *ms > kExecDurationMaxMs)
+    return fail(Errc::kUsage, fmt::format("--{} takes a duration from {}ms to 365d, not '{}'", name,
+                                          min_ms, text));
+  return ms;
+}
+
+Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
+  if (const auto n = args.value("retries")) {
+    TRY_ASSIGN(out.retries, read_number("retries", *n, 0, kExecRetriesMax));
+  }
+  if (const auto delay = args.value("retry-delay")) {
+    if (!args.has("retries")) return fail(Errc::kUsage, "--retry-delay requires --retries");
+    TRY_ASSIGN(out.retry_delay_ms, read_exec_duration("retry-delay", *delay, 0));
+  }
+  if (const auto limit = args.value("exec-timeout")) {
+    TRY_ASSIGN(out.exec_timeout_ms, read_exec_duration("exec-timeout", *limit, 1));
+  }
+  out.dead_letter = args.value("dead-letter");
+  if (!out.dead_letter) return {};
+  const std::string& topic = *out.dead_letter;
+  if (!out.exec || !out.name) return fail(Errc::kUsage, "--dead-letter requires -g and --exec");
+  TRY(exclusive(args, {"dead-letter", "offsets-file"}));
+  TRY(check_topic_name(topic));
+  if (topic == out.to) return fail(Errc::kUsage, "--dead-letter and --to need different topics");
+  if (std::ranges::count(args.words(), topic) + std::ranges::count(args.list("topic"), topic) > 0)
+    return fail(Errc::kUsage, fmt::format("--dead-letter: topic '{}' is also being consumed, so "
+                                          "failed records would loop; use another topic",
+                                          topic));
+  return {};
+}
 
 }  // namespace
 
@@ -43,7 +82,9 @@ Result<void> read_group_options(const Args& args, GroupOptions& out) {
                : commit == "never" ? CommitRule::kNever
                                    : CommitRule::kWritten;
   out.exec = args.value("exec");
-  if (args.has("batch") && !out.exec) return fail(Errc::kUsage, "--batch requires --exec");
+  for (const std::string_view name : {"batch", "retries", "retry-delay", "exec-timeout"})
+    if (args.has(name) && !out.exec)
+      return fail(Errc::kUsage, fmt::format("--{} requires --exec", name));
   if (const auto n = args.value("batch")) {
     TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
   }
@@ -53,6 +94,7 @@ Result<void> read_group_options(const Args& args, GroupOptions& out) {
     TRY(exclusive(args, {"to", "offsets-file"}));
     TRY(check_topic_name(*out.to));
   }
+  TRY(read_exec_failure_options(args, out));
   if (const auto fd = args.value("ack-fd")) {
     TRY_ASSIGN(const std::int64_t n, read_number("ack-fd", *fd, 0, kFdMax));
     out.ack_fd = static_cast<int>(n);

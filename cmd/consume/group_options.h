@@ -22,6 +22,10 @@ struct GroupOptions {
   std::int64_t batch = 1;
   std::optional<int> ack_fd;
   std::optional<std::string> to;  ///< the topic that gets what the commands print
+  std::int64_t retries = 0;       ///< attempts after the first
+  std::int64_t retry_delay_ms = 1000;
+  std::optional<std::int64_t> exec_timeout_ms;
+  std::optional<std::string> dead_letter;
 
   /// Whether offsets are kept anywhere.
   [[nodiscard]] bool commits() const { return name || offsets_file; }

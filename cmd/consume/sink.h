@@ -39,6 +39,8 @@ class Sink {
   [[nodiscard]] virtual bool busy(int /*id*/) const { return false; }
   /// Whether the loop may end.
   [[nodiscard]] virtual bool idle() const { return true; }
+  /// Whether a command is running or about to be retried, which is not idle time for --timeout.
+  [[nodiscard]] virtual bool working() const { return false; }
   /// Resolves a commit whose outcome is unknown, before committed offsets are read.
   [[nodiscard]] virtual Result<void> settle() { return {}; }
 

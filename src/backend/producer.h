@@ -114,6 +114,7 @@ class TopicProducer {
   TopicProducer(TopicInfo info, const ProducerOptions& options);
   virtual ~TopicProducer() = default;
 
+  [[nodiscard]] const TopicConfig& config() const { return info_.config; }
   [[nodiscard]] bool needs_key() const { return needs_key_; }
   /// The limit on ProducerRecord::bytes() that follows from max.message.bytes, or SIZE_MAX.
   [[nodiscard]] std::size_t record_bytes_max() const { return record_bytes_max_; }

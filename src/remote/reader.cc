@@ -23,7 +23,7 @@ void configure_consumer(Client::Options& client, bool read_committed, std::size_
   const std::size_t n = std::max<std::size_t>(partitions, 1);
   constexpr std::string_view kCommits =
       "offsets are committed only for delivered records (see --commit)";
-  client.overrides = {
+  const std::vector<Override> required = {
       isolation_level(read_committed),
       {"enable.partition.eof", "true", "spool must detect the end of a partition"},
       {"enable.auto.commit", "false", kCommits},
@@ -31,6 +31,7 @@ void configure_consumer(Client::Options& client, bool read_committed, std::size_
       {"auto.offset.reset", "error"},  // the command applies the user's policy
       {"check.crcs", "true", "corrupt records are never delivered"},
   };
+  client.overrides.insert(client.overrides.end(), required.begin(), required.end());
   client.presets = {
       // Also how long librdkafka pauses when enough is read ahead, so that this must be seldom: a
       // message takes about 400 bytes beside its own, and 40 MB are the most.
