@@ -55,7 +55,7 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"produce", "output options", "tee report"},
     {"consume replay", "source options",
      "topic partition offset from until from-beginning tail count isolation-level skip-damaged "
-     "fail-empty"},
+     "include fail-empty"},
     {"consume", "follow options", "follow retry pid exit"},
     {"consume", "consumer group options", "group reset commit offsets-file"},
     {"consume", "processing options", "exec batch to ack-fd"},
@@ -70,6 +70,7 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"topics", "topic options", "partitions replication-factor config delete-config"},
     {"topics", "selection options",
      "regex internal cluster offset start-offset at if-exists if-not-exists if-due"},
+    {"topics", "histogram options", "histogram from until"},
     {"groups reset-offsets", "selection options", "group topic all-groups all-topics regex"},
     {"groups", "monitoring options", "watch max-lag until-caught-up"},
     {"reset-offsets", "new offset options",

@@ -75,6 +75,7 @@ constexpr auto kProduce = std::to_array<OptionDef>({
 
 constexpr auto kConsume = std::to_array<OptionDef>({
     {"topic", 't', kList, "T", "topic to read, in addition to the arguments; repeatable"},
+    {"include", '\0', kValue, "REGEX", "also read all topics whose whole name matches"},
     {"follow", 'f', kFlag, "", "keep waiting for new records, like tail -f"},
     {"retry", '\0', kFlag, "", "with -f: wait for the topic to be created or recreated"},
     {"pid", '\0', kValue, "P", "with -f: exit when process P exits"},
@@ -137,6 +138,11 @@ constexpr auto kTopics = std::to_array<OptionDef>({
      "offsets"},
     {"cluster", '\0', kFlag, "", "describe the cluster or directory instead of topics", "", "",
      "describe"},
+    {"histogram", '\0', kFlag, "", "draw the number of records over time", "", "", "describe"},
+    {"from", '\0', kValue, "TIME", "with --histogram: start at TIME; 1h means an hour ago", "", "",
+     "describe", "now,today,yesterday"},
+    {"until", '\0', kValue, "TIME", "with --histogram: stop before TIME", "", "", "describe",
+     "now,today,yesterday"},
     {"if-not-exists", '\0', kFlag, "", "succeed if the topic already exists", "", "", "create"},
     {"if-exists", '\0', kFlag, "", "succeed if the topic does not exist", "", "",
      "alter delete trim offsets compact"},

@@ -263,7 +263,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   }
   TRY(subscription_.discover());
   if (options_.tail || options_.from_nth)
-    for (const std::string& topic : options_.topics)
+    for (const std::string& topic : subscription_.topic_names())
       if (!stopping()) TRY(apply_tail(topic));
   // Even with -c 0, so that an offsets file records the start.
   if (!group_.name && (group_.commits() || !stopping())) TRY(subscription_.start_assigned());
@@ -347,8 +347,9 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   const Result<void> committed = commit_final(extent);
   committer_.stop();
   // The last records may have come from a new topic of the same name.
-  if (done && committed && !options_.retry)
+  if (done && committed)
     for (const std::string& topic : consumer_.deleted_topics(!interrupted && !timed_out_)) {
+      if (subscription_.survives_deletion(topic)) continue;
       Error error = topic_deleted(topic);
       if (group_.commits()) error.context += ": its final offsets are not committed";
       done = fail(error);

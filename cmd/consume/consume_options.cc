@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "cli/values.h"
+#include "format/pattern.h"
 #include "produce/produce_options.h"
 #include "store/store.h"
 
@@ -124,7 +125,9 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   ConsumeOptions out;
   out.topics = args.list("topic");
   out.topics.insert(out.topics.end(), args.words().begin(), args.words().end());
-  if (out.topics.empty()) return fail(Errc::kUsage, "no topic");
+  out.include = args.value("include");
+  if (out.include) TRY(Regex::compile_whole(*out.include, "--include"));
+  if (out.topics.empty() && !out.include) return fail(Errc::kUsage, "no topic");
   std::set<std::string> seen;  // each is read once, as by the members of a group
   std::erase_if(out.topics, [&](const std::string& topic) { return !seen.insert(topic).second; });
   for (const std::string& topic : out.topics) {
@@ -132,6 +135,11 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
     if (!legal && topic.find('%') != std::string::npos)
       return fail(Errc::kUsage,
                   fmt::format("'{}' is not a topic name (for a format, use -F FMT)", topic));
+    if (!legal && topic.starts_with('^'))
+      return fail(
+          Errc::kUsage,
+          fmt::format("'{}' is not a topic name (for a pattern, use consume --include REGEX)",
+                      topic));
     TRY(legal);
   }
   TRY(exclusive(args, {"follow", "exit"}));

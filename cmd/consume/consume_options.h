@@ -20,6 +20,7 @@ struct HeaderFilter {
 
 struct ConsumeOptions {
   std::vector<std::string> topics;
+  std::optional<std::string> include;  ///< a valid pattern for further topics
   bool follow = false;
   bool retry = false;
   std::optional<std::int32_t> pid;

@@ -86,6 +86,13 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& co
 
 Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
                                                    const ConsumeOptions& options) {
+  if (std::ranges::count(options.topics, topic.name) == 0 && options.include) {
+    std::vector<PartitionId> out = topic.partitions;
+    std::erase_if(out, [&](PartitionId p) {
+      return options.partitions && !std::ranges::binary_search(*options.partitions, p);
+    });
+    return out;
+  }
   const auto check = [&](PartitionId p, std::string_view where) -> Result<void> {
     if (std::binary_search(topic.partitions.begin(), topic.partitions.end(), p)) return {};
     return fail(Errc::kNotFound, fmt::format("{}topic '{}' has no partition {}; it has {}", where,

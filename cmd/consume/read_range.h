@@ -16,7 +16,8 @@ namespace spool {
 [[nodiscard]] ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& common,
                                                const Printer& printer, std::int64_t& damages);
 
-/// The partitions of a topic that the options select. Errc::kNotFound for one that it lacks.
+/// The partitions of a topic that the options select. Errc::kNotFound for one that it lacks,
+/// unless only --include selects the topic.
 [[nodiscard]] Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
                                                                  const ConsumeOptions& options);
 

@@ -7,13 +7,15 @@
 #include <fmt/ranges.h>
 
 #include "consume/read_range.h"
+#include "format/pattern.h"
 #include "io/posix_fs.h"
 
 namespace spool {
 namespace {
 
 constexpr int kMissingRetryMs = 250;  ///< for a missing topic, or a partition without a leader
-constexpr int kOthersPollMs = 100;    ///< between checks of what other members have committed
+constexpr int kListTopicsMs = 1000;
+constexpr int kOthersPollMs = 100;  ///< between checks of what other members have committed
 /// In an urgent rebalance, a downstream process that stalls this long is not waited for.
 constexpr int kRevokeStallMs = 5000;
 
@@ -50,35 +52,84 @@ ConsumedPartition* Subscription::find(int id) {
   return p != nullptr && p->id == id ? p : nullptr;
 }
 
+std::vector<std::string> Subscription::topic_names() const {
+  std::vector<std::string> out;
+  for (const ConsumedPartition& p : partitions_)
+    if (std::ranges::count(out, p.at().topic) == 0) out.push_back(p.at().topic);
+  return out;
+}
+
+bool Subscription::survives_deletion(const std::string& topic) const {
+  return options_.retry || (options_.follow && std::ranges::count(options_.topics, topic) == 0);
+}
+
+bool Subscription::named_topic_missing() const {
+  return !std::ranges::all_of(options_.topics, [&](const auto& t) { return topics_.contains(t); });
+}
+
+bool Subscription::awaits_topics() const {
+  return named_topic_missing() || (options_.include && options_.follow);
+}
+
 Result<void> Subscription::discover() {
   next_discovery_ms_ = steady_ms() + kMissingRetryMs;
-  for (const std::string& name : options_.topics) {
-    const auto known = topics_.find(name);
-    if (known != topics_.end() && options_.partitions) continue;
-    const auto topic = consumer_.find_topic(name);
-    if (known != topics_.end()) {
-      // Reading reports a topic that was deleted or cannot be reached.
-      if (!topic || (topic->id && known->second.id && topic->id != known->second.id) ||
-          topic->partitions.size() <= known->second.partitions.size())
-        continue;
-    } else if (!topic) {
-      if (topic.error().code == Errc::kNotFound && options_.retry) continue;
-      return fail(topic.error());
-    }
-    TRY(add_partitions(*topic));
-  }
+  for (const std::string& name : options_.topics)
+    TRY(discover_topic(name, options_.retry));
+  if (options_.include) TRY(discover_matching());
   discovered_ = true;
+  return {};
+}
+
+Result<void> Subscription::discover_topic(const std::string& name, bool may_be_missing) {
+  const auto known = topics_.find(name);
+  if (known != topics_.end() && options_.partitions) return {};
+  const auto topic = consumer_.find_topic(name);
+  if (known != topics_.end()) {
+    // Reading reports a topic that was deleted or cannot be reached.
+    if (!topic || (topic->id && known->second.id && topic->id != known->second.id) ||
+        topic->partitions.size() <= known->second.partitions.size())
+      return {};
+  } else if (!topic) {
+    if (topic.error().code == Errc::kNotFound && may_be_missing) return {};
+    return fail(topic.error());
+  }
+  return add_partitions(*topic);
+}
+
+Result<void> Subscription::discover_matching() {
+  TRY_ASSIGN(const Regex pattern, Regex::compile_whole(*options_.include, "--include"));
+  const auto all = consumer_.list_topics();
+  // Listing is costly on a large cluster: a millisecond more for each topic.
+  next_discovery_ms_ = steady_ms() + kListTopicsMs + (all ? std::ssize(*all) : 0);
+  if (!all && discovered_ && !draining_ && all.error().code == Errc::kUnreachable) return {};
+  TRY(all);
+  for (const TopicInfo& topic : *all) {
+    // The command would read its own output for ever.
+    const bool written = topic.name == group_.to;
+    if (written || is_internal_topic(topic.name) || !pattern.matches(topic.name)) continue;
+    const auto known = topics_.find(topic.name);
+    if (known == topics_.end() || topic.partitions.size() > known->second.partitions.size())
+      TRY(discover_topic(topic.name, true));
+  }
+  if (discovered_ || !topics_.empty()) return {};
+  const std::string none = fmt::format(
+      "no topic matches '{}'{}", *options_.include,
+      options_.partitions ? " and has a partition that -p names" : " (the whole name must match)");
+  if (!options_.follow) return fail(Errc::kNotFound, none);
+  consumer_.options.notice(none + "; waiting for one");
   return {};
 }
 
 Result<void> Subscription::add_partitions(const TopicInfo& topic) {
   TRY_ASSIGN(const auto chosen, choose_partitions(topic, options_));
+  if (chosen.empty() && options_.include) return {};
   topics_[topic.name] = topic;
   std::vector<ConsumedPartition*> added;
   for (const PartitionId partition : chosen) {
     ConsumedPartition*& p = index_[{topic.name, partition}];
     if (p != nullptr) continue;
     added.push_back(p = &partitions_.emplace_back(consumer_, topic, partition));
+    p->appeared = discovered_ && options_.include;
     p->explicit_start =
         !discovered_ && (start_is_given(options_, partition) || options_.tail || options_.from_nth);
     if (!group_.name) p->state = State::kAssigned;
@@ -131,7 +182,7 @@ Result<void> Subscription::check_deleted() {
 }
 
 Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
-  if (!options_.retry) return fail(error);
+  if (!survives_deletion(topic)) return fail(error);
   consumer_.options.notice(error.message());
   partitions_.remove_if([&](ConsumedPartition& p) {
     if (p.at().topic != topic) return false;
@@ -149,8 +200,8 @@ Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
 
 Result<void> Subscription::poll() {
   TRY_ASSIGN(const bool changed, consumer_.poll());
-  const bool missing = topics_.size() < options_.topics.size();
-  if (!draining_ && (changed || (missing && steady_ms() >= next_discovery_ms_))) TRY(discover());
+  if (!draining_ && (changed || (steady_ms() >= next_discovery_ms_ && awaits_topics())))
+    TRY(discover());
   TRY(poll_group());
   return check_deleted();
 }
@@ -253,6 +304,10 @@ Result<bool> Subscription::choose_start(ConsumedPartition& p, std::optional<Offs
     start_at(consumer_, p, *committed);
     return false;
   }
+  if (p.appeared && !committed) {
+    p.start = log.log_start;
+    return true;  // the next owner of the partition must not apply --reset either
+  }
   const std::string why =
       committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
                               committed->value(), log.high_watermark.value())
@@ -335,7 +390,7 @@ Result<void> Subscription::stop_following() {
 Result<bool> Subscription::exhausted() {
   for (const ConsumedPartition& p : partitions_)
     if (p.state != State::kUnassigned && (p.state != State::kReading || !p.finished)) return false;
-  if (topics_.size() < options_.topics.size() && !draining_) return false;
+  if ((named_topic_missing() || topics_.empty()) && !draining_) return false;
   const auto others = in_state(State::kUnassigned);
   if (others.empty()) return true;
   if (draining_) return consumer_.fully_assigned();
@@ -373,7 +428,7 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
 
 void Subscription::prepare_wait(WaitSet& wait) {
   consumer_.prepare_wait(wait);
-  if (topics_.size() < options_.topics.size() || has_assigned()) wait.at_most(kMissingRetryMs);
+  if (awaits_topics() || has_assigned()) wait.at_most(kMissingRetryMs);
   if (!group_.name) return;
   if (!options_.follow || next_others_ms_ > steady_ms()) wait.at_most(kOthersPollMs);
   if (!in_state(State::kRevoking).empty()) wait.at_most(Committer::kPipeTickMs);

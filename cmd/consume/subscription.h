@@ -37,6 +37,7 @@ struct ConsumedPartition : PartitionReader {
 
   bool resolved = false;        ///< its range is known
   bool deferred = false;        ///< it had no leader when the command began
+  bool appeared = false;        ///< --include found it after the command began
   bool explicit_start = false;  ///< the options give its start, and that has not been used yet
   Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time
   std::optional<Offset> uncommitted;     ///< where it was released under --commit never
@@ -50,6 +51,10 @@ class Subscription {
 
   [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
   [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);
+  /// The topics that exist, in the order of reading.
+  [[nodiscard]] std::vector<std::string> topic_names() const;
+  /// Whether the command continues if the topic is deleted.
+  [[nodiscard]] bool survives_deletion(const std::string& topic) const;
   /// Null unless the partition is owned.
   [[nodiscard]] ConsumedPartition* find(const TopicPartition& at);
   [[nodiscard]] ConsumedPartition* find(int id);
@@ -67,7 +72,7 @@ class Subscription {
   [[nodiscard]] Result<void> start_assigned();
   /// Releases revoked partitions that are committed and not `busy`.
   [[nodiscard]] Result<void> release_revoked(const std::function<bool(int id)>& busy);
-  /// Returns the error, or with --retry waits for a new topic of that name.
+  /// Returns the error, unless the command survives_deletion().
   [[nodiscard]] Result<void> on_deleted(std::string topic, const Error& error);
   /// Ends each partition where its log ends now.
   [[nodiscard]] Result<void> stop_following();
@@ -84,6 +89,10 @@ class Subscription {
  private:
   using State = ConsumedPartition::State;
 
+  [[nodiscard]] Result<void> discover_topic(const std::string& name, bool may_be_missing);
+  [[nodiscard]] Result<void> discover_matching();
+  [[nodiscard]] bool named_topic_missing() const;
+  [[nodiscard]] bool awaits_topics() const;
   [[nodiscard]] Result<void> add_partitions(const TopicInfo& topic);
   [[nodiscard]] Result<void> resolve(const std::vector<ConsumedPartition*>& partitions);
   [[nodiscard]] Result<void> check_deleted();

@@ -37,6 +37,7 @@ struct TopicsCall {
 [[nodiscard]] Result<int> topics_create(TopicsCall& call);
 [[nodiscard]] Result<int> topics_describe(TopicsCall& call);
 [[nodiscard]] Result<int> topics_describe_cluster(TopicsCall& call);
+[[nodiscard]] Result<int> topics_histogram(TopicsCall& call);
 [[nodiscard]] Result<int> topics_alter(TopicsCall& call);
 [[nodiscard]] Result<int> topics_delete(TopicsCall& call);
 [[nodiscard]] Result<int> topics_trim(TopicsCall& call);

@@ -87,6 +87,9 @@ Result<int> topics_list(TopicsCall& call) {
 }
 
 Result<int> topics_describe(TopicsCall& call) {
+  if (call.args.has("histogram")) return topics_histogram(call);
+  if (call.args.has("from") || call.args.has("until"))
+    return fail(Errc::kUsage, "--from and --until require --histogram");
   if (call.args.has("cluster")) return topics_describe_cluster(call);
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(auto topics, choose_topics(*call.admin, call, call.result));

@@ -146,6 +146,8 @@ class Consumer {
 
   /// Name, id and partitions; the configs may be unknown. Errc::kNotFound.
   [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
+  /// Names and partitions of all topics.
+  [[nodiscard]] virtual Result<std::vector<TopicInfo>> list_topics() = 0;
   /// Adds the configs that are set for the topic, if they may be read.
   [[nodiscard]] virtual Result<void> load_config(TopicInfo& /*topic*/) { return {}; }
   /// Watches the topic for deletion, and joins the group for these partitions. Called again when

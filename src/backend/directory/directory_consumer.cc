@@ -34,6 +34,7 @@ class DirectoryConsumer final : public Consumer {
   Result<void> may_commit() { return offsets_.may_commit(); }
 
   Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }
+  Result<std::vector<TopicInfo>> list_topics() override { return store_.list_topics(); }
 
   Result<std::optional<Uuid>> subscribe(const TopicInfo& topic,
                                         const std::vector<PartitionId>& partitions) override {

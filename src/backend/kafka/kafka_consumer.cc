@@ -33,6 +33,7 @@ class KafkaConsumer final : public Consumer {
         group_(std::move(group)) {}
 
   Result<TopicInfo> find_topic(const std::string& name) override;
+  Result<std::vector<TopicInfo>> list_topics() override { return metadata_of(std::nullopt); }
   Result<void> load_config(TopicInfo& topic) override;
   Result<std::optional<Uuid>> subscribe(const TopicInfo& topic,
                                         const std::vector<PartitionId>& partitions) override;
@@ -101,7 +102,11 @@ class KafkaConsumer final : public Consumer {
       if (f->available) partitions.push_back(f->at);
     return backend_.list_offsets(partitions, when, stable);
   }
-  Result<TopicInfo> metadata(const std::string& name);
+  Result<std::vector<TopicInfo>> metadata_of(const std::optional<std::string>& name);
+  Result<TopicInfo> metadata(const std::string& name) {
+    TRY_ASSIGN(auto topics, metadata_of(name));
+    return std::move(topics.front());
+  }
   Result<void> query_offsets(const std::vector<Fetcher*>& fetchers);
   Result<void> note_commit(Result<void> done);
 
@@ -117,12 +122,15 @@ class KafkaConsumer final : public Consumer {
   std::atomic<bool> fenced_{false};    ///< a commit was rejected since the revocation began
 };
 
-Result<TopicInfo> KafkaConsumer::metadata(const std::string& name) {
+Result<std::vector<TopicInfo>> KafkaConsumer::metadata_of(const std::optional<std::string>& name) {
   TRY_ASSIGN(remote::Reader* const reader, reads_.shared_reader());
   const auto found = reader->client().metadata(name);
   next_metadata_ms_ = steady_ms() + kNewPartitionsMs;
   if (!found) return fail(found.error());
-  return topic_info(found->topics.front());
+  std::vector<TopicInfo> out;
+  for (const remote::TopicMeta& topic : found->topics)
+    out.push_back(topic_info(topic));
+  return out;
 }
 
 Result<TopicInfo> KafkaConsumer::find_topic(const std::string& name) {
