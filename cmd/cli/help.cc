@@ -49,7 +49,8 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"produce", "input options",
      "value delimiter null whole lines key-delimiter format json null-marker on-bad count "
      "max-record-bytes"},
-    {"produce", "record options", "key header tombstone timestamp partition partitioner"},
+    {"produce", "record options",
+     "key key-from header tombstone timestamp timestamp-from partition partitioner"},
     {"produce", "delivery options", "compression acks fsync linger batch-bytes transaction rate"},
     {"produce", "topic options", "topic partitions no-create config-topic"},
     {"produce", "output options", "tee report"},
@@ -62,7 +63,7 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"replay", "target options",
      "to-topic to-dir to-bootstrap-server timestamps partitions origin-headers resume verbatim"},
     {"replay", "pacing options", "speed"},
-    {"consume replay", "filter options", "key header grep"},
+    {"consume replay", "filter options", "key header grep where"},
     {"consume", "output options",
      "format json delimiter null key-delimiter null-marker control unbuffered raw"},
     {"replay", "output options (without a target)",

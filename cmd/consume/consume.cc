@@ -355,6 +355,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
       done = fail(error);
     }
   const Result<void> left_group = consumer_.close();
+  if (!context_.common.quiet) context_.printer.report_failures();
 
   const int signal = pending_signal();
   if (!done || !committed) {

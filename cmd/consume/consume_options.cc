@@ -102,6 +102,7 @@ Result<void> read_filters(const Args& args, ConsumeOptions& out) {
     out.headers.push_back({h.substr(0, equals), h.substr(equals + 1)});
   }
   out.grep = args.value("grep");
+  out.where = args.list("where");
   out.read_committed = args.value("isolation-level") != "read_uncommitted";
   out.control = args.has("control");
   return {};

@@ -39,6 +39,7 @@ struct ConsumeOptions {
   std::optional<std::string> key_glob;
   std::vector<HeaderFilter> headers;
   std::optional<std::string> grep;
+  std::vector<std::string> where;
   bool read_committed = true;
   bool control = false;
   bool unbuffered = false;

@@ -211,6 +211,8 @@ PrintRun::PrintRun(const ConsumeOptions& options, const Printer& printer, Output
       before_write_(std::move(before_write)) {
   // -F can number records, which needs them in order.
   if (options.format || options.unbuffered || options.group.ack_fd) return;
+  // --where counts invalid values, so it must see each record exactly once.
+  if (!options.where.empty()) return;
   if (auto second = Printer::make(options)) second_printer_.emplace(std::move(*second));
   if (options.grep)
     if (const auto regex = Regex::compile(*options.grep, "--grep")) required_ = regex->required();

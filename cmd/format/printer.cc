@@ -1,6 +1,7 @@
 #include "format/printer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -22,7 +23,11 @@ Result<Printer> Printer::make(const ConsumeOptions& options) {
   if (options.grep) {
     TRY_ASSIGN(p.grep_, Regex::compile(*options.grep, "--grep"));
   }
-  p.filters_ = p.key_glob_ || !p.headers_.empty() || p.grep_;
+  for (const std::string& text : options.where) {
+    TRY_ASSIGN(JsonQuery query, JsonQuery::expression(text, "--where"));
+    p.where_.push_back(std::move(query));
+  }
+  p.filters_ = p.key_glob_ || !p.headers_.empty() || p.grep_ || !p.where_.empty();
   return p;
 }
 
@@ -36,7 +41,15 @@ bool Printer::wants(const RecordView& record) const {
     });
     if (!any) return false;
   }
-  return !grep_ || (record.value && grep_->matches(*record.value));
+  if (grep_ && !(record.value && grep_->matches(*record.value))) return false;
+  return std::ranges::all_of(
+      where_, [&](const JsonQuery& query) { return query.matches(record.value.value_or("")); });
+}
+
+void Printer::report_failures() const {
+  for (const JsonQuery& query : where_)
+    query.report_failures("skipped");
+  if (format_) format_->report_failures();
 }
 
 void Printer::print(const RecordContext& context, std::string& out) const {

@@ -4,10 +4,12 @@
 #include <cstring>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/buffer.h"
 #include "consume/consume_options.h"
 #include "format/format_out.h"
+#include "format/json_query.h"
 #include "format/pattern.h"
 #include "format/record_context.h"
 
@@ -16,7 +18,7 @@ namespace spool {
 /// Not thread-safe.
 class Printer {
  public:
-  /// Errc::kUsage for a format string or a regular expression that does not compile.
+  /// Errc::kUsage for a format string or a filter that does not compile.
   [[nodiscard]] static Result<Printer> make(const ConsumeOptions& options);
 
   [[nodiscard]] bool prints_batch_header() const {
@@ -25,6 +27,8 @@ class Printer {
   /// Whether the filters let it through.
   [[nodiscard]] bool wants(const RecordView& record) const;
   void print(const RecordContext& context, std::string& out) const;
+  /// Prints on stderr how many records --where or a JSON field of the format failed on, if any.
+  void report_failures() const;
   /// Whether a record is printed as something, its value as it stands, and something; and these
   /// two.
   [[nodiscard]] bool value_as_it_stands() const { return !json_ && !format_; }
@@ -64,6 +68,7 @@ class Printer {
   std::optional<std::string> key_glob_;
   std::vector<HeaderFilter> headers_;
   std::optional<Regex> grep_;
+  std::vector<JsonQuery> where_;
 };
 
 }  // namespace spool

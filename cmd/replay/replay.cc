@@ -297,6 +297,7 @@ int Replayer::finish(const Result<void>& done) {
     const bool same = !done && !stored && done.error().message() == stored.error().message();
     if (!same) result = std::max(result, report(stored));
   }
+  if (!common_.quiet) printer_.report_failures();
   return result != status::kOk
              ? result
              : read_status(options_.read, common_, ends_.damages, timed_out_, records_);

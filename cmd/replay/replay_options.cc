@@ -49,7 +49,7 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
 
 Result<void> check_verbatim(const Args& args) {
   for (const std::string_view name : {"speed", "timestamps", "partitions", "origin-headers",
-                                      "count", "key", "header", "grep", "isolation-level"})
+                                      "count", "key", "header", "grep", "where", "isolation-level"})
     if (args.has(name) && !(name == "speed" && args.value(name) == "max"))
       return fail(
           Errc::kUsage,

@@ -36,7 +36,8 @@ def main(directory):
     text = "\n".join(records()).encode()
     for codec in ("none", "zstd"):
         spool("produce", codec, "-J", "-z", codec, "-p", "1", "--partitions", "2", stdin=text)
-        for options in (["-J"], ["--grep", "needle"], ["--grep", "^need.e", "-J", "-o", "77"],
+        for options in (["-J"], ["--where", ".absent"],
+                        ["--grep", "needle"], ["--grep", "^need.e", "-J", "-o", "77"],
                         ["--grep", "absent"], ["--key", "k", "-K", ":"], ["--header", "h=n*"]):
             argv = ["consume", codec, "-p", "1", *options]
             got = spool(*argv)

@@ -1,0 +1,105 @@
+#!/usr/bin/env python3
+"""Random --where expressions and %v{.path} formats agree with jq on random values.
+
+$SPOOL names the program; $SPOOL_JSON_SEED selects other input."""
+
+import json
+import os
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+
+NAMES = ("a", "b", "a", "b", "and", "a b", '}"\\', "\u00e9", "")
+STRINGS = (*NAMES, "1", "-0,", "\0\b\f\n\r\t\x1f\x7f/", "\uffff", "\U0001f600")
+NUMBERS = ("0", "1", "-1", "2", "100", "1.5", "-0.25", "9007199254740991")
+
+
+def run(*argv, data=b""):
+    return subprocess.run(argv, input=data, capture_output=True, check=True, timeout=60).stdout
+
+
+class Generator(random.Random):
+    # jq 1.7 keeps the digits of a number, so only 1.6 can check how doubles print.
+    any_number = False
+
+    def string(self, choices):
+        return json.dumps(self.choice(choices), ensure_ascii=self.random() < 0.5)
+
+    def number(self):
+        if not self.any_number or self.random() < 0.6:
+            return self.choice(NUMBERS)
+        double = f"{self.uniform(-9, 9):.{self.randrange(22)}f}e{self.randrange(-9, 36)}"
+        return self.choice((double, double, double, "-0", "1.0", "1E2", "1.50", "1234567890" * 3))
+
+    def value(self, depth):
+        kind = self.randrange(3 + 3 * depth)
+        if kind < 3:
+            return (self.choice(("null", "true", "false")), self.number(),
+                    self.string(STRINGS))[kind]
+        items = [self.value(depth - 1) for _ in range(self.randrange(5))]
+        if kind < 5:
+            return f"[{', '.join(items)}]"
+        return "{" + ",".join(f"{self.string(NAMES)} :{item}" for item in items) + "}"
+
+    def path(self):
+        text = "".join(
+            self.choice((".a", ".b", ".a", ".and", f".{self.string(NAMES)}",
+                         f"[{self.string(NAMES)}]", f"[{self.randrange(-3, 3)}]"))
+            for _ in range(self.choice((0, 1, 1, 1, 1, 2, 2, 3))))
+        return text if text.startswith(".") else "." + text
+
+    def term(self, depth):
+        if depth > 0 and self.random() < 0.2:
+            return f"({self.expression(depth - 1)})"
+        return self.path() if self.random() < 0.75 else self.value(self.randrange(2))
+
+    def expression(self, depth):
+        text = self.term(depth)
+        if self.random() < 0.8:
+            text += f" {self.choice(('==', '!=', '<', '<=', '>', '>='))} {self.term(depth)}"
+        if self.random() < 0.4:
+            text += f" {self.choice(('and', 'or'))} {self.expression(depth)}"
+        return text
+
+
+def compare(rng, root):
+    def spool(command, *argv, data=b""):
+        return run(os.environ["SPOOL"], command, "-d", root, "t", *argv, data=data)
+
+    values = [rng.value(rng.choice((2, 3))) for _ in range(300)]
+    data = "\n".join(values).encode()
+    spool("produce", data=data)
+    matches = 0
+    expressions = [rng.expression(2) for _ in range(80)]
+    program = ",".join(f"map(try (({text}) and true) catch false)" for text in expressions)
+    lines = run("jq", "-sc", program, data=data).splitlines()
+    for text, results in zip(expressions, map(json.loads, lines), strict=True):
+        wanted = {i for i, result in enumerate(results) if result}
+        got = set(map(int, spool("consume", f"--where={text}", "-F", "%o ").split()))
+        assert got == wanted, (text, values[min(got ^ wanted)])
+        matches += len(got)
+    assert 0.1 < matches / len(values) / len(expressions) < 0.9, matches
+
+    paths = [".", *(rng.path() for _ in range(40))]
+    program = ",".join(f'(try {path} catch ""), "|"' for path in paths)
+    wanted = run("jq", "-jc", program, data=data).split(b"|")
+    got = spool("consume", "-F", "".join(f"%v{{{path}}}|" for path in paths)).split(b"|")
+    for i, (a, b) in enumerate(zip(wanted, got, strict=True)):
+        assert a == b, (paths[i % len(paths)], values[i // len(paths)], a, b)
+
+
+def main():
+    if not shutil.which("jq"):
+        print("jq is not installed")
+        return 1 if os.environ.get("CI") else 77
+    rng = Generator(int(os.environ.get("SPOOL_JSON_SEED", "1")))
+    rng.any_number = run("jq", ".", data=b"1.0") == b"1\n"
+    with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
+        compare(rng, root)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
