@@ -167,7 +167,7 @@ endforeach()
 
 # Many members of one group that come, go, stop and die, swap all they have, and are reset; and
 # transactions whose processes are killed, more often with SPOOL_STRESS_KILLS.
-foreach(name members swap force transactions)
+foreach(name members swap force transactions dead_letters)
   add_test(NAME stress.${name}
     COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py)
   set_tests_properties(stress.${name} PROPERTIES

@@ -32,6 +32,8 @@ constexpr std::int64_t kBlockedMs = 1000;
 /// At the end, a pipe's reader that stalls this long is not waited for; less after a signal.
 constexpr std::int64_t kPipeStallMs = 5000;
 constexpr std::int64_t kPipeStallSignalMs = 500;
+/// librdkafka's maximum. If jobs outlasted it, members would evict each other and never commit.
+constexpr std::int32_t kExecRebalanceTimeoutMs = 86'400'000;
 
 class ConsumeLoop {
  public:
@@ -239,7 +241,7 @@ void ConsumeLoop::wait() {
   WaitSet wait;
   wait.fds.push_back({group_.exec ? -1 : STDOUT_FILENO, 0, 0});
   wait.add(signal_fd());
-  if (const auto& timeout = context_.common.timeout_ms) {
+  if (const auto& timeout = context_.common.timeout_ms; timeout && !sink_->working()) {
     const std::int64_t left = context_.activity_ms + *timeout - steady_ms();
     stop_ = timed_out_ = left <= 0;
     if (stop_) return;
@@ -431,6 +433,8 @@ int run_consume(const Args& args) {
   std::int64_t damages = 0;
   ConsumerOptions reading = consumer_options(*options, endpoint->common, *printer, damages);
   reading.record_headers = !printer->value_as_it_stands() || !options->headers.empty();
+  if (options->group.dead_letter) reading.record_headers = true;
+  if (options->group.exec) reading.rebalance_timeout_ms = kExecRebalanceTimeoutMs;
   const auto consumer = (*backend)->consumer(reading);
   if (!consumer) return report_failure("consume", consumer.error());
   ConsumeLoop loop(**consumer, *options, endpoint->common, *printer, args);

@@ -45,6 +45,7 @@ struct ConsumerOptions {
   std::optional<std::string> group = {};
   bool static_assignment = false;  ///< commits to the group without sharing partitions
   bool commits = false;            ///< to the group
+  std::optional<std::int32_t> rebalance_timeout_ms = {};  ///< overrides the configured one
   /// A call that blocks fails with Errc::kTimeout after this long without data.
   std::optional<std::int64_t> timeout_ms = {};
   std::function<void(const std::string&)> notice = {};

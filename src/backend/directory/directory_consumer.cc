@@ -29,7 +29,9 @@ class DirectoryConsumer final : public Consumer {
         reads_(backend, options),
         offsets_(store_),
         sync_(store_.env()) {
-    if (options.group) member_.emplace(store_, offsets_, *options.group, options.static_assignment);
+    if (options.group)
+      member_.emplace(store_, offsets_, *options.group, options.static_assignment,
+                      options.rebalance_timeout_ms);
   }
   Result<void> may_commit() { return offsets_.may_commit(); }
 

@@ -36,11 +36,13 @@ std::set<TopicPartition> flat(const client::Share& share) {
 
 }  // namespace
 
-GroupSeat::GroupSeat(Store& store, OffsetStore& offsets, const std::string& group, bool is_static)
+GroupSeat::GroupSeat(Store& store, OffsetStore& offsets, const std::string& group, bool is_static,
+                     std::optional<std::int32_t> rebalance_timeout_ms)
     : store_(store),
       offsets_(offsets),
       group_(group),
       is_static_(is_static),
+      rebalance_timeout_ms_(rebalance_timeout_ms),
       membership_(store, offsets, {group, "spool", is_static}),
       members_file_(store.env().fs, store.root()) {}
 
@@ -192,6 +194,7 @@ Result<bool> GroupSeat::others_settled() {
 void GroupSeat::start_member() {
   client::GroupMember::Options options;
   options.group = group_;
+  if (rebalance_timeout_ms_) options.rebalance_timeout_ms = *rebalance_timeout_ms_;
   options.client_id = fmt::format("spool-{}", ::getpid());
   options.connect = [this](client::Connection::Options o) {
     return client::connect_local(store_.env().fs, store_.root(), std::move(o));

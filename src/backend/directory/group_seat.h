@@ -36,7 +36,8 @@ namespace spool {
 /// For one thread; where it says so, for another one too.
 class GroupSeat {
  public:
-  GroupSeat(Store& store, OffsetStore& offsets, const std::string& group, bool is_static);
+  GroupSeat(Store& store, OffsetStore& offsets, const std::string& group, bool is_static,
+            std::optional<std::int32_t> rebalance_timeout_ms);
   ~GroupSeat();
   GroupSeat(const GroupSeat&) = delete;
   GroupSeat& operator=(const GroupSeat&) = delete;
@@ -121,6 +122,7 @@ class GroupSeat {
   OffsetStore& offsets_;
   const std::string group_;
   const bool is_static_;
+  const std::optional<std::int32_t> rebalance_timeout_ms_;
   bool settled_ = false;
   Membership membership_;
   MembersFile members_file_;

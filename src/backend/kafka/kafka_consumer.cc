@@ -23,6 +23,16 @@ constexpr std::int64_t kNewPartitionsMs = 5000;
 constexpr std::int64_t kUnknownTopicMs = 10'000;
 constexpr int kUnknownTopicPollMs = 50;
 
+Result<std::unique_ptr<remote::GroupReader>> open_group_reader(KafkaBackend& backend,
+                                                               const ConsumerOptions& options) {
+  auto client = backend.options();
+  if (options.rebalance_timeout_ms)
+    client.overrides.push_back({"max.poll.interval.ms",
+                                std::to_string(*options.rebalance_timeout_ms),
+                                "a rebalance must wait for running commands"});
+  return remote::GroupReader::open({std::move(client), *options.group, options.read_committed});
+}
+
 class KafkaConsumer final : public Consumer {
  public:
   KafkaConsumer(KafkaBackend& backend, ConsumerOptions given,
@@ -240,8 +250,7 @@ Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
   if (!group_) return std::nullopt;
   if (replace_group_ && owned_.empty()) {
     group_.reset();
-    TRY_ASSIGN(group_, remote::GroupReader::open(
-                           {backend_.options(), *options.group, options.read_committed}));
+    TRY_ASSIGN(group_, open_group_reader(backend_, options));
     replace_group_ = false;
   }
   std::set<TopicPartition> chosen;
@@ -321,8 +330,7 @@ Result<std::unique_ptr<Consumer>> KafkaBackend::consumer(const ConsumerOptions& 
     (void)native_or_warn("the format's batch attributes, producer ids and epochs are unknown");
   std::unique_ptr<remote::GroupReader> group;
   if (options.group) {
-    TRY_ASSIGN(group,
-               remote::GroupReader::open({options_, *options.group, options.read_committed}));
+    TRY_ASSIGN(group, open_group_reader(*this, options));
   }
   return std::make_unique<KafkaConsumer>(*this, options, std::move(group));
 }
