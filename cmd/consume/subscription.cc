@@ -105,7 +105,7 @@ Result<void> Subscription::discover_matching() {
   TRY(all);
   for (const TopicInfo& topic : *all) {
     // The command would read its own output for ever.
-    const bool written = topic.name == group_.to;
+    const bool written = topic.name == group_.to || topic.name == group_.dead_letter;
     if (written || is_internal_topic(topic.name) || !pattern.matches(topic.name)) continue;
     const auto known = topics_.find(topic.name);
     if (known == topics_.end() || topic.partitions.size() > known->second.partitions.size())

@@ -37,11 +37,11 @@ TEST(FastPaths, FindLiteralAgreesWithFind) {
 
 TEST(FastPaths, LiteralSearchAgreesWithTheRegexLibrary) {
   std::mt19937 rng(2);
-  const std::vector<std::string> syntax{"a",    "b",   "ab",  "é",    ".",    ".*", "\\.",
-                                        "\\\\", "^",   "$",   "*",    "?",    "|",  "}",
-                                        "\\{",  "{0}", "\\<", "\x01", "\x7f", "\n"};
-  const std::vector<std::string> parts{"a", "b",  "é",    ".",    "\\",  "{",
-                                       "}", "\n", "\x01", "\xff", {'\0'}};
+  const std::vector<std::string> syntax{"a",    "b",   "ab",  "\xc3\xa9", ".",    ".*", "\\.",
+                                        "\\\\", "^",   "$",   "*",        "?",    "|",  "}",
+                                        "\\{",  "{0}", "\\<", "\x01",     "\x7f", "\n"};
+  const std::vector<std::string> parts{"a", "b",  "\xc3\xa9", ".",    "\\",  "{",
+                                       "}", "\n", "\x01",     "\xff", {'\0'}};
   for (int i = 0; i < 2000; ++i) {
     const std::string pattern = join_random(rng, syntax, 4);
     const auto fast = Regex::compile(pattern, "--grep");
@@ -57,10 +57,10 @@ TEST(FastPaths, LiteralSearchAgreesWithTheRegexLibrary) {
 
 TEST(FastPaths, EscapingAgreesWithOneCharacterAtATime) {
   std::mt19937 rng(3);
-  const std::vector<std::string> raw{"\x1f", "\n",   {'\0'}, "\"",        "\\",
-                                     "é",    "\x7f", " ",    "plain/text"};
-  const std::vector<std::string> escaped{"\\u001f", "\\n",  "\\u0000", "\\\"",      "\\\\",
-                                         "é",       "\x7f", " ",       "plain/text"};
+  const std::vector<std::string> raw{"\x1f",     "\n",   {'\0'}, "\"",        "\\",
+                                     "\xc3\xa9", "\x7f", " ",    "plain/text"};
+  const std::vector<std::string> escaped{"\\u001f",  "\\n",  "\\u0000", "\\\"",      "\\\\",
+                                         "\xc3\xa9", "\x7f", " ",       "plain/text"};
   for (std::size_t i = 0; i < 3000; ++i) {
     std::string text;
     std::string expected = "\"";
@@ -103,8 +103,8 @@ std::string describe_parsed(const ParsedRecord& r) {
 
 TEST(FastPaths, SimpleRecordsParseAsInTheGeneralParser) {
   std::mt19937 rng(4);
-  const std::vector<std::string> text{"a",    "some text", "é",   "}",    "\\\"",
-                                      "\\\\", "\\n",       "\\/", "ufffd"};
+  const std::vector<std::string> text{"a",    "some text", "\xc3\xa9", "}",    "\\\"",
+                                      "\\\\", "\\n",       "\\/",      "ufffd"};
   const std::vector<std::string> noise{"\"", "\\", ",", "}",  "]",    " ",
                                        "0",  "-",  ".", "\t", "\xff", "\\u00e9"};
   const std::vector<std::string> members{R"("key":null,)",
