@@ -25,6 +25,8 @@ constexpr std::int64_t kSeatLooksMs = 3000;
 constexpr std::int64_t kHasteMs = 1000;
 constexpr int kHastyLookMs = 5;
 constexpr int kPatientLookMs = 100;
+/// A broker serves a new partition only once it is synced, but its files are visible earlier.
+constexpr std::int64_t kNewPartitionServedMs = 60'000;
 
 std::set<TopicPartition> flat(const client::Share& share) {
   std::set<TopicPartition> out;
@@ -92,6 +94,7 @@ Result<void> GroupSeat::join(const TopicInfo& topic, const std::vector<Partition
     joined = membership_.join(topic.name, partitions);
   }
   TRY(joined);
+  subscribed_ms_ = steady_ms();
   {
     const std::lock_guard guard(mutex_);
     topics_[topic.name] = topic.id;
@@ -105,6 +108,7 @@ Result<void> GroupSeat::join(const TopicInfo& topic, const std::vector<Partition
 void GroupSeat::set_partitions(const std::string& topic,
                                const std::vector<PartitionId>& partitions) {
   membership_.set_partitions(topic, partitions);
+  subscribed_ms_ = steady_ms();
 }
 
 void GroupSeat::leave(const std::string& topic) {
@@ -426,6 +430,7 @@ Result<void> GroupSeat::refused(const Names& names, ErrorCode error, const Topic
     case ErrorCode::kUnknownTopicOrPartition:
     case ErrorCode::kUnknownTopicId:
       TRY(still());
+      if (steady_ms() - subscribed_ms_ < kNewPartitionServedMs) return not_now();
       break;
     case ErrorCode::kUnknownMemberId:
     case ErrorCode::kIllegalGeneration:

@@ -128,6 +128,7 @@ class GroupSeat {
   MembersFile members_file_;
   std::int64_t between_since_ms_ = 0;
   std::atomic<std::int64_t> servers_begun_{0};  ///< when we last were alone
+  std::atomic<std::int64_t> subscribed_ms_{0};  ///< when partitions were last added
   std::atomic<bool> look_now_{false};
   std::atomic<bool> met_server_{false};
 
