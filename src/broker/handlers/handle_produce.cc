@@ -209,6 +209,10 @@ TxnProducer producer_of(const kafka::ProduceRequest::Partition& data) {
   return {h.producer_id, h.producer_epoch};
 }
 
+Rules produce_rules(const Context& context) {
+  return context.broker.is_local(*context.connection) ? Rules::kLocal : Rules::kClients;
+}
+
 /// Appends what was not admitted, now that the coordinator was asked.
 void append_rest(const kafka::ProduceRequest& request, std::vector<TopicRows>& topics,
                  const Context& context, const TxnReply& reply) {
@@ -223,7 +227,7 @@ void append_rest(const kafka::ProduceRequest& request, std::vector<TopicRows>& t
           std::ranges::count(reply.missing, TopicPartition{place.topic, place.partition}) == 0;
       row.partition->end_admission(row.question, producer_of(data).epoch, yes);
       if (reply.error == ErrorCode::kNone)
-        row.appended = append_one(row, data, request.acks, Rules::kClients, std::nullopt);
+        row.appended = append_one(row, data, request.acks, produce_rules(context), std::nullopt);
       if (!row.appended.not_admitted) continue;
       ErrorCode error = reply.error == ErrorCode::kNone ? row.appended.error : reply.error;
       // The transaction has ended since: the client tries again, and is told of that.
@@ -310,8 +314,7 @@ void judge_then_append(const Context& context, const std::shared_ptr<Kept>& kept
 
 void append_all(const Context& context, const kafka::ProduceRequest& request,
                 std::vector<TopicRows> topics) {
-  const Rules rules =
-      context.broker.is_local(*context.connection) ? Rules::kLocal : Rules::kClients;
+  const Rules rules = produce_rules(context);
   std::int64_t look_bytes_max = Partition::kQuickBytesMax;
   bool judge = false;
   for_each(request, topics, [&](ProduceRow& row, const auto& data) {
