@@ -106,6 +106,9 @@ class ExecSink final : public Sink {
   void notice(const std::string& text) const {
     if (!context_.common.quiet) say(text);
   }
+  bool stdout_closed() const { return !options_.to && context_.delivery.reader_gone(); }
+  /// Whether commands may now fail whatever their records are.
+  bool interrupted() const { return pending_signal() != 0 || stdout_closed(); }
   std::string describe_failure(const Job& job) const;
   void schedule(int id, Stage stage, std::int64_t delay_ms = 0);
   Result<void> start_jobs(bool all);
@@ -133,6 +136,7 @@ std::string ExecSink::describe_failure(const Job& job) const {
           ? fmt::format("the command timed out after {} ms", *options_.exec_timeout_ms)
           : fmt::format("the command exited with status {}", job.last.status);
   if (command_cannot_run(job.last.status)) return text + " (not found or not executable)";
+  if (stdout_closed()) return text + " (standard output is closed)";
   if (options_.retries > 0 && pending_signal() == 0)
     text += fmt::format(" (attempt {} of {})", job.failures(), options_.retries + 1);
   return text;
@@ -202,7 +206,7 @@ Result<void> ExecSink::on_failure(int id) {
   using Action = ExecJob::Action;
   Job& job = jobs_.at(id);
   job.close_output();
-  switch (pending_signal() != 0 ? Action::kStop : job.on_failure(job.last.status)) {
+  switch (interrupted() ? Action::kStop : job.on_failure(job.last.status)) {
     case Action::kRetry:
       notice(fmt::format("{} offset {}: {}; retrying in {} ms", job.name(), job.first().value(),
                          describe_failure(job), job.retry_delay_ms()));

@@ -1,5 +1,6 @@
 #include "consume/exec_topic.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <unistd.h>
@@ -46,11 +47,15 @@ Result<void> create_dead_letter_topic(Backend& backend, const std::string& name)
 }
 
 /// Retention counts from the timestamp, so an old one could expire the dead letter on arrival.
+/// Brokers also reject timestamps far from their clock; half of each limit leaves room for skew.
 TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& config) {
   const TimestampMs now = SystemClock().now();
   const bool expires_soon = config.deletes() && config.retention_ms() >= 0 &&
                             original.value() < now.value() - config.retention_ms() / 2;
-  return expires_soon || original == kNoTimestamp ? now : original;
+  const std::int64_t age = now.value() - std::max<std::int64_t>(original.value(), 0);
+  const bool rejected = age > config.message_timestamp_before_max_ms() / 2 ||
+                        -age > config.message_timestamp_after_max_ms() / 2;
+  return expires_soon || rejected || original == kNoTimestamp ? now : original;
 }
 
 }  // namespace

@@ -55,3 +55,13 @@ check cluster -b "$b"
 spool -b "$b" topics create brief --config retention.ms=1h -q
 spool -b "$b" consume t -g brief --exec 'grep -q good' --dead-letter brief -q
 expect_eq k "$(spool -b "$b" consume brief --from 30m -F %k -q)"
+
+# A served directory takes the same dead letters as an unserved one.
+head -c 2000000 /dev/zero | spool -d "$D" produce large -q
+spool -d "$D" consume large -g large --exec false --dead-letter large.dlq -q
+expect_eq 2000000 "$(spool -d "$D" consume large.dlq -F %V)"
+
+# A timestamp that the broker would reject does not block the group.
+echo '{"value":"future","timestamp":9000000000000}' | spool -d "$D" produce future -J -q
+spool -b "$b" consume future -g future --exec false --dead-letter future.dlq -q
+expect_eq future "$(spool -b "$b" consume future.dlq --header spool.dlq.timestamp=9000000000000)"

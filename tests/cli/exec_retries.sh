@@ -50,6 +50,8 @@ for command in ./missing ./runs; do
 	expect_status 1
 	expect_out 'run\n'
 done
+spool consume t -g kept --exec yes --dead-letter none 2>err | head -n 1 >out
+expect_err_has 'standard output is closed' 't-0 is not committed from offset 0'
 run spool consume t -g kept --exec 'kill $PPID; sleep 100' --exec-timeout 1h --dead-letter none
 expect_status 143
 start spool consume t -g kept --exec false --retries 1 --retry-delay 1h --dead-letter none 2>waiting
