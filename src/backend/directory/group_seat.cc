@@ -387,8 +387,10 @@ Result<void> GroupSeat::commit_in(client::Transaction& transaction,
       offsets_,
       changes,
       still};
+  if (!here) TRY(still());  // the request has no topic ids
   auto done = transaction.commit(&consumed);
   if (here) return judge_here(names, std::move(done));
+  if (!done && done.error().code == Errc::kDeleted) TRY(still());  // finds out which topic
   if (!done && (done.error().code == Errc::kServed || done.error().code == Errc::kRebalancing))
     return not_now();
   return done;
