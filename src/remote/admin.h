@@ -82,6 +82,9 @@ class Admin {
 
   Client& client_;
   const Rdkafka& rd_;
+  /// librdkafka crashes on an OffsetFetch response with a coordinator error, unless the instance
+  /// has a group.id. This one has that of the first group requested, which it never joins.
+  std::unique_ptr<Client> offsets_client_;
 };
 
 }  // namespace spool::remote

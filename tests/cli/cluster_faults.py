@@ -106,6 +106,31 @@ def test_produce_needs_no_right_to_describe_configs(root):
     equal(spool(root, "consume", "t"), lines(6))
 
 
+def test_group_commands_wait_for_the_coordinator(root):
+    offset_commit, offset_fetch = 8, 9
+
+    def refuse(request):
+        """Sets the last error code of the response, which only tagged fields follow."""
+        response = bytearray(request.forward())
+        if request.key == offset_fetch:
+            tags = (request.version >= 6) + (request.version >= 8)
+        else:
+            tags = 3 * (request.version >= 8)
+        struct.pack_into(">h", response, len(response) - tags - 2, error)
+        return bytes(response)
+
+    proxy, _ = serve(root)
+    spool(root, "produce", "t", input=lines(20))
+    for error in 14, 15, 16:  # loading, not available, not the coordinator
+        proxy.fault = faults.First(refuse, {offset_commit, offset_fetch})
+        status, _, err = run(proxy.address, "reset-offsets", "-g", "g", "-t", "t",
+                             "--to-offset", str(error), "--execute")
+        assert status == 0, (error, status, err)
+        proxy.fault = faults.First(refuse, {offset_fetch})
+        equal(run(proxy.address, "groups", "export", "g")[:2], (0, b"t,0,%d\n" % error))
+        assert proxy.fault.seen
+
+
 def test_follow_prints_all_that_the_process_wrote(root):
     proxy, _ = serve(root)
     proxy.fault = faults.delay(0.3, {faults.FETCH})

@@ -73,7 +73,7 @@ class KafkaAdmin final : public Admin {
         requests_.create_topic({name, partitions, replicas, config.values()}, validate_only);
     // Making sure that a topic exists needs no right to create it.
     if (!made && made.error().code == Errc::kDenied && find_topic(name))
-      return fail(Errc::kExists, fmt::format("topic '{}' exists already", name));
+      return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
     return as_usage(made);
   }
 
