@@ -47,16 +47,17 @@ def every_command(root, name):
     remote("topics", "create", "t")
     remote("produce", "t", stdin=lines(5))
     remote("produce", "t", "--transaction", stdin=lines(5, 9))
-    for how in [], BY_LIBRDKAFKA, ["-n", "9"], ["-g", "g"]:
+    for how in [], BY_LIBRDKAFKA, ["-n", "9"], ["-g", "joined"]:
         equal(remote("consume", "t", *how), lines(9))
     equal(remote("topics", "list"), b"t\n")
     equal(remote("topics", "offsets", "t"), spool(log, "topics", "offsets", "t"))
-    equal(remote("groups", "list"), b"g\n")
+    equal(remote("groups", "list"), b"joined\n")
+    # Another group: a dropped connection can take the LeaveGroup request with it.
     remote("reset-offsets", "-g", "g", "-t", "t", "--to-offset", "4", "--execute")
     equal(remote("groups", "export", "g"), b"t,0,4\n")
     assert b"4" in remote("groups", "describe", "g").split()
     remote("groups", "delete", "g")
-    equal(spool(log, "groups", "list"), b"")
+    equal(spool(log, "groups", "list"), b"joined\n")
     remote("replay", "t", "--verbatim", "--to-dir", log + ".copy")
     equal(spool(log + ".copy", "consume", "t"), lines(9))
     remote("replay", "t", "--to-topic", "u", "--speed", "max")
