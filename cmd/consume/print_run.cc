@@ -151,8 +151,8 @@ class PrintHand {
   }
 
   /// False if the output would take too much memory.
-  [[nodiscard]] bool format_records(const BatchHeader& header, RecordIterator& records,
-                                    std::int64_t& count) {
+  [[nodiscard, gnu::flatten]] bool format_records(const BatchHeader& header,
+                                                  RecordIterator& records, std::int64_t& count) {
     RecordContext context;
     context.topic = run_.at.topic;
     context.partition = run_.at.partition.value();

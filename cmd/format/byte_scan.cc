@@ -20,13 +20,18 @@ std::size_t find_literal(std::string_view text, std::string_view literal) {
   const ByteVector b = ByteVector{} + static_cast<unsigned char>(literal[middle]);
   const ByteVector c = ByteVector{} + static_cast<unsigned char>(literal[last]);
   const auto candidates = [&](const char* p) {
-    return high_bits((load_vector(p + first) == a) & (load_vector(p + middle) == b) &
-                     (load_vector(p + last) == c));
+    return (load_vector(p + first) == a) & (load_vector(p + middle) == b) &
+           (load_vector(p + last) == c);
   };
   const std::size_t final_block = text.size() - literal.size() + 1 - kScanBytes;
   for (std::size_t at = 0;; at = std::min(at + kScanBytes, final_block)) {
-    const char* const p = text.data() + at;
-    for (auto bits = candidates(p) | candidates(p + 16) << 16; bits != 0; bits &= bits - 1) {
+    const char* p = text.data() + at;
+    for (; at + 2 * kScanBytes <= final_block; at += 2 * kScanBytes, p += 2 * kScanBytes)
+      if (high_bits(candidates(p) | candidates(p + 16) | candidates(p + 32) | candidates(p + 48)) !=
+          0)
+        break;
+    for (auto bits = high_bits(candidates(p)) | high_bits(candidates(p + 16)) << 16; bits != 0;
+         bits &= bits - 1) {
       const auto i = static_cast<std::size_t>(std::countr_zero(bits));
       if (std::memcmp(p + i, literal.data(), literal.size()) == 0) return at + i;
     }

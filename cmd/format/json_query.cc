@@ -37,7 +37,7 @@ struct JsonQuery::Program {
   }
 
   /// Replaces `value` with its field or element. False if its type has none.
-  bool descend(JsonElement step, JsonElement& value) const {
+  [[gnu::flatten]] bool descend(JsonElement step, JsonElement& value) const {
     if (step.is_string() && value.is_object()) {
       const std::string_view name = step.get_string().value_unsafe();
       const simdjson::dom::object object = value.get_object().value_unsafe();

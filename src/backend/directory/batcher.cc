@@ -599,7 +599,7 @@ void Batcher::append_loop() {
     run.clear();
     const std::lock_guard guard(mutex_);
     appending_ = false;
-    room_.notify_one();
+    if (queued_bytes_ <= kQueuedBytesMax / 2) room_.notify_one();  // not for every small batch
     if (sync_wanted()) stored_.notify_one();
     if (to_append_.empty() && input_waits_) wake();
   }
