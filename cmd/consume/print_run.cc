@@ -150,9 +150,11 @@ class PrintHand {
     return true;
   }
 
-  /// False if the output would take too much memory.
+  /// False if the output would take too much memory, or if a JSON query failed: the caller then
+  /// prints the batch record by record, and so counts each failure once.
   [[nodiscard, gnu::flatten]] bool format_records(const BatchHeader& header,
                                                   RecordIterator& records, std::int64_t& count) {
+    const std::int64_t failures = JsonQuery::failures_in_thread();
     RecordContext context;
     context.topic = run_.at.topic;
     context.partition = run_.at.partition.value();
@@ -184,7 +186,7 @@ class PrintHand {
       printer_.print(context, formatted_);
       ++count;
     }
-    return true;
+    return JsonQuery::failures_in_thread() == failures;
   }
 
   Run& run_;
@@ -204,16 +206,15 @@ class PrintHand {
 
 PrintRun::PrintRun(const ConsumeOptions& options, const Printer& printer, Output& output,
                    std::function<void(Offset, std::size_t)> before_write)
-    : printer_(printer),
-      values_only_(!options.json && !options.key_delimiter && !options.key_glob &&
-                   options.headers.empty()),
+    : values_only_(!options.format && !options.json && !options.key_delimiter &&
+                   !options.key_glob && options.headers.empty()),
       output_(output),
       before_write_(std::move(before_write)) {
-  // -F can number records, which needs them in order.
-  if (options.format || options.unbuffered || options.group.ack_fd) return;
-  // --where counts invalid values, so it must see each record exactly once.
-  if (!options.where.empty()) return;
-  if (auto second = Printer::make(options)) second_printer_.emplace(std::move(*second));
+  if (printer.prints_reader_state() || printer.prints_batch_header() || options.unbuffered ||
+      options.group.ack_fd)
+    return;
+  for (int i = 0; i < 2; ++i)
+    if (auto own = Printer::make(options)) printers_.push_back(std::move(*own));
   if (options.grep)
     if (const auto regex = Regex::compile(*options.grep, "--grep")) required_ = regex->required();
 }
@@ -233,8 +234,8 @@ std::optional<std::int64_t> PrintRun::print(RecordStream& stream, const TopicPar
   const Reached begin{place->position, place->next, 0};
   Run run{*cursor,     at,    required_,       values_only_, output_, before_write_,
           place->file, limit, place->position, begin,        begin};
-  PrintHand one(run, printer_);
-  PrintHand other(run, *second_printer_);
+  PrintHand one(run, printers_[0]);
+  PrintHand other(run, printers_[1]);
   Relay().run(one, other);
   const Reached& end = run.printed;
   if (end.position == place->position) return std::nullopt;

@@ -10,6 +10,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/ids.h"
 #include "format/output.h"
@@ -27,7 +28,7 @@ class PrintRun {
            std::function<void(Offset next, std::size_t bytes)> before_write);
 
   /// Whether print() can be used with these options.
-  [[nodiscard]] bool supported() const { return second_printer_.has_value(); }
+  [[nodiscard]] bool supported() const { return printers_.size() == 2; }
 
   /// Prints what there is of a long run below `limit`, and lets the stream go on behind it;
   /// gives the records printed, nullopt where there is no such run. False ends up in
@@ -36,10 +37,9 @@ class PrintRun {
                                                   Offset limit);
 
  private:
-  const Printer& printer_;
-  std::optional<Printer> second_printer_;  ///< for the other thread
-  std::string required_;                   ///< a value without these bytes fails --grep
-  const bool values_only_;                 ///< nothing else of a record is filtered or printed
+  std::vector<Printer> printers_;  ///< one for each thread; their failure counts are not reported
+  std::string required_;           ///< a value without these bytes fails --grep
+  const bool values_only_;         ///< nothing else of a record is filtered or printed
   Output& output_;
   const std::function<void(Offset, std::size_t)> before_write_;
   int pause_ = 0;  ///< turns until it is worth to look again

@@ -338,6 +338,13 @@ bool OutputFormat::prints_batch_header() const {
   });
 }
 
+bool OutputFormat::prints_reader_state() const {
+  return std::ranges::any_of(ops_, [](const Op& op) {
+    return op.kind == Kind::kLogStart || op.kind == Kind::kLastStable ||
+           op.kind == Kind::kHighWatermark || op.kind == Kind::kNumber;
+  });
+}
+
 void OutputFormat::report_failures() const {
   const auto report = [](const Op& op) {
     if (op.field) op.field->report_failures("printed nothing for");

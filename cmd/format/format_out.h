@@ -44,6 +44,8 @@ class OutputFormat {
   void append(const RecordContext& context, std::string& out) const;
   /// Whether it prints a field of the batch that librdkafka does not return.
   [[nodiscard]] bool prints_batch_header() const;
+  /// Whether it prints the running record number or the offsets that bound the log.
+  [[nodiscard]] bool prints_reader_state() const;
   /// Prints on stderr how many JSON fields could not be printed, if any.
   void report_failures() const;
 

@@ -18,6 +18,7 @@
 namespace spool {
 
 struct JsonQuery::Program {
+  static inline thread_local std::int64_t thread_failures = 0;
   using Kind = JsonExpression::Kind;
   enum class Outcome : std::uint8_t { kResult, kNotJson, kWrongType };
 
@@ -93,6 +94,7 @@ struct JsonQuery::Program {
     thread_local std::array<JsonDocument, 2> documents;
     const JsonElement* const input = documents[on_value ? 0 : 1].parse(json);
     if (input != nullptr && evaluate(root, *input, out)) return Outcome::kResult;
+    ++thread_failures;
     ++(input == nullptr ? not_json : wrong_type);
     return input == nullptr ? Outcome::kNotJson : Outcome::kWrongType;
   }
@@ -171,6 +173,10 @@ Result<bool> JsonQuery::extract(std::string_view json, std::string& out) const {
   out.clear();
   p.print(json, result, out);
   return number;
+}
+
+std::int64_t JsonQuery::failures_in_thread() {
+  return Program::thread_failures;
 }
 
 void JsonQuery::report_failures(std::string_view outcome) const {

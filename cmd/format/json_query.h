@@ -1,6 +1,7 @@
 #pragma once
 /// Applies an expression or path of spool-json(7) to JSON text.
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,6 +30,8 @@ class JsonQuery {
 
   /// Prints the counts of failures, if any, on stderr. `outcome` is a verb such as "skipped".
   void report_failures(std::string_view outcome) const;
+  /// The failures of all queries in the calling thread.
+  [[nodiscard]] static std::int64_t failures_in_thread();
 
  private:
   struct Program;

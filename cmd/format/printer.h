@@ -24,6 +24,9 @@ class Printer {
   [[nodiscard]] bool prints_batch_header() const {
     return format_ && format_->prints_batch_header();
   }
+  [[nodiscard]] bool prints_reader_state() const {
+    return format_ && format_->prints_reader_state();
+  }
   /// Whether the filters let it through.
   [[nodiscard]] bool wants(const RecordView& record) const;
   void print(const RecordContext& context, std::string& out) const;

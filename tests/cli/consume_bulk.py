@@ -44,6 +44,15 @@ def main(directory):
             if got != spool(*argv, "-c", "99999") or bool(got[0]) == ("absent" in options[-1]):
                 sys.exit(f"FAIL: {argv}")
 
+    values = [json.dumps({"n": n, "pad": "x" * 1000}) for n in range(9000)]
+    values[6000] = values[8000] = "not JSON"
+    spool("produce", "fields", "-k", "k", stdin="\n".join(values).encode())
+    for layout in (r"%v{.n}\n", r"%t %p %o %k %d %v{.n}\n", r"%i %] %x\n"):
+        argv = ["consume", "fields", "--where", ".n >= 10", "-F", layout]
+        out, err = spool(*argv)
+        assert out.count(b"\n") == 8988 and b"skipped 2 values" in err, (argv, err)
+        assert (out, err) == spool(*argv, "-c", "99999"), argv
+
 
 with tempfile.TemporaryDirectory() as scratch:
     main(scratch)
