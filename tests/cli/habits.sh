@@ -30,7 +30,7 @@ says 2 "use 'spool reset-offsets -g GROUP'" reset g
 says 2 'use -b HOST:PORT)' produce logins --broker-list localhost:9092
 says 2 'use -c K=V)' topics alter logins --add-config retention.ms=1
 says 2 'use --at TIME, or start, or end)' topics offsets logins --time -1
-says 2 "use 'spool consume \$(spool topics list --regex RE)'" consume --regex 'log.*'
+says 2 'use --include REGEX' consume --regex 'log.*'
 says 2 'use -K S' consume logins --formatter-property print.key=true
 says 2 "'print.key=true' is not a librdkafka property (use -K S)" consume logins --property print.key=true
 says 2 'use -K S)' produce logins -b localhost:1 --property parse.key=true
