@@ -1,0 +1,28 @@
+#pragma once
+/// Converts the data of one schema between its binary encoding and JSON.
+
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace spool::schema {
+
+/// The text of a schema, and the name under which other schemas and error messages refer to it.
+struct Source {
+  std::string name;
+  std::string text;
+};
+
+/// Not thread-safe. Both calls append to `out`, which is unspecified after a failure. Failures are
+/// Errc::kInvalid and name the field and the cause.
+class Codec {
+ public:
+  virtual ~Codec() = default;
+
+  /// Appends compact JSON. `data` must hold exactly one value, without registry framing.
+  virtual Result<> decode(std::string_view data, std::string& out) = 0;
+  virtual Result<> encode(std::string_view json, std::string& out) = 0;
+};
+
+}  // namespace spool::schema
