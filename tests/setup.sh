@@ -13,12 +13,13 @@ esac
 
 packages='g++ cmake ninja-build pkg-config git libcli11-dev libfmt-dev libexpected-dev libsimdjson-dev
 	libhowardhinnant-date-dev libsnappy-dev zlib1g-dev libzstd-dev liblz4-dev libxxhash-dev
-	libisal-dev libuv1-dev libssl-dev librdkafka-dev libgtest-dev libgmock-dev'
+	libisal-dev libuv1-dev libssl-dev librdkafka-dev libgtest-dev libgmock-dev
+	libavro-dev libprotobuf-dev libcurl4-openssl-dev'
 if [ "${1-}" = tests ]; then
 	# procps, util-linux, bsdutils, mount: ps, flock, setpriv, unshare, script. dpkg-dev, file: cpack's package.
 	packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc jq python3 ccache procps
 		util-linux bsdutils mount dpkg-dev file openssl bash bash-completion zsh fish
-		python3-venv ca-certificates"
+		python3-venv ca-certificates protobuf-compiler"
 fi
 
 # The version of Debian 12 loses committed entries; its backports have a good one.
@@ -44,16 +45,18 @@ if ! at_least "$(expr "$installed_raft" : 'installed \(.*\)')"; then
 	missing="$missing libraft-dev"
 fi
 
-# Debian has no ruff: it comes from PyPI, into build/venv.
-install_ruff() {
+# Python packages come from PyPI, into build/venv, whenever their list has changed.
+install_python_packages() {
 	venv=$(dirname "$0")/../build/venv
-	if [ "$1" = tests ] && [ ! -x "$venv/bin/ruff" ]; then
+	requirements=$(dirname "$0")/requirements.txt
+	if [ "$1" = tests ] && ! cmp -s "$requirements" "$venv/requirements.txt"; then
 		python3 -m venv "$venv"
-		"$venv/bin/pip" install --quiet ruff==0.17.8
+		"$venv/bin/pip" install --quiet -r "$requirements"
+		cp "$requirements" "$venv/requirements.txt"
 	fi
 }
 if [ -z "$missing" ]; then
-	install_ruff "${1-}"
+	install_python_packages "${1-}"
 	exit 0
 fi
 
@@ -99,4 +102,4 @@ if ! at_least "$(raft_candidate)"; then
 fi
 # shellcheck disable=SC2086  # a list of words
 $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $missing
-install_ruff "${1-}"
+install_python_packages "${1-}"
