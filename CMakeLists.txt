@@ -203,12 +203,14 @@ spool_precompile(spool_broker <algorithm> <functional> <map> <optional> <string>
 
 # cmd: the program; everything but main is a library, so that unit tests reach it.
 file(GLOB_RECURSE SPOOL_CMD_SOURCES CONFIGURE_DEPENDS cmd/*.cc)
-list(FILTER SPOOL_CMD_SOURCES EXCLUDE REGEX "/main\\.cc$")
+list(FILTER SPOOL_CMD_SOURCES EXCLUDE REGEX "/main\\.cc$|/cmd/schema/proto/")
+add_subdirectory(cmd/schema/proto)
 add_library(spool_cmd STATIC ${SPOOL_CMD_SOURCES})
 target_include_directories(spool_cmd PUBLIC cmd)
 target_compile_definitions(spool_cmd PRIVATE SPOOL_VERSION="${PROJECT_VERSION}")
 target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_backend
   PRIVATE spool_flags fmt::fmt CLI11::CLI11 simdjson::simdjson date::date Threads::Threads)
+target_link_libraries(spool_cmd PRIVATE spool_protobuf_image ${CMAKE_DL_LIBS})
 spool_precompile(spool_cmd <algorithm> <functional> <map> <optional> <string> <vector>
   <fmt/format.h> <tl/expected.hpp>)
 add_executable(spool cmd/main.cc)
@@ -263,7 +265,7 @@ set(CPACK_PRE_BUILD_SCRIPTS ${PROJECT_SOURCE_DIR}/.packaging/deb.cmake)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION utils)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "librdkafka1, libssl3")
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "libavro23, libcurl4, libprotobuf32, librdkafka1, libssl3")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 include(CPack)
 

@@ -1,0 +1,21 @@
+# The module that links libprotobuf, and a library that holds its bytes: see module.h.
+pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf>=3.21 protobuf<3.22)
+add_library(spool_protobuf MODULE builtin.cc decode.cc encode.cc schema.cc
+  ${PROJECT_SOURCE_DIR}/lib/base/result.cc)
+set_target_properties(spool_protobuf PROPERTIES CXX_VISIBILITY_PRESET hidden)
+target_include_directories(spool_protobuf
+  PRIVATE ${PROJECT_SOURCE_DIR}/cmd ${PROJECT_SOURCE_DIR}/lib)
+target_link_libraries(spool_protobuf
+  PRIVATE spool_flags PkgConfig::PROTOBUF fmt::fmt simdjson::simdjson tl::expected)
+target_link_options(spool_protobuf PRIVATE $<$<CONFIG:Release>:-s>)
+spool_fewer_checks(spool_protobuf)
+
+# Neither the compiler's dependency output nor ccache sees the file that .incbin reads, and link-time
+# optimization does not see the symbols.
+set(module ${CMAKE_CURRENT_BINARY_DIR}/libspool_protobuf.so)
+add_library(spool_protobuf_image STATIC image.c)
+add_dependencies(spool_protobuf_image spool_protobuf)
+set_target_properties(spool_protobuf_image PROPERTIES C_COMPILER_LAUNCHER "" UNITY_BUILD OFF)
+set_source_files_properties(image.c PROPERTIES OBJECT_DEPENDS ${module})
+target_compile_definitions(spool_protobuf_image PRIVATE SPOOL_PROTOBUF_MODULE="${module}")
+target_compile_options(spool_protobuf_image PRIVATE -fno-lto)
