@@ -44,6 +44,8 @@ pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
 # Only its header: the library is opened by the commands that ask a cluster.
 pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
+# Only its headers: the library is opened by the first HTTP request.
+find_path(CURL_INCLUDE_DIR curl/curl.h REQUIRED)
 # Versions before 0.22.1 lose committed entries. Linked statically: it must be the one that was tested.
 pkg_check_modules(RAFT REQUIRED raft>=0.22.1)
 find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
@@ -141,7 +143,8 @@ spool_precompile(spool_wire <algorithm> <deque> <map> <memory> <optional> <strin
 # net: loops, connections, listeners, TLS; knows no Kafka.
 file(GLOB SPOOL_NET_SOURCES CONFIGURE_DEPENDS src/net/*.cc)
 add_library(spool_net STATIC ${SPOOL_NET_SOURCES})
-target_include_directories(spool_net SYSTEM PUBLIC ${OPENSSL_INCLUDE_DIR})
+target_include_directories(spool_net SYSTEM PUBLIC ${OPENSSL_INCLUDE_DIR}
+  PRIVATE ${CURL_INCLUDE_DIR})
 target_link_libraries(spool_net PUBLIC spool_wire PkgConfig::UV
   PRIVATE spool_flags fmt::fmt Threads::Threads ${CMAKE_DL_LIBS})
 
@@ -182,6 +185,12 @@ target_include_directories(spool_remote SYSTEM PUBLIC ${RDKAFKA_INCLUDE_DIRS})
 target_link_libraries(spool_remote PUBLIC spool_client
   PRIVATE spool_flags fmt::fmt Threads::Threads ${CMAKE_DL_LIBS})
 
+# registry: the schema registry client.
+file(GLOB SPOOL_REGISTRY_SOURCES CONFIGURE_DEPENDS src/registry/*.cc)
+add_library(spool_registry STATIC ${SPOOL_REGISTRY_SOURCES})
+target_link_libraries(spool_registry PUBLIC spool_remote
+  PRIVATE spool_flags fmt::fmt simdjson::simdjson)
+
 # backend: the interfaces that commands use, for a directory and for a Kafka cluster.
 file(GLOB_RECURSE SPOOL_BACKEND_SOURCES CONFIGURE_DEPENDS src/backend/*.cc)
 add_library(spool_backend STATIC ${SPOOL_BACKEND_SOURCES})
@@ -208,7 +217,7 @@ add_subdirectory(cmd/schema/proto)
 add_library(spool_cmd STATIC ${SPOOL_CMD_SOURCES})
 target_include_directories(spool_cmd PUBLIC cmd)
 target_compile_definitions(spool_cmd PRIVATE SPOOL_VERSION="${PROJECT_VERSION}")
-target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_backend
+target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_backend spool_registry
   PRIVATE spool_flags fmt::fmt CLI11::CLI11 simdjson::simdjson date::date Threads::Threads)
 target_link_libraries(spool_cmd PRIVATE spool_protobuf_image ${CMAKE_DL_LIBS})
 spool_precompile(spool_cmd <algorithm> <functional> <map> <optional> <string> <vector>

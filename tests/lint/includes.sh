@@ -37,19 +37,22 @@ BEGIN {
 	may["src/cluster"] = lib "src/wire src/kafka src/net "
 	may["src/broker"] = lib "src/wire src/kafka src/net src/peer src/quorum src/cluster "
 	may["src/remote"] = lib "src/wire src/kafka src/net src/client "
+	may["src/registry"] = lib "src/net src/remote "
 	clients = lib "src/wire src/kafka src/net src/client src/backend "
 	may["src/backend"] = lib "src/client "
 	may["src/backend/directory"] = clients "src/quorum "
 	may["src/backend/kafka"] = clients "src/remote "
-	cmd = lib "src/backend cmd cmd/endpoint cmd/files "
+	cmd = lib "src/backend cmd cmd/endpoint cmd/files cmd/schema "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory "
 	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/remote "
+	may["cmd/schema"] = cmd "src/registry "
 	may["cmd/serve"] = cmd "src/net src/quorum src/broker "
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }
 function layer(path) {
 	if (path ~ /^cmd\/cli\/endpoint\./) return "cmd/endpoint"
+	if (path ~ /^cmd\/schema\//) return "cmd/schema"
 	if (path ~ /^cmd\/serve\//) return "cmd/serve"
 	if (path ~ /^cmd\/(topics\/topics_(compact|verify)|replay\/replay_verbatim)\./) return "cmd/files"
 	if (path ~ /^cmd\//) return "cmd"

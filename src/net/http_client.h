@@ -1,0 +1,72 @@
+#pragma once
+/// A blocking HTTP and HTTPS client. libcurl is loaded by the first request.
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+
+namespace spool::net {
+
+struct HttpOptions {
+  int connect_timeout_ms = 5'000;
+  int timeout_ms = 10'000;  ///< for a whole request
+  std::size_t response_bytes_max = std::size_t{16} << 20;
+  std::string proxy;  ///< empty: as http_proxy, https_proxy and no_proxy say
+
+  /// Either one replaces the system's trusted certificates.
+  std::string ca_pem;
+  std::string ca_directory;
+  std::string certificate_pem;
+  std::string key_pem;
+  std::string key_password;
+  bool verify_certificate = true;
+  bool verify_host = true;
+  bool tls13_only = false;
+
+  /// Polled every 50 ms during a request.
+  std::function<bool()> cancelled = [] { return false; };
+};
+
+struct HttpRequest {
+  std::string method = "GET";
+  std::string url;
+  std::vector<std::string> headers;  ///< "Name: value"
+  std::optional<std::string_view> body;
+  /// For Basic authentication, unless both are empty.
+  std::string user;
+  std::string password;
+};
+
+struct HttpResponse {
+  int status = 0;
+  std::string body;
+  std::string redirect;  ///< the absolute target of a redirect, which is not followed
+};
+
+/// Keeps connections open between requests. Not thread-safe.
+class HttpClient {
+ public:
+  explicit HttpClient(HttpOptions options) : options_(std::move(options)) {}
+
+  /// Any HTTP status is a success. Only Errc::kUnreachable is worth a retry; the others are
+  /// kDenied (certificates), kTooLarge, kCancelled, kUsage and kUnsupported (no libcurl).
+  [[nodiscard]] Result<HttpResponse> send(const HttpRequest& request);
+
+ private:
+  HttpOptions options_;
+  std::shared_ptr<void> connections_;  ///< libcurl's multi handle
+};
+
+/// Percent-encodes all but the unreserved characters of RFC 3986.
+[[nodiscard]] std::string url_escape(std::string_view text);
+/// Keeps a percent sign that starts no escape.
+[[nodiscard]] std::string url_unescape(std::string_view text);
+
+}  // namespace spool::net
