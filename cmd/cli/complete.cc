@@ -264,6 +264,9 @@ class Completer {
   void value_of(const OptionDef& o, const std::string& typed) {
     if (!o.choices.empty() || !o.hints.empty()) {
       add_list(o.choices.empty() ? o.hints : o.choices);
+    } else if (o.value == "SCHEMA") {
+      if (!typed.empty() && std::string_view("registry").starts_with(typed)) return add("registry");
+      out_.paths = Completion::Paths::kFiles;
     } else if (names_partitions(o)) {
       partition_value(o, typed);
     } else if (takes_configs(o)) {

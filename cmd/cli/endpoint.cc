@@ -1,5 +1,7 @@
 #include "cli/endpoint.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "backend/directory/directory_backend.h"
@@ -44,6 +46,102 @@ Result<NativeClient> read_native_client() {
               fmt::format("SPOOL_NATIVE_CLIENT must be auto, minimal or off, not '{}'", value));
 }
 
+/// The config file, then the environment, then -X.
+Result<remote::Settings> read_client_settings(const Args& args) {
+  remote::Settings settings;
+  TRY(read_settings_file(args, settings));
+  // The environment beats the default config file, but not one that the command line names.
+  const bool named =
+      args.has("profile") || (args.has("command-config") && !settings.servers.empty());
+  if (const auto set = environment("SPOOL_BOOTSTRAP_SERVER"); set && !named)
+    settings.servers = *set;
+  for (const std::string& text : args.list("property")) {
+    TRY_ASSIGN(auto property, remote::parse_property(text));
+    settings.set(std::move(property.first), std::move(property.second));
+  }
+  return settings;
+}
+
+Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
+                               const std::optional<std::string>& servers) {
+  Endpoint out;
+  remote::Settings& settings = out.cluster.emplace(std::move(given));
+  out.common.quiet = args.has("quiet");
+  out.common.verbose = args.has("verbose");
+  if (const auto text = args.value("timeout")) {
+    TRY_ASSIGN(out.common.timeout_ms, parse_duration_ms(*text));
+  }
+  TRY_ASSIGN(out.read_committed,
+             remote::resolve_read_committed(settings, args.value("isolation-level")));
+  if (servers) settings.servers = *servers;
+  if (settings.servers.empty())
+    return fail(
+        Errc::kUsage,
+        "no broker address: give -b HOST:PORT, or set bootstrap.servers in the config file");
+  TRY(remote::resolve_servers(settings));
+  auto translated = remote::translate_java_config(settings);
+  if (!translated) return fail(settings.locate(translated.error()));
+  translated->settings.origins = settings.origins;
+  settings = std::move(translated->settings);
+  if (out.common.verbose && !translated->skipped.empty())
+    say("skipping Java-only properties: " + translated->skipped);
+  for (const std::string& warning : translated->warnings)
+    if (!out.common.quiet) say(warning);
+  out.partitioner = remote::configured_partitioner(settings).value_or(out.partitioner);
+  // Java's `none` is librdkafka's `error`.
+  if (const std::string* const reset = settings.find("auto.offset.reset")) {
+    const std::string policy = remote::lower(*reset);
+    if (policy == "smallest" || policy == "beginning" || policy == "earliest")
+      settings.set("auto.offset.reset", "earliest");
+    else if (policy == "largest" || policy == "end" || policy == "latest")
+      settings.set("auto.offset.reset", "latest");
+    else if (policy == "none" || policy == "error")
+      settings.set("auto.offset.reset", "error");
+    else
+      return fail(Errc::kUsage, fmt::format("property auto.offset.reset must be earliest, latest "
+                                            "or none, not '{}'; to start at a time, use -o",
+                                            *reset));
+  }
+  return out;
+}
+
+bool names_schema(const Args& args) {
+  return args.has("key-schema") || args.has("value-schema");
+}
+
+/// Takes NAME or NAME=VALUE.
+bool is_registry_property(std::string_view text) {
+  return text.starts_with("schema.registry.") || text.starts_with("basic.auth.") ||
+         text.starts_with("bearer.auth.") || text.starts_with("key.subject.name.strategy") ||
+         text.starts_with("value.subject.name.strategy");
+}
+
+Result<Endpoint> directory_endpoint(const Args& args) {
+  TRY_ASSIGN(const Common common, read_common(args));
+  return Endpoint{common, std::nullopt, args.value("isolation-level") != "read_uncommitted"};
+}
+
+/// With a schema, the client properties also configure the registry, even for a directory.
+Result<Endpoint> schema_endpoint(const Args& args, bool on_cluster, bool writing) {
+  TRY_ASSIGN(remote::Settings settings, read_client_settings(args));
+  schema::SerdeOptions schemas{.key_schema = args.value("key-schema"),
+                               .value_schema = args.value("value-schema"),
+                               .registry_url = args.value("schema-registry"),
+                               .properties = settings.properties,
+                               .writing = writing,
+                               .register_schemas = args.has("register")};
+  const auto used = std::erase_if(settings.properties,
+                                  [](const auto& p) { return is_registry_property(p.first); });
+  const auto servers = args.value("bootstrap-server");
+  const bool only_registry =
+      used > 0 && settings.properties.empty() && settings.servers.empty() && !servers;
+  TRY_ASSIGN(Endpoint out, on_cluster && !only_registry
+                               ? endpoint_from(args, std::move(settings), servers)
+                               : directory_endpoint(args));
+  out.schemas = std::move(schemas);
+  return out;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
@@ -78,11 +176,18 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
                 fmt::format("--{} is a client option; configure serve with -c or --properties",
                             by.empty() ? "property" : by));
   }
+  const bool cluster_property = !std::ranges::all_of(args.list("property"), is_registry_property);
+  const auto directory = [&]() -> Result<bool> {
+    if (!args.has("property") || names_schema(args) || args.has("to-bootstrap-server"))
+      return false;
+    return fail(Errc::kUsage, "schema registry properties require --value-schema or --key-schema");
+  };
   if (args.has("dir")) {
     // How the target is reached, then.
     if (args.has("to-bootstrap-server") && by != "bootstrap-server") return false;
-    if (by.empty() && args.has("property")) by = "property";
-    if (by.empty()) return false;
+    if (names_schema(args) && by != "bootstrap-server") by = {};
+    if (by.empty() && cluster_property) by = "property";
+    if (by.empty()) return directory();
     return fail(
         Errc::kUsage,
         fmt::format("--dir selects a directory and --{} is for a cluster: give only one", by));
@@ -93,68 +198,24 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
     return fail(Errc::kUsage,
                 "SPOOL_DIR and SPOOL_BOOTSTRAP_SERVER are both set: give -d or -b, or unset one");
   }
-  if (args.has("property") && !args.has("to-bootstrap-server"))
+  if (cluster_property && !args.has("to-bootstrap-server"))
     return fail(Errc::kUsage, "--property applies only to a cluster: give -b HOST:PORT");
-  return false;
+  return directory();
 }
 
 Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
+  if (names_schema(args)) return schema_endpoint(args, on_cluster, command == "produce");
+  for (const std::string_view name : {"schema-registry", "register", "skip-undecodable"})
+    if (args.has(name))
+      return fail(Errc::kUsage, fmt::format("--{} requires --value-schema or --key-schema", name));
   if (on_cluster) return cluster_endpoint(args, args.value("bootstrap-server"));
-  TRY_ASSIGN(const Common common, read_common(args));
-  return Endpoint{common, std::nullopt, args.value("isolation-level") != "read_uncommitted"};
+  return directory_endpoint(args);
 }
 
 Result<Endpoint> cluster_endpoint(const Args& args, const std::optional<std::string>& servers) {
-  Endpoint out;
-  remote::Settings& settings = out.cluster.emplace();
-  out.common.quiet = args.has("quiet");
-  out.common.verbose = args.has("verbose");
-  if (const auto text = args.value("timeout")) {
-    TRY_ASSIGN(out.common.timeout_ms, parse_duration_ms(*text));
-  }
-  TRY(read_settings_file(args, settings));
-  // The environment beats the default config file, but not one that the command line names.
-  const bool named =
-      args.has("profile") || (args.has("command-config") && !settings.servers.empty());
-  if (const auto set = environment("SPOOL_BOOTSTRAP_SERVER"); set && !named)
-    settings.servers = *set;
-  for (const std::string& text : args.list("property")) {
-    TRY_ASSIGN(auto property, remote::parse_property(text));
-    settings.set(std::move(property.first), std::move(property.second));
-  }
-  TRY_ASSIGN(out.read_committed,
-             remote::resolve_read_committed(settings, args.value("isolation-level")));
-  if (servers) settings.servers = *servers;
-  if (settings.servers.empty())
-    return fail(
-        Errc::kUsage,
-        "no broker address: give -b HOST:PORT, or set bootstrap.servers in the config file");
-  TRY(remote::resolve_servers(settings));
-  auto translated = remote::translate_java_config(settings);
-  if (!translated) return fail(settings.locate(translated.error()));
-  translated->settings.origins = settings.origins;
-  settings = std::move(translated->settings);
-  if (out.common.verbose && !translated->skipped.empty())
-    say("skipping Java-only properties: " + translated->skipped);
-  for (const std::string& warning : translated->warnings)
-    if (!out.common.quiet) say(warning);
-  out.partitioner = remote::configured_partitioner(settings).value_or(out.partitioner);
-  // Java's `none` is librdkafka's `error`.
-  if (const std::string* const reset = settings.find("auto.offset.reset")) {
-    const std::string policy = remote::lower(*reset);
-    if (policy == "smallest" || policy == "beginning" || policy == "earliest")
-      settings.set("auto.offset.reset", "earliest");
-    else if (policy == "largest" || policy == "end" || policy == "latest")
-      settings.set("auto.offset.reset", "latest");
-    else if (policy == "none" || policy == "error")
-      settings.set("auto.offset.reset", "error");
-    else
-      return fail(Errc::kUsage, fmt::format("property auto.offset.reset must be earliest, latest "
-                                            "or none, not '{}'; to start at a time, use -o",
-                                            *reset));
-  }
-  return out;
+  TRY_ASSIGN(remote::Settings settings, read_client_settings(args));
+  return endpoint_from(args, std::move(settings), servers);
 }
 
 int print_properties() {

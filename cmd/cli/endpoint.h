@@ -9,6 +9,7 @@
 #include "backend/backend.h"
 #include "cli/context.h"
 #include "remote/settings.h"
+#include "schema/serde.h"
 #include "store/partitioner.h"
 
 namespace spool {
@@ -21,6 +22,7 @@ struct Endpoint {
   std::optional<remote::Settings> cluster = {};
   bool read_committed = true;  ///< by --isolation-level, else by the client properties
   PartitionerKind partitioner = PartitionerKind::kMurmur2;  ///< by the client properties
+  schema::SerdeOptions schemas = {};
 
   [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
 };

@@ -30,6 +30,16 @@ constexpr auto kCommon = std::to_array<OptionDef>({
     {"version", 'V', kFlag, "", "show the version"},
 });
 
+constexpr OptionDef kValueSchemaOption{
+    "value-schema", '\0', kValue, "SCHEMA",
+    "values as JSON by a schema: registry, FILE.avsc or FILE.proto:Message; see spool-schemas(7)"};
+constexpr OptionDef kKeySchemaOption{"key-schema", '\0', kValue, "SCHEMA",
+                                     "like --value-schema, for keys"};
+constexpr OptionDef kRegistryOption{"schema-registry", '\0', kValue, "URL",
+                                    "schema registry (default: the property schema.registry.url)"};
+constexpr OptionDef kSkipUndecodableOption{"skip-undecodable", '\0', kFlag, "",
+                                           "report and skip records that the schema cannot decode"};
+
 constexpr auto kProduce = std::to_array<OptionDef>({
     {"topic", 't', kValue, "T", "topic to write to (default: the first argument)"},
     {"delimiter", 'D', kValue, "S", "record delimiter (default \\n)"},
@@ -46,6 +56,10 @@ constexpr auto kProduce = std::to_array<OptionDef>({
     {"json", 'J', kFlag, "", "read one JSON record per line, as written by consume -J"},
     {"tombstone", 'Z', kFlag, "", "an empty value becomes null; with -k alone: one tombstone"},
     {"null-marker", '\0', kValue, "S", "a key or value that equals S is null"},
+    kValueSchemaOption,
+    kKeySchemaOption,
+    kRegistryOption,
+    {"register", '\0', kFlag, "", "register the schema file if the registry lacks it"},
     {"on-bad", '\0', kValue, "WHAT", "how to handle a malformed record: stop, skip, keyless",
      "stop,skip,keyless"},
     {"partition", 'p', kValue, "N", "write every record to partition N"},
@@ -117,6 +131,10 @@ constexpr auto kConsume = std::to_array<OptionDef>({
     {"null", '0', kFlag, "", "end each record with a NUL byte"},
     {"key-delimiter", 'K', kValue, "S", "print the key, S, then the value"},
     {"null-marker", '\0', kValue, "S", "print S for a null key or value (default: empty)"},
+    kValueSchemaOption,
+    kKeySchemaOption,
+    kRegistryOption,
+    kSkipUndecodableOption,
     {"key", '\0', kValue, "GLOB", "only records whose key matches"},
     {"header", '\0', kList, "N=GLOB", "only records with a matching header; repeatable"},
     {"grep", '\0', kValue, "RE", "only records whose value matches the extended regex"},
@@ -256,6 +274,10 @@ constexpr auto kReplay = std::to_array<OptionDef>({
     {"null", '0', kFlag, "", "end each record with a NUL byte"},
     {"key-delimiter", 'K', kValue, "S", "print the key, S, then the value"},
     {"null-marker", '\0', kValue, "S", "print S for a null key or value (default: empty)"},
+    kValueSchemaOption,
+    kKeySchemaOption,
+    kRegistryOption,
+    kSkipUndecodableOption,
     {"unbuffered", 'u', kFlag, "", "flush the output after each record"},
     {"raw", '\0', kFlag, "", "do not escape control characters on a terminal"},
 });

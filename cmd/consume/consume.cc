@@ -16,6 +16,7 @@
 #include "consume/read_end.h"
 #include "consume/read_range.h"
 #include "consume/sink.h"
+#include "format/record_decoder.h"
 
 namespace spool {
 namespace {
@@ -38,10 +39,11 @@ constexpr std::int32_t kExecRebalanceTimeoutMs = 86'400'000;
 class ConsumeLoop {
  public:
   ConsumeLoop(Consumer& consumer, const ConsumeOptions& options, const Common& common,
-              const Printer& printer, const Args& args)
+              const Printer& printer, schema::Serdes serdes, const Args& args)
       : consumer_(consumer),
         options_(options),
         group_(options.group),
+        decoder_(std::move(serdes), printer, options.skip_undecodable),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.raw),
         delivery_(output_),
         progress_(args, !options.follow && !group_.exec && stdout_is_file()),
@@ -88,6 +90,9 @@ class ConsumeLoop {
   Consumer& consumer_;
   const ConsumeOptions& options_;
   const GroupOptions& group_;
+  RecordDecoder decoder_;
+  /// Stops the loop without failing it, so that the sink completes the earlier records.
+  std::optional<Error> decode_error_;
   Output output_;
   Delivery delivery_;
   Progress progress_;
@@ -150,8 +155,11 @@ bool ConsumeLoop::skips(const ConsumedPartition& p) {
 }
 
 void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk) {
-  if (context_.printer.wants(p.record())) {
-    if (!sink_->deliver(p, bulk)) stop_ = true;
+  if (const auto record = decoder_.select(p); !record) {
+    decode_error_ = record.error();
+    stop_ = true;
+  } else if (*record != nullptr) {
+    if (!sink_->deliver(p, **record, bulk)) stop_ = true;
   } else if (group_.commits_printed()) {
     committer_.mark_skipped(p.id, p.record().offset + 1);
   }
@@ -337,6 +345,8 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   if (sink_)
     if (auto finished = sink_->finish(done.has_value()); done) done = finished;
   progress_.clear();
+  if (decode_error_ && !done) say(decode_error_->message());
+  if (decode_error_ && done && !output_.failed()) done = fail(*decode_error_);
   const bool written = !output_.failed();
   const bool closed = stdout_closed_ || output_.problem() == EPIPE;
   const bool interrupted =
@@ -424,6 +434,8 @@ int run_consume(const Args& args) {
   apply_offset_reset(args, *endpoint, options->group);
   const auto printer = Printer::make(*options);
   if (!printer) return usage_error("consume", printer.error());
+  auto serdes = schema::open_serdes(endpoint->schemas);
+  if (!serdes) return report_failure("consume", serdes.error());
 
   install_signals();
   // A closed pipe must not end the process before its last commit.
@@ -437,7 +449,7 @@ int run_consume(const Args& args) {
   if (options->group.exec) reading.rebalance_timeout_ms = kExecRebalanceTimeoutMs;
   const auto consumer = (*backend)->consumer(reading);
   if (!consumer) return report_failure("consume", consumer.error());
-  ConsumeLoop loop(**consumer, *options, endpoint->common, *printer, args);
+  ConsumeLoop loop(**consumer, *options, endpoint->common, *printer, std::move(*serdes), args);
   return loop.finish(loop.run(**backend), damages);
 }
 

@@ -163,6 +163,8 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   out.unbuffered = args.has("unbuffered");
   out.fail_empty = args.has("fail-empty");
   out.skip_damaged = args.has("skip-damaged");
+  out.schemas = {args.has("key-schema"), args.has("value-schema")};
+  out.skip_undecodable = args.has("skip-undecodable");
   out.raw = args.has("raw");
   TRY(read_group_options(args, out.group));
   return out;

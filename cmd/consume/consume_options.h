@@ -10,6 +10,7 @@
 #include "cli/offset_spec.h"
 #include "cli/options.h"
 #include "consume/group_options.h"
+#include "format/schema_parts.h"
 
 namespace spool {
 
@@ -45,6 +46,8 @@ struct ConsumeOptions {
   bool unbuffered = false;
   bool fail_empty = false;
   bool skip_damaged = false;
+  SchemaParts schemas;
+  bool skip_undecodable = false;
   bool raw = false;
   GroupOptions group;
 };

@@ -40,10 +40,11 @@ class ExecSink final : public Sink {
       job.close_output();
   }
 
-  bool deliver(ConsumedPartition& p, bool /*bulk*/) override {
+  bool deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) override {
     const auto [job, is_new] = jobs_.try_emplace(p.id, options_, p.at());
     if (is_new) queue_.push_back(p.id);
-    context_.printer.print(record_context(p, ++context_.records), job->second.add(p.record()));
+    context_.printer.print(record_context(p, record, ++context_.records),
+                           job->second.add(p.record()));
     p.delivered = p.record().offset + 1;
     return true;
   }

@@ -211,7 +211,7 @@ PrintRun::PrintRun(const ConsumeOptions& options, const Printer& printer, Output
       output_(output),
       before_write_(std::move(before_write)) {
   if (printer.prints_reader_state() || printer.prints_batch_header() || options.unbuffered ||
-      options.group.ack_fd)
+      options.group.ack_fd || options.schemas.any())
     return;
   for (int i = 0; i < 2; ++i)
     if (auto own = Printer::make(options)) printers_.push_back(std::move(*own));

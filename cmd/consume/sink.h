@@ -31,7 +31,9 @@ class Sink {
 
   /// Takes the partition's current record. With `bulk` no record needs to be seen by the loop, and
   /// the sink may take the rest of the batch too. False when writing has failed.
-  [[nodiscard]] virtual bool deliver(ConsumedPartition& partition, bool bulk) = 0;
+  /// `record` is the form to print, which differs from the partition's if there is a schema.
+  [[nodiscard]] virtual bool deliver(ConsumedPartition& partition, const RecordView& record,
+                                     bool bulk) = 0;
   /// Takes many batches straight from the segment files. False if it took none.
   [[nodiscard]] virtual bool deliver_segments(ConsumedPartition& /*partition*/) { return false; }
   [[nodiscard]] virtual bool accepts(const ConsumedPartition& /*partition*/) const { return true; }

@@ -32,10 +32,9 @@ class StdoutSink final : public Sink {
     if (context.options.group.ack_fd) acks_.emplace(*context.options.group.ack_fd);
   }
 
-  bool deliver(ConsumedPartition& p, bool bulk) override {
-    const RecordView& record = p.record();
+  bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override {
     if (record.value && record.value->size() > kLargeValue) committer_.publish();
-    if (!print_record(record_context(p, ++context_.records), context_.printer, output_))
+    if (!print_record(record_context(p, record, ++context_.records), context_.printer, output_))
       return false;
     mark(p, record.offset + 1);
     if (!pass_on(context_.options.unbuffered)) return false;

@@ -25,7 +25,7 @@ Result<Framer> Framer::make(FramingOptions options) {
     f.extra_max_ = f.parser_->text_max(most) - most;
   }
   if (f.options_.mode == FramingOptions::Mode::kJson) {
-    f.json_.emplace();
+    f.json_.emplace(f.options_.schemas);
     f.extra_max_ = most * (kJsonGrowth - 1) + kJsonFrame;
   }
   f.begin_file({});

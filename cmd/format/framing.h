@@ -24,6 +24,7 @@ struct FramingOptions {
   std::optional<std::string> key_delimiter;
   std::string format;
   std::optional<std::string> null_marker;
+  SchemaParts schemas;
   bool tombstones = false;  ///< an empty value becomes null
   OnBad on_bad = OnBad::kStop;
   std::size_t record_bytes_max = std::size_t{64} << 20;  ///< of key, value and headers

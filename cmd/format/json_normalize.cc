@@ -48,12 +48,12 @@ bool append_kcat_string(std::string_view token, std::string& out) {
 }
 
 /// Moves the member value at the front of `text` to `out` as a string, if it is embedded JSON.
-void quote_embedded_json(std::string_view& text, std::string& out) {
+void quote_embedded_json(std::string_view& text, bool has_schema, std::string& out) {
   std::string compact;
   std::string_view rest = text;
   std::size_t tokens = 0;
   for (int depth = 0; !rest.empty() && (depth > 0 || (rest[0] != ',' && rest[0] != '}'));) {
-    if (compact.empty() && (rest[0] == '"' || rest[0] == 'n')) return;
+    if (compact.empty() && ((rest[0] == '"' && !has_schema) || rest[0] == 'n')) return;
     const std::string_view token = take_json_token(rest);
     depth += json_depth_change(token);
     if (token.find_first_not_of(" \t\r\n") != 0) continue;
@@ -62,7 +62,7 @@ void quote_embedded_json(std::string_view& text, std::string& out) {
   }
   const std::string_view original = text.substr(0, text.size() - rest.size());
   text = rest;
-  const bool base64 = tokens == 5 && compact.starts_with(R"({"base64":")");
+  const bool base64 = !has_schema && tokens == 5 && compact.starts_with(R"({"base64":")");
   if (base64 || json_error_position(original))
     out += original;
   else
@@ -71,7 +71,7 @@ void quote_embedded_json(std::string_view& text, std::string& out) {
 
 }  // namespace
 
-std::string normalize_json_record(std::string_view text) {
+std::string normalize_json_record(std::string_view text, SchemaParts embedded) {
   const bool binary = !is_utf8(text) && text.find("\"payload\"") != std::string_view::npos;
   std::string out;
   std::string_view name;
@@ -82,7 +82,7 @@ std::string normalize_json_record(std::string_view text) {
     if (!binary || is_utf8(token) || !append_kcat_string(token, out)) out += token;
     if (depth == 1 && token == ":" &&
         (name == "\"key\"" || name == "\"value\"" || name == "\"payload\""))
-      quote_embedded_json(text, out);
+      quote_embedded_json(text, name == "\"key\"" ? embedded.key : embedded.value, out);
   }
   return out;
 }

@@ -132,6 +132,12 @@ class JsonStackWriter {
     append_base64(*text, Padding::kPadded, out_);
     raw(R"("})");
   }
+  void data(const std::optional<std::string_view>& text, bool is_json) {
+    if (!is_json || !text) [[likely]]
+      return bytes(text);
+    flush();
+    out_ += *text;
+  }
   void flush() {
     out_.append(begin_, static_cast<std::size_t>(at_ - begin_));
     at_ = begin_;
@@ -169,7 +175,8 @@ void append_json_bytes(std::string_view bytes, std::string& out) {
   json.flush();
 }
 
-[[gnu::flatten]] void append_json_record(const RecordContext& context, std::string& out) {
+[[gnu::flatten]] void append_json_record(const RecordContext& context, std::string& out,
+                                         SchemaParts embedded) {
   const RecordView& record = *context.record;
   JsonStackWriter::Space space;
   JsonStackWriter json(space, out);
@@ -184,9 +191,9 @@ void append_json_bytes(std::string_view bytes, std::string& out) {
   json.raw(R"(,"timestamp_type":")");
   json.raw({context.append_time() ? "append" : "create", 6});
   json.raw(R"(","key":)");
-  json.bytes(record.key);
+  json.data(record.key, embedded.key);
   json.raw(R"(,"value":)");
-  json.bytes(record.value);
+  json.data(record.value, embedded.value);
   json.raw(R"(,"headers":[)");
   for (const HeaderView& header : *record.headers) {
     if (&header != record.headers->data()) json.raw(",");

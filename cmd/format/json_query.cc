@@ -149,7 +149,7 @@ void JsonQuery::append(std::string_view json, std::string& out) const {
   if (program_->run(json, result) == Program::Outcome::kResult) program_->print(json, result, out);
 }
 
-Result<bool> JsonQuery::extract(std::string_view json, std::string& out) const {
+Result<bool> JsonQuery::extract(std::string_view json, std::string& out, bool as_json) const {
   using Outcome = Program::Outcome;
   Program& p = *program_;
   const auto invalid = [&](std::string_view why) {
@@ -171,7 +171,11 @@ Result<bool> JsonQuery::extract(std::string_view json, std::string& out) const {
   }
   if (result.is_null()) return invalid("the field is missing or null");
   out.clear();
-  p.print(json, result, out);
+  if (as_json && !number && result.is_string()) {
+    append_compact_json(result, out);
+  } else {
+    p.print(json, result, out);
+  }
   return number;
 }
 

@@ -25,8 +25,10 @@ class JsonQuery {
   /// Appends the result as `jq -rc` prints it. A failure is counted and appends nothing.
   void append(std::string_view json, std::string& out) const;
   /// Sets `out` like append(), but keeps a number as written. Returns whether the result is a
-  /// number. Errc::kInvalid if there is no result or it is null.
-  [[nodiscard]] Result<bool> extract(std::string_view json, std::string& out) const;
+  /// number. Errc::kInvalid if there is no result or it is null. With `as_json`, a string keeps
+  /// its quotes.
+  [[nodiscard]] Result<bool> extract(std::string_view json, std::string& out,
+                                     bool as_json = false) const;
 
   /// Prints the counts of failures, if any, on stderr. `outcome` is a verb such as "skipped".
   void report_failures(std::string_view outcome) const;

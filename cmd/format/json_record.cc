@@ -54,6 +54,7 @@ JsonField json_field(std::string_view name) {
 }  // namespace
 
 struct JsonRecordParser::Impl {
+  SchemaParts embedded;
   dom::parser parser;
   Buffer simple_strings;
   std::deque<std::string> decoded;  ///< a deque: growing moves no string that is lent out
@@ -138,7 +139,9 @@ tl::unexpected<Error> not_json(std::string_view line, simdjson::error_code code)
 
 }  // namespace
 
-JsonRecordParser::JsonRecordParser() : impl_(std::make_unique<Impl>()) {}
+JsonRecordParser::JsonRecordParser(SchemaParts embedded) : impl_(std::make_unique<Impl>()) {
+  impl_->embedded = embedded;
+}
 JsonRecordParser::~JsonRecordParser() = default;
 JsonRecordParser::JsonRecordParser(JsonRecordParser&&) noexcept = default;
 JsonRecordParser& JsonRecordParser::operator=(JsonRecordParser&&) noexcept = default;
@@ -159,12 +162,14 @@ void JsonRecordParser::Impl::fit(std::size_t bytes) {
 Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool padded) {
   impl_->fit(line.size());
   impl_->warning.clear();
-  if (padded && parse_simple_record(line, impl_->simple_strings, out)) return {};
+  const bool direct = !impl_->embedded.any();
+  if (direct && padded && parse_simple_record(line, impl_->simple_strings, out)) return {};
   dom::element root;
   const simdjson::error_code code =
       impl_->parser.parse(line.data(), line.size(), !padded).get(root);
-  if (code == simdjson::SUCCESS && impl_->record(root, line, out)) return {};
-  if (impl_->parser.parse(normalize_json_record(line)).get(root) != simdjson::SUCCESS)
+  if (direct && code == simdjson::SUCCESS && impl_->record(root, line, out)) return {};
+  if (impl_->parser.parse(normalize_json_record(line, impl_->embedded)).get(root) !=
+      simdjson::SUCCESS)
     return not_json(line, code);
   return impl_->record(root, line, out);
 }

@@ -15,11 +15,13 @@
 #include "base/result.h"
 #include "format/parsed_record.h"
 #include "format/record_context.h"
+#include "format/schema_parts.h"
 
 namespace spool {
 
-/// Appends one record, without a line end. Any thread.
-void append_json_record(const RecordContext& context, std::string& out);
+/// Appends one record, without a line end. Any thread. The `embedded` parts must be compact JSON,
+/// and are not quoted.
+void append_json_record(const RecordContext& context, std::string& out, SchemaParts embedded = {});
 
 /// Appends `bytes` as they stand in a JSON record: a string, or {"base64":"..."}.
 void append_json_bytes(std::string_view bytes, std::string& out);
@@ -28,7 +30,8 @@ void append_json_bytes(std::string_view bytes, std::string& out);
 /// spool-produce(1). Not thread-safe; movable; keeps its buffers for the next object.
 class JsonRecordParser {
  public:
-  JsonRecordParser();
+  /// The `embedded` parts are returned as JSON text, even if they are strings.
+  explicit JsonRecordParser(SchemaParts embedded = {});
   ~JsonRecordParser();
   JsonRecordParser(JsonRecordParser&&) noexcept;
   JsonRecordParser& operator=(JsonRecordParser&&) noexcept;

@@ -14,6 +14,7 @@ Result<Printer> Printer::make(const ConsumeOptions& options) {
   p.delimiter_ = options.delimiter;
   p.key_delimiter_ = options.key_delimiter;
   p.null_marker_ = options.null_marker;
+  p.schemas_ = options.schemas;
   p.json_ = options.json;
   if (options.format) {
     TRY_ASSIGN(p.format_, OutputFormat::compile(*options.format, options.null_marker));
@@ -32,8 +33,14 @@ Result<Printer> Printer::make(const ConsumeOptions& options) {
 }
 
 bool Printer::wants(const RecordView& record) const {
-  if (!filters_) return true;
-  if (key_glob_ && !(record.key && glob_matches(*key_glob_, *record.key))) return false;
+  return !filters_ || (wants_key(record) && wants_headers(record) && wants_value(record));
+}
+
+bool Printer::wants_key(const RecordView& record) const {
+  return !key_glob_ || (record.key && glob_matches(*key_glob_, *record.key));
+}
+
+bool Printer::wants_headers(const RecordView& record) const {
   for (const HeaderFilter& f : headers_) {
     const auto& all = *record.headers;
     const bool any = std::any_of(all.begin(), all.end(), [&](const HeaderView& h) {
@@ -41,6 +48,10 @@ bool Printer::wants(const RecordView& record) const {
     });
     if (!any) return false;
   }
+  return true;
+}
+
+bool Printer::wants_value(const RecordView& record) const {
   if (grep_ && !(record.value && grep_->matches(*record.value))) return false;
   return std::ranges::all_of(
       where_, [&](const JsonQuery& query) { return query.matches(record.value.value_or("")); });
@@ -54,7 +65,7 @@ void Printer::report_failures() const {
 
 void Printer::print(const RecordContext& context, std::string& out) const {
   if (json_) {
-    append_json_record(context, out);
+    append_json_record(context, out, context.control() ? SchemaParts() : schemas_);
     out += '\n';
     return;
   }

@@ -29,6 +29,9 @@ class Printer {
   }
   /// Whether the filters let it through.
   [[nodiscard]] bool wants(const RecordView& record) const;
+  [[nodiscard]] bool wants_key(const RecordView& record) const;
+  [[nodiscard]] bool wants_headers(const RecordView& record) const;
+  [[nodiscard]] bool wants_value(const RecordView& record) const;
   void print(const RecordContext& context, std::string& out) const;
   /// Prints on stderr how many records --where or a JSON field of the format failed on, if any.
   void report_failures() const;
@@ -40,7 +43,8 @@ class Printer {
   [[nodiscard]] std::string_view null_marker() const { return null_marker_; }
   /// Whether records are printed as value and a one-byte delimiter, and nothing is filtered.
   [[nodiscard]] bool plain() const {
-    return !json_ && !format_ && !filters_ && !key_delimiter_ && delimiter_.size() == 1;
+    return !json_ && !format_ && !filters_ && !key_delimiter_ && delimiter_.size() == 1 &&
+           !schemas_.any();
   }
   /// print() for such. Behind the value up to `readable_end` there is memory that may be read.
   void print_plain(const std::optional<std::string_view>& value, const std::byte* readable_end,
@@ -65,6 +69,7 @@ class Printer {
   std::string delimiter_;
   std::optional<std::string> key_delimiter_;
   std::string null_marker_;
+  SchemaParts schemas_;
   bool json_ = false;
   bool filters_ = false;
   std::optional<OutputFormat> format_;

@@ -23,6 +23,7 @@ struct RecordContext {
   std::int64_t number = 0;  ///< of records printed, this one included: the caller counts
 
   [[nodiscard]] bool append_time() const { return (attributes & 0x08) != 0; }
+  [[nodiscard]] bool control() const { return (attributes & 0x20) != 0; }
 };
 
 }  // namespace spool

@@ -2,8 +2,8 @@
 
 namespace spool {
 
-RecordContext record_context(const PartitionReader& reader, std::int64_t number) {
-  const RecordView& record = reader.record();
+RecordContext record_context(const PartitionReader& reader, const RecordView& record,
+                             std::int64_t number) {
   const BatchHeader& batch = reader.batch();
   RecordContext context;
   context.topic = reader.at().topic;

@@ -16,7 +16,9 @@ namespace spool {
 inline constexpr std::size_t kLargeValue = std::size_t{1} << 20;
 
 /// What there is to print of the record at which the reader stands, the `number`th.
-[[nodiscard]] RecordContext record_context(const PartitionReader& reader, std::int64_t number);
+/// `record` is that record or its decoded form.
+[[nodiscard]] RecordContext record_context(const PartitionReader& reader, const RecordView& record,
+                                           std::int64_t number);
 /// False when writing has failed.
 [[nodiscard]] bool print_record(const RecordContext& context, const Printer& printer,
                                 Output& output);

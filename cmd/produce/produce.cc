@@ -20,6 +20,7 @@
 #include "produce/input.h"
 #include "produce/produce_hints.h"
 #include "produce/produce_options.h"
+#include "produce/record_encoder.h"
 #include "produce/reporter.h"
 #include "store/internal_topics.h"
 
@@ -38,7 +39,7 @@ class ProduceLoop {
  public:
   /// `reporter` is null without --report.
   ProduceLoop(Producer& producer, const ProduceOptions& options, const Common& common,
-              const Args& args, Framer framer, const Reporter* reporter)
+              const Args& args, Framer framer, schema::Serdes serdes, const Reporter* reporter)
       : producer_(producer),
         options_(options),
         common_(common),
@@ -46,7 +47,8 @@ class ProduceLoop {
         input_(options.files),
         input_bytes_(options.command.empty() ? input_.total_bytes() : 0),
         progress_(args, options.command.empty() && input_.reads_file()),
-        framer_(std::move(framer)) {}
+        framer_(std::move(framer)),
+        encoder_(std::move(serdes), framer_.json() != nullptr) {}
 
   /// The exit status.
   int run();
@@ -82,7 +84,8 @@ class ProduceLoop {
   void tee(std::string_view text);
   void warn_about(const ParsedRecord& parsed);
   [[nodiscard]] Result<TimestampMs> field_timestamp(std::string_view json) const;
-  [[nodiscard]] Result<void> take_fields(ProducerRecord& record);
+  [[nodiscard]] Result<void> take_fields(std::string_view json, ProducerRecord& record);
+  [[nodiscard]] Result<void> encode(std::string_view topic, ProducerRecord& record);
   [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
   [[nodiscard]] Flow take_plain_lines();
   [[nodiscard]] bool feed();
@@ -105,6 +108,7 @@ class ProduceLoop {
   const std::int64_t input_bytes_;
   Progress progress_;
   Framer framer_;
+  RecordEncoder encoder_;
   JsonTranscoder transcoder_;
   Buffer buffer_;
   std::size_t used_ = 0;            ///< of buffer_: records already taken
@@ -204,11 +208,10 @@ Result<TimestampMs> ProduceLoop::field_timestamp(std::string_view json) const {
 }
 
 /// Applies --key-from and --timestamp-from. An error makes the record a bad one.
-Result<void> ProduceLoop::take_fields(ProducerRecord& record) {
-  const std::string_view json = record.value.value_or("");
+Result<void> ProduceLoop::take_fields(std::string_view json, ProducerRecord& record) {
   const bool keep = options_.framing.on_bad == FramingOptions::OnBad::kKeyless;
   if (options_.key_from) {
-    const auto found = options_.key_from->extract(json, field_key_);
+    const auto found = options_.key_from->extract(json, field_key_, options_.framing.schemas.key);
     if (!found && !keep) return fail(found.error());
     record.key = found ? std::optional<std::string_view>(field_key_) : std::nullopt;
     const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
@@ -226,6 +229,18 @@ Result<void> ProduceLoop::take_fields(ProducerRecord& record) {
   return {};
 }
 
+/// As take_fields(), and replaces the JSON key and value with their binary encodings.
+Result<void> ProduceLoop::encode(std::string_view topic, ProducerRecord& record) {
+  std::string_view json;
+  TRY(encoder_.encode_value(topic, record.value, json));
+  TRY(take_fields(json, record));
+  TRY(encoder_.encode_key(topic, record.key));
+  const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
+  if (bytes <= options_.framing.record_bytes_max) return {};
+  return fail(Errc::kTooLarge, fmt::format("{} bytes when encoded, and --max-record-bytes is {}",
+                                           bytes, options_.framing.record_bytes_max));
+}
+
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (count_reached()) return Flow::kStop;
   if (options_.rate && pace() == Flow::kStop) {
@@ -238,6 +253,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
     auto legal = check_topic_name(*parsed.topic);
     if (legal) legal = check_not_state(*parsed.topic);
     if (!legal) return reject(Errc::kInvalid, legal.error().context);
+    TRY(encoder_.prepare(*parsed.topic));
     TRY_ASSIGN(topic_, producer_.open_topic(*parsed.topic));
   }
   if (!parsed.value_given && !options_.framing.tombstones)
@@ -248,9 +264,15 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
                         parsed.value, parsed.headers};
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
   if (options_.key) record.key = *options_.key;
-  if (options_.key_from || options_.timestamp_from)
-    if (const auto taken = take_fields(record); !taken)
+  if (options_.framing.schemas.any()) {
+    if (const auto done = encode(options_.topic ? *options_.topic : *parsed.topic, record); !done) {
+      if (status_of(done.error()) != status::kBadInput) return fail(done.error());
+      return reject(done.error().code, done.error().context);
+    }
+  } else if (options_.key_from || options_.timestamp_from) {
+    if (const auto taken = take_fields(record.value.value_or(""), record); !taken)
       return reject(taken.error().code, taken.error().context);
+  }
   if (!options_.headers.empty()) {
     headers_.assign(parsed.headers.begin(), parsed.headers.end());
     for (const HeaderArgument& h : options_.headers)
@@ -505,6 +527,7 @@ int ProduceLoop::run() {
     }
   const auto start = [&]() -> Result<void> {
     if (options_.topic) {
+      TRY(encoder_.prepare(*options_.topic));
       TRY_ASSIGN(topic_, producer_.open_topic(*options_.topic));
     }
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
@@ -535,9 +558,11 @@ int run_produce(const Args& args) {
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->framing);
   if (!framer) return usage_error("produce", framer.error());
+  auto serdes = schema::open_serdes(endpoint->schemas);
+  if (!serdes) return report_failure("produce", serdes.error());
   std::unique_ptr<Reporter> reporter;
   if (options->report) {
-    auto made = Reporter::make(options->report_format);
+    auto made = Reporter::make(options->report_format, endpoint->schemas);
     if (!made) return usage_error("produce", made.error());
     reporter = std::move(*made);
     options->producer.report_contents = reporter->needs_contents();
@@ -554,7 +579,7 @@ int run_produce(const Args& args) {
   const auto producer = (*backend)->producer(options->producer);
   if (!producer) return report_failure("produce", producer.error());
   return ProduceLoop(**producer, *options, endpoint->common, args, std::move(*framer),
-                     reporter.get())
+                     std::move(*serdes), reporter.get())
       .run();
 }
 

@@ -71,6 +71,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
     if (out.key_delimiter->empty()) return fail(Errc::kUsage, "-K cannot be empty");
   }
   out.null_marker = args.value("null-marker");
+  out.schemas = {args.has("key-schema"), args.has("value-schema")};
   out.tombstones = args.has("tombstone");
   if (const auto bad = args.value("on-bad")) {
     if (*bad == "skip") out.on_bad = FramingOptions::OnBad::kSkip;
@@ -153,6 +154,9 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
 Result<void> read_json_fields(const Args& args, ProduceOptions& out) {
   TRY(exclusive(args, {"key-from", "key", "key-delimiter"}));
   TRY(exclusive(args, {"timestamp-from", "timestamp"}));
+  if (out.framing.schemas.key && !out.key && !out.framing.key_delimiter && !args.has("key-from") &&
+      !args.has("json") && !args.has("format"))
+    return fail(Errc::kUsage, "--key-schema requires keys: use -K, -k, --key-from, -F or -J");
   if (const auto path = args.value("key-from")) {
     TRY_ASSIGN(out.key_from, JsonQuery::path(*path, "--key-from"));
   }

@@ -43,6 +43,7 @@ struct ProduceOptions {
     return framing.mode == FramingOptions::Mode::kDelimiter && framing.delimiter.size() == 1 &&
            !framing.key_delimiter && !framing.null_marker && !framing.tombstones && !key &&
            headers.empty() && !count && !rate && !key_from && !timestamp_from &&
+           !framing.schemas.any() &&
            producer.partitioner.value_or(producer.default_partitioner) !=
                PartitionerKind::kRoundRobin &&
            producer.partitioner.value_or(producer.default_partitioner) != PartitionerKind::kRandom;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/context.h"
+#include "format/record_decoder.h"
 
 namespace spool {
 
@@ -15,11 +16,14 @@ constexpr std::size_t kReportBytes = std::size_t{64} << 10;
 
 }  // namespace
 
-Result<std::unique_ptr<Reporter>> Reporter::make(std::string format) {
+Result<std::unique_ptr<Reporter>> Reporter::make(std::string format, schema::SerdeOptions schemas) {
   if (!format.ends_with('\n') && !format.ends_with("\\n")) format += "\\n";
   auto reporter = std::make_unique<Reporter>();
   reporter->simple_ = format == "%p %o\\n";
   TRY_ASSIGN(reporter->format_, OutputFormat::compile(format, ""));
+  if (reporter->simple_) return reporter;
+  schemas.writing = schemas.register_schemas = false;
+  TRY_ASSIGN(reporter->serdes_, schema::open_serdes(schemas));
   return reporter;
 }
 
@@ -30,10 +34,17 @@ void Reporter::on_stored(const StoredRecord* stored) {
     fmt::format_to(std::back_inserter(out_), "{} {}\n", stored->partition.value(),
                    stored->offset.value());
   } else {
+    RecordView record = *stored->record;
+    auto decoded = decode_in_place(serdes_.key.get(), record.key, key_);
+    if (decoded) decoded = decode_in_place(serdes_.value.get(), record.value, value_);
+    if (!decoded) {
+      say("--report prints encoded keys and values from here on: " + decoded.error().message());
+      serdes_ = {};
+    }
     RecordContext context;
     context.topic = stored->topic;
     context.partition = stored->partition.value();
-    context.record = stored->record;
+    context.record = &record;
     context.leader_epoch = stored->leader_epoch.value();
     context.attributes = stored->attributes;
     context.number = ++number_;

@@ -9,6 +9,7 @@
 
 #include "backend/producer.h"
 #include "format/format_out.h"
+#include "schema/serde.h"
 
 namespace spool {
 
@@ -16,7 +17,8 @@ namespace spool {
 class Reporter {
  public:
   /// Errc::kUsage for a format that does not compile.
-  [[nodiscard]] static Result<std::unique_ptr<Reporter>> make(std::string format);
+  [[nodiscard]] static Result<std::unique_ptr<Reporter>> make(std::string format,
+                                                              schema::SerdeOptions schemas);
   /// As ProducerOptions::on_stored.
   void on_stored(const StoredRecord* stored);
 
@@ -31,6 +33,9 @@ class Reporter {
   void flush();
 
   std::optional<OutputFormat> format_;
+  schema::Serdes serdes_;  ///< not shared with the encoder, which runs on another thread
+  std::string key_;
+  std::string value_;
   std::string out_;
   bool simple_ = true;
   std::int64_t number_ = 0;

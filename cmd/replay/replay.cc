@@ -147,12 +147,11 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
 }
 
 /// False when the output takes nothing any more.
-Result<bool> Replayer::emit(ReplaySource& source, PartitionId partition) {
+Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, PartitionId partition) {
   if (target_ == nullptr) {
-    if (!print_record(record_context(source, records_), printer_, output_)) return false;
+    if (!print_record(record_context(source, record, records_), printer_, output_)) return false;
     return options_.read.unbuffered ? output_.flush() : output_.flush_if_full();
   }
-  const RecordView& record = source.record();
   if (source.needs_key && !record.key)
     return fail(Errc::kInvalid,
                 fmt::format("{}, offset {}: {}", source.name(), record.offset.value(),
@@ -186,15 +185,16 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   changed_ = true;
   PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
+  TRY_ASSIGN(const RecordView* const selected, decoder_.select(source));
   const bool wanted =
-      printer_.wants(record) && !(book_ && book_->has(source.number, target_name(source.at().topic),
-                                                      partition, record.offset));
+      selected != nullptr && !(book_ && book_->has(source.number, target_name(source.at().topic),
+                                                   partition, record.offset));
   if (wanted) {
     TRY_ASSIGN(const Flow flow, wait_until_due(record.timestamp));
     if (flow == Flow::kStop) return flow;
     ++records_;
     if (left_) --*left_;
-    TRY_ASSIGN(const bool good, emit(source, partition));
+    TRY_ASSIGN(const bool good, emit(source, *selected, partition));
     if (!good) return Flow::kStop;
     if (pacer_.paces()) {
       last_record_ns_ = Pacer::now_ns();

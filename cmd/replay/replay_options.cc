@@ -38,7 +38,8 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
     return {};
   }
   for (const std::string_view name :
-       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "unbuffered", "raw"})
+       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "unbuffered", "raw",
+        "key-schema", "value-schema"})
     if (args.has(name))
       return fail(
           Errc::kUsage,

@@ -71,6 +71,7 @@ Result<int> open_and_replay(const Args& args, const Endpoint& from, const Replay
   if (in_place ||
       (options.to_dir && !from.cluster && same_directory(from.common.dir, *options.to_dir)))
     TRY(check_renamed(options));
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from.schemas));
 
   install_signals();
   TRY_ASSIGN(const auto source, from.open(in_place ? Intent::kWrite : Intent::kRead));
@@ -103,7 +104,7 @@ Result<int> open_and_replay(const Args& args, const Endpoint& from, const Replay
     ends.store = to.store();
     ends.writer = target->directory();
   }
-  return Replayer(ends, options, from.common, printer, args).run();
+  return Replayer(ends, options, from.common, printer, std::move(serdes), args).run();
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "cli/progress.h"
 #include "format/output.h"
 #include "format/printer.h"
+#include "format/record_decoder.h"
 #include "replay/pacer.h"
 #include "replay/replay_options.h"
 
@@ -71,13 +72,14 @@ struct ReplayEnds {
 class Replayer {
  public:
   Replayer(const ReplayEnds& ends, const ReplayOptions& options, const Common& common,
-           const Printer& printer, const Args& args)
+           const Printer& printer, schema::Serdes serdes, const Args& args)
       : consumer_(ends.consumer),
         target_(ends.target),
         ends_(ends),
         options_(options),
         common_(common),
         printer_(printer),
+        decoder_(std::move(serdes), printer, options.read.skip_undecodable),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.read.raw),
         progress_(args, target_ != nullptr || stdout_is_file()),
         pacer_(options.speed) {}
@@ -98,7 +100,8 @@ class Replayer {
   [[nodiscard]] Result<Flow> handle(ReplaySource& source);
   [[nodiscard]] Result<Flow> wait_until_due(TimestampMs timestamp);
   [[nodiscard]] Result<Flow> wait(std::int64_t due);
-  [[nodiscard]] Result<bool> emit(ReplaySource& source, PartitionId partition);
+  [[nodiscard]] Result<bool> emit(ReplaySource& source, const RecordView& record,
+                                  PartitionId partition);
   [[nodiscard]] Result<bool> push_out();
   [[nodiscard]] Result<void> look_after(std::int64_t now);
   [[nodiscard]] ReplayTarget::Then saving(bool ended);
@@ -118,6 +121,7 @@ class Replayer {
   const ReplayOptions& options_;
   const Common& common_;
   const Printer& printer_;
+  RecordDecoder decoder_;
   SystemClock clock_;
   Output output_;
   Progress progress_;
