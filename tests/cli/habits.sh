@@ -39,6 +39,14 @@ says 2 "'%o %s\n' is not a topic name (for a format, use -F FMT)" consume logins
 says 2 'use -F FMT, or -J for JSON)' produce logins -f '%k %v\n'
 says 3 "-f means --follow, so 'json' was read as a topic; use -J for JSON" consume logins -f json
 says 3 "-f means --follow, so 'json' was read as a topic; use -J for JSON" consume -t logins -f json
+# Schemas in kcat, rpk and Confluent's console tools.
+says 2 'use --value-schema registry for Avro' consume logins -s avro
+says 2 '--schema-registry URL' consume logins -r URL
+says 2 'use --value-schema registry' consume logins --use-schema-registry=value
+says 2 'use --value-schema registry' produce logins --schema-id topic
+says 2 'use --value-schema FILE.proto:Message' produce logins --schema-type Order
+says 2 'use --value-schema FILE' produce logins --property value.schema.file=a.avsc
+says 2 'require --value-schema' consume logins --property schema.registry.url=URL
 # Guessed commands.
 says 2 "unknown command 'tail' (use 'spool consume TOPIC -n 10 -f')" tail -f logins
 says 2 "unknown command 'ls' (use 'spool topics list')" ls
