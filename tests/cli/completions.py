@@ -235,6 +235,7 @@ OFFERS = [
     ("spool -d odd consume --topic=-", ["--topic=--", "--topic=-x"]),
     ("spool topics describe ", TOPICS),
     ("spool topics create ", []),
+    ("spool consume --value-schema reg", ["registry"]),
     ("spool consume --iso", ["--isolation-level"]),
     ("spool consume --isolation-level read_u", ["read_uncommitted"]),
     ("spool produce --compression ", CODECS),
