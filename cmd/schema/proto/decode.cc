@@ -37,7 +37,7 @@ class WireCheck {
     charge(64 + 24 * static_cast<std::size_t>(type.field_count()));
     while (in_.BytesUntilLimit() > 0) {
       const int start = in_.CurrentPosition();
-      const std::uint32_t tag = in_.ReadTag();
+      const std::uint32_t tag = read_tag();
       const int number = Wire::GetTagFieldNumber(tag);
       if (number == 0) throw Mismatch{fmt::format("invalid field tag at byte {}", start)};
       if (tag == end_tag) return;
@@ -56,6 +56,12 @@ class WireCheck {
 
  private:
   void charge(std::size_t bytes) { check_expansion(memory_ += bytes); }
+
+  /// 0 if invalid. libprotobuf drops the excess bits of a tag, which turns it into another field's.
+  std::uint32_t read_tag() {
+    std::uint64_t tag = 0;
+    return in_.ReadVarint64(&tag) && tag >> 32 == 0 ? static_cast<std::uint32_t>(tag) : 0;
+  }
 
   void number(const Field& field) {
     charge(8);
