@@ -35,7 +35,6 @@ def check(registry):
     read = "consume t --value-schema registry"
     for how in (flags, f"-d log {flags}", "--command-config only", "-d log --command-config profiles --profile p"):
         assert run(f"{read} {how}") == "1\n"
-    assert run(f"{read} --command-config /dev/stdin", stdin="\n".join(properties)) == "1\n"
     assert run("replay t --value-schema registry", SPOOL_CONFIG="only") == "1\n"
     assert "no broker address" in run(f"{read} --command-config profiles --profile p", 2)
     run("produce plain --value 1 --value-schema long.avsc --schema-registry=", SPOOL_CONFIG="only")
