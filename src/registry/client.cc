@@ -189,8 +189,13 @@ Result<Schema> Client::latest(const std::string& subject) {
 }
 
 Result<Schema> Client::look_up(const std::string& subject, const Schema& schema) {
-  return fetch(subject_path(subject) + (config_.normalize ? "?normalize=true" : ""),
-               request_body(schema));
+  const std::string body = request_body(schema);
+  if (!config_.normalize) {
+    auto exact = fetch(subject_path(subject), body);
+    if (exact || exact.error().code != Errc::kNotFound) return exact;
+  }
+  // Without this, Apicurio finds no match if only the whitespace differs.
+  return fetch(subject_path(subject) + "?normalize=true", body);
 }
 
 Result<Schema> Client::add(const std::string& subject, const Schema& schema) {
