@@ -148,6 +148,11 @@ target_include_directories(spool_net SYSTEM PUBLIC ${OPENSSL_INCLUDE_DIR}
 target_link_libraries(spool_net PUBLIC spool_wire PkgConfig::UV
   PRIVATE spool_flags fmt::fmt Threads::Threads ${CMAKE_DL_LIBS})
 
+# security: credentials, ACLs and quotas, independent of the broker.
+file(GLOB SPOOL_SECURITY_SOURCES CONFIGURE_DEPENDS src/security/*.cc)
+add_library(spool_security STATIC ${SPOOL_SECURITY_SOURCES})
+target_link_libraries(spool_security PUBLIC spool_net PRIVATE spool_flags fmt::fmt)
+
 # peer: what the nodes of a cluster say to each other.
 file(GLOB SPOOL_PEER_SOURCES CONFIGURE_DEPENDS src/peer/*.cc)
 add_library(spool_peer STATIC ${SPOOL_PEER_SOURCES})
@@ -195,7 +200,7 @@ target_link_libraries(spool_registry PUBLIC spool_remote
 file(GLOB_RECURSE SPOOL_BACKEND_SOURCES CONFIGURE_DEPENDS src/backend/*.cc)
 add_library(spool_backend STATIC ${SPOOL_BACKEND_SOURCES})
 target_link_libraries(spool_backend PUBLIC spool_remote
-  PRIVATE spool_quorum spool_flags fmt::fmt Threads::Threads)
+  PRIVATE spool_quorum spool_security spool_flags fmt::fmt Threads::Threads)
 
 # cluster: what several servers agree on and how one partition is replicated; pure decisions.
 file(GLOB SPOOL_CLUSTER_SOURCES CONFIGURE_DEPENDS src/cluster/*.cc)
@@ -205,7 +210,7 @@ target_link_libraries(spool_cluster PUBLIC spool_wire PRIVATE spool_flags fmt::f
 # broker: a directory as a Kafka broker.
 file(GLOB_RECURSE SPOOL_BROKER_SOURCES CONFIGURE_DEPENDS src/broker/*.cc)
 add_library(spool_broker STATIC ${SPOOL_BROKER_SOURCES})
-target_link_libraries(spool_broker PUBLIC spool_net spool_cluster spool_quorum
+target_link_libraries(spool_broker PUBLIC spool_net spool_cluster spool_quorum spool_security
   PRIVATE spool_flags fmt::fmt Threads::Threads)
 spool_precompile(spool_broker <algorithm> <functional> <map> <optional> <string> <variant> <vector>
   <fmt/format.h> <tl/expected.hpp>)
