@@ -13,6 +13,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "net/tls_server.h"
+#include "net/tls_stream.h"
 
 namespace spool::net {
 
@@ -38,26 +40,27 @@ bool is_hello_of_node(Bytes in) {
 }
 
 /// Whoever has mistaken the port speaks TLS or HTTP, or is a node of a cluster.
-std::string describe_nonsense(const std::byte* at, std::int32_t length) {
+std::string describe_nonsense(const std::byte* at, std::int32_t length, const char* limit_name) {
   const std::string_view head(reinterpret_cast<const char*>(at), kLengthBytes);
   if (head.starts_with("\x16\x03")) return "the client uses TLS, but this listener is PLAINTEXT";
   if (head == "GET " || head == "POST" || head == "HEAD" || head == "PUT ")
     return "the client sent HTTP to a Kafka listener";
   if (length < 0) return "the client sent data that is not a Kafka request";
-  return "a request of " + std::to_string(length) + " bytes exceeds socket.request.max.bytes";
+  return "a request of " + std::to_string(length) + " bytes exceeds " + limit_name;
 }
 
 }  // namespace
 
 std::shared_ptr<Connection> Connection::begin(Loop& loop, int fd, Handlers handlers,
                                               const ConnectionLimits& limits, std::string peer,
-                                              std::size_t listener) {
+                                              std::size_t listener, TlsServer* tls) {
   std::shared_ptr<Connection> c(
       new Connection(loop, fd, std::move(handlers), limits, std::move(peer), listener));
   c->watch_ = loop.watch(fd, [weak = std::weak_ptr<Connection>(c)](int events) {
     if (const auto self = weak.lock()) self->on_events(events);
   });
   if (!c->watch_) return nullptr;
+  if (tls != nullptr) c->tls_ = tls->accept(fd);
   c->watch_->want(kReadable);
   return c;
 }
@@ -79,6 +82,7 @@ Connection::~Connection() {
 void Connection::close() {
   if (fd_ < 0) return;
   watch_.reset();
+  tls_.reset();
   ::close(fd_);
   fd_ = -1;
   slots_.clear();
@@ -98,6 +102,14 @@ void Connection::finish() {
 
 void Connection::release() {
   if (--held_ == 0 && !in_frames_) pump();
+}
+
+bool Connection::handshaking() const {
+  return tls_ && !tls_->ready();
+}
+
+std::optional<std::string> Connection::peer_subject() const {
+  return tls_ ? tls_->peer_subject() : std::nullopt;
 }
 
 std::string Connection::local_host() const {
@@ -136,6 +148,7 @@ bool Connection::read_some() {
   if (fd_ < 0 || ended_) return true;
   // Never much more than has come: a length is quickly written.
   const std::size_t left = left_of_frame();
+  if (tls_) return read_tls(std::max(left + kTlsRecordBytesMax, kReadBytes));
   const std::size_t want = std::clamp(left, kReadBytes, std::max(kReadBytes, in_used_));
   if (in_.size() < in_used_ + want) in_.resize(in_used_ + want);
   // Little of what comes behind this frame: it would have to be moved.
@@ -145,6 +158,21 @@ bool Connection::read_some() {
   if (n <= 0) return true;
   used_ms_ = loop_.now_ms();
   in_used_ += static_cast<std::size_t>(n);
+  if (!take_frames()) return false;
+  wake_for_much();
+  return true;
+}
+
+bool Connection::read_tls(std::size_t bytes_max) {
+  in_.resize(in_used_);
+  const auto status = tls_->read(in_, bytes_max);
+  if (!status) {
+    nonsense_ = status.error().message();
+    return false;
+  }
+  ended_ = *status == TlsStream::Read::kEnded || (*status == TlsStream::Read::kNothing && unheard_);
+  if (in_.size() > in_used_) used_ms_ = loop_.now_ms();
+  in_used_ = in_.size();
   if (!take_frames()) return false;
   wake_for_much();
   return true;
@@ -161,7 +189,9 @@ std::size_t Connection::left_of_frame() const {
 /// read takes, and not for each of them.
 void Connection::wake_for_much() {
   if (fd_ < 0) return;
-  const std::size_t left = std::min(left_of_frame(), std::max(kReadBytes, in_used_));
+  std::size_t left = std::min(left_of_frame(), std::max(kReadBytes, in_used_));
+  // Part of the missing bytes may already be inside OpenSSL, as an incomplete record.
+  if (tls_) left -= std::min(left, kTlsRecordBytesMax);
   const int least = left < kReadBytes / 4 ? 1 : static_cast<int>(std::min(left, kWakeBytesMax));
   if (least == wake_bytes_) return;
   // Where the system refuses, it wakes us more often.
@@ -183,7 +213,7 @@ bool Connection::take_frames() {
     if (length < 0 || length > limits_.frame_bytes_max || node) {
       nonsense_ = node ? "a cluster node connected to the client listener; use the peer port in "
                          "--peers and --join"
-                       : describe_nonsense(in_.data() + at, length);
+                       : describe_nonsense(in_.data() + at, length, frame_limit_name_);
       in_frames_ = false;
       return false;
     }
@@ -227,18 +257,30 @@ void Connection::pump() {
     if (!take_frames()) return fail();
   } while (fd_ >= 0 && slots_.size() != before);
   if (fd_ < 0) return;
-  if (finishing_ && slots_.empty()) return fail();
+  const bool unsent = tls_ && tls_->backlogged();
+  if (finishing_ && slots_.empty() && !unsent) return fail();
   if (ended_) {
     if (held_ == 0 || finishing_) return fail();
     return watch_->want(0);
   }
   const bool reads = !finishing_ && held_ == 0 && may_take_more();
-  const bool writes = !slots_.empty() && slots_.front().out.has_value();
+  const bool writes = unsent || (!slots_.empty() && slots_.front().out.has_value());
   watch_->want((reads ? kReadable : kHungUp) | (writes ? kWritable : 0));
 }
 
 /// False when the other side takes nothing any more.
 bool Connection::write_some() {
+  if (!tls_) return write_replies();
+  if (blocked_) return true;
+  if (!tls_->flush()) return false;
+  blocked_ = tls_->backlogged();
+  const bool written = write_replies();
+  const bool flushed = blocked_ || tls_->flush();
+  blocked_ = tls_->backlogged();
+  return written && flushed;
+}
+
+bool Connection::write_replies() {
   const std::size_t turn = kTurnBytes;
   std::size_t sent = 0;
   while (!slots_.empty() && slots_.front().out && !blocked_ && sent < turn) {
@@ -276,6 +318,12 @@ bool Connection::write_some() {
 }
 
 bool Connection::write_bytes(const wire::Output& out, std::size_t upto, bool more) {
+  if (tls_) {
+    const std::size_t taken = tls_->write({out.bytes.data() + sent_bytes_, upto - sent_bytes_});
+    sent_bytes_ += taken;
+    blocked_ = tls_->backlogged();
+    return taken > 0;
+  }
   const ssize_t n = ::send(fd_, out.bytes.data() + sent_bytes_, upto - sent_bytes_,
                            MSG_NOSIGNAL | (more ? MSG_MORE : 0));
   if (n < 0) {
@@ -291,6 +339,12 @@ bool Connection::write_bytes(const wire::Output& out, std::size_t upto, bool mor
 bool Connection::write_slice(const wire::FileSlice& slice) {
   off_t at = slice.position + sent_of_slice_;
   const std::size_t left = std::min<std::size_t>(slice.bytes - sent_of_slice_, kTurnBytes);
+  if (tls_) {
+    const std::size_t taken = tls_->write_file(slice.fd, at, left);
+    sent_of_slice_ += static_cast<std::uint32_t>(taken);
+    blocked_ = tls_->backlogged();
+    return taken > 0;
+  }
   const ssize_t n = ::sendfile(fd_, slice.fd, &at, left);
   if (n < 0) {
     if (errno == EINTR) return true;

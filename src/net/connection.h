@@ -20,6 +20,9 @@
 
 namespace spool::net {
 
+class TlsServer;
+class TlsStream;
+
 struct ConnectionLimits {
   std::int64_t frame_bytes_max = std::int64_t{100} << 20;
   std::size_t slots_max = 128;
@@ -38,10 +41,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::function<void(const std::shared_ptr<Connection>&)> on_close;
   };
 
-  /// Takes `fd`, a connected socket that does not block.
+  /// Takes `fd`, a connected socket that does not block. With `tls`, the client must use TLS.
   [[nodiscard]] static std::shared_ptr<Connection> begin(Loop& loop, int fd, Handlers handlers,
                                                          const ConnectionLimits& limits,
-                                                         std::string peer, std::size_t listener);
+                                                         std::string peer, std::size_t listener,
+                                                         TlsServer* tls = nullptr);
   ~Connection();
 
   /// What the frame of `slot` is answered with: length and all; empty: with nothing.
@@ -55,6 +59,16 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void close_for_good() { fail(); }
   /// Nothing more is read; it closes when all replies have left.
   void finish();
+  /// Applies from the next frame on. `limit_name`, a literal, completes "a request exceeds ...".
+  void set_frame_bytes_max(std::int64_t bytes, const char* limit_name = kFrameLimitName) {
+    limits_.frame_bytes_max = bytes;
+    frame_limit_name_ = limit_name;
+  }
+
+  /// Whether the TLS handshake is still in progress. Frames arrive only after it.
+  [[nodiscard]] bool handshaking() const;
+  /// The RFC 2253 subject of the client's verified certificate, if it sent one.
+  [[nodiscard]] std::optional<std::string> peer_subject() const;
 
   [[nodiscard]] bool closed() const { return fd_ < 0; }
   /// What came instead of a frame; empty while all are frames.
@@ -70,15 +84,19 @@ class Connection : public std::enable_shared_from_this<Connection> {
   [[nodiscard]] bool waits() const { return !slots_.empty() && !slots_.front().out; }
 
  private:
+  static constexpr const char* kFrameLimitName = "socket.request.max.bytes";
+
   Connection(Loop& loop, int fd, Handlers handlers, const ConnectionLimits& limits,
              std::string peer, std::size_t listener);
   void on_events(int events);
   [[nodiscard]] bool read_some();
+  [[nodiscard]] bool read_tls(std::size_t bytes_max);
   [[nodiscard]] bool may_take_more() const;
   [[nodiscard]] bool take_frames();
   [[nodiscard]] std::size_t left_of_frame() const;
   void wake_for_much();
   [[nodiscard]] bool write_some();
+  [[nodiscard]] bool write_replies();
   [[nodiscard]] bool write_bytes(const wire::Output& out, std::size_t upto, bool more);
   [[nodiscard]] bool write_slice(const wire::FileSlice& slice);
   void pump();
@@ -87,10 +105,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Loop& loop_;
   int fd_;
   const Handlers handlers_;
-  const ConnectionLimits limits_;
+  ConnectionLimits limits_;
+  const char* frame_limit_name_ = kFrameLimitName;
   const std::string peer_;
   const std::size_t listener_;
   std::unique_ptr<Loop::Watch> watch_;
+  std::unique_ptr<TlsStream> tls_;  ///< null for plaintext
 
   Buffer in_;
   std::size_t in_used_ = 0;

@@ -18,15 +18,28 @@ namespace spool::net {
 #define SPOOL_OPENSSL_FUNCTIONS(X)          \
   X(ASN1_STRING_get0_data)                  \
   X(ASN1_STRING_length)                     \
+  X(ASN1_STRING_to_UTF8)                    \
+  X(BIO_clear_flags)                        \
   X(BIO_ctrl_pending)                       \
   X(BIO_free)                               \
+  X(BIO_get_data)                           \
+  X(BIO_meth_new)                           \
+  X(BIO_meth_set_ctrl)                      \
+  X(BIO_meth_set_read)                      \
+  X(BIO_meth_set_write)                     \
   X(BIO_new)                                \
   X(BIO_new_mem_buf)                        \
   X(BIO_read)                               \
   X(BIO_s_mem)                              \
+  X(BIO_set_data)                           \
+  X(BIO_set_flags)                          \
+  X(BIO_set_init)                           \
   X(BIO_write)                              \
+  X(CRYPTO_free)                            \
+  X(CRYPTO_memcmp)                          \
   X(ERR_clear_error)                        \
   X(ERR_get_error)                          \
+  X(ERR_peek_error)                         \
   X(ERR_reason_error_string)                \
   X(EVP_DecodeBlock)                        \
   X(EVP_Digest)                             \
@@ -37,7 +50,9 @@ namespace spool::net {
   X(EVP_sha512)                             \
   X(GENERAL_NAMES_free)                     \
   X(HMAC)                                   \
+  X(OBJ_obj2txt)                            \
   X(OPENSSL_cipher_name)                    \
+  X(OPENSSL_cleanse)                        \
   X(OPENSSL_sk_free)                        \
   X(OPENSSL_sk_num)                         \
   X(OPENSSL_sk_value)                       \
@@ -51,6 +66,7 @@ namespace spool::net {
   X(PKCS12_parse)                           \
   X(PKCS5_PBKDF2_HMAC)                      \
   X(RAND_bytes)                             \
+  X(SSL_CTX_add_client_CA)                  \
   X(SSL_CTX_check_private_key)              \
   X(SSL_CTX_ctrl)                           \
   X(SSL_CTX_free)                           \
@@ -65,6 +81,7 @@ namespace spool::net {
   X(SSL_CTX_set_default_passwd_cb_userdata) \
   X(SSL_CTX_set_default_verify_paths)       \
   X(SSL_CTX_set_num_tickets)                \
+  X(SSL_CTX_set_options)                    \
   X(SSL_CTX_set_verify)                     \
   X(SSL_CTX_use_PrivateKey)                 \
   X(SSL_CTX_use_PrivateKey_file)            \
@@ -84,15 +101,25 @@ namespace spool::net {
   X(SSL_set_accept_state)                   \
   X(SSL_set_bio)                            \
   X(SSL_set_connect_state)                  \
+  X(SSL_shutdown)                           \
   X(SSL_write)                              \
   X(TLS_method)                             \
+  X(X509_NAME_ENTRY_get_data)               \
+  X(X509_NAME_ENTRY_get_object)             \
+  X(X509_NAME_ENTRY_set)                    \
+  X(X509_NAME_entry_count)                  \
+  X(X509_NAME_get_entry)                    \
   X(X509_STORE_add_cert)                    \
   X(X509_STORE_set_flags)                   \
   X(X509_VERIFY_PARAM_set1_ip_asc)          \
+  X(X509_cmp_current_time)                  \
   X(X509_free)                              \
+  X(X509_get0_notAfter)                     \
   X(X509_get_ext_d2i)                       \
+  X(X509_get_subject_name)                  \
   X(X509_verify_cert_error_string)          \
-  X(d2i_PKCS12)
+  X(d2i_PKCS12)                             \
+  X(i2d_ASN1_PRINTABLE)
 
 struct OpenSsl {
 #define SPOOL_OPENSSL_MEMBER(name) decltype(&::name) name = nullptr;
