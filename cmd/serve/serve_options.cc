@@ -137,12 +137,15 @@ class Reader {
 
   [[nodiscard]] Result<void> take(const Said& s) {
     if (s.name == "listeners") {
-      TRY_ASSIGN(out_.broker.listen, addresses(s.value));
+      TRY_ASSIGN(const auto all, addresses(s.value));
+      out_.broker.listeners.clear();
+      for (const net::Address& a : all)
+        out_.broker.listeners.push_back({.address = a});
       return {};
     }
     if (s.name == "advertised.listeners") {
       TRY_ASSIGN(const auto told, addresses(s.value));
-      if (!told.empty()) out_.broker.advertise = told.front();
+      if (!told.empty()) out_.advertise = told.front();
       return {};
     }
     if (s.name == "node.id" || s.name == "broker.id") {
@@ -308,16 +311,18 @@ Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir
   if (out.remove_node || out.transfer_leader) return out;
   TRY(read_configs(args, dir, out));
   auto listen = args.list("listen");
-  if (!listen.empty()) out.broker.listen.clear();
-  if (listen.empty() && out.broker.listen.empty()) listen.emplace_back(kListen);
+  if (!listen.empty()) out.broker.listeners.clear();
+  if (listen.empty() && out.broker.listeners.empty()) listen.emplace_back(kListen);
   for (const std::string& text : listen) {
     TRY_ASSIGN(const net::Address address, net::parse_address(text));
-    out.broker.listen.push_back(address);
+    out.broker.listeners.push_back({.address = address});
   }
   if (const auto text = args.value("advertise")) {
-    TRY_ASSIGN(out.broker.advertise, net::parse_address(*text));
-    if (out.broker.advertise->local) return fail(Errc::kUsage, "--advertise needs HOST:PORT");
+    TRY_ASSIGN(out.advertise, net::parse_address(*text));
+    if (out.advertise->local) return fail(Errc::kUsage, "--advertise needs HOST:PORT");
   }
+  for (auto& listener : out.broker.listeners)
+    listener.advertised = out.advertise;
   if (const auto text = args.value("node-id")) {
     TRY_ASSIGN(out.broker.node_id, parse_number<std::int32_t>("--node-id", *text, 0, INT32_MAX));
   }

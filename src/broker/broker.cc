@@ -15,7 +15,11 @@
 #include "broker/context.h"
 #include "broker/group/group_service.h"
 #include "broker/handlers/fetch_session.h"
+#include "broker/listeners.h"
 #include "broker/replication/cluster_node.h"
+#include "broker/security/logins.h"
+#include "broker/security/security_service.h"
+#include "broker/security/session.h"
 #include "broker/txn/remote_txns.h"
 #include "broker/txn/txn_service.h"
 #include "group/membership.h"
@@ -33,8 +37,7 @@ constexpr std::int64_t kSweepMs = 5000;
 constexpr std::int64_t kClosedAgainMs = 600'000;
 constexpr std::size_t kClosedMax = 1000;
 constexpr const char* kServerFile = "spool.server";
-constexpr const char* kSocketFile = "spool.sock";
-/// Of a request by that socket: records may be longer there than any client's.
+/// Of a request by spool.sock: records may be longer there than any client's.
 constexpr std::int64_t kLocalFrameBytesMax = std::int64_t{1} << 30;
 
 std::size_t loop_count(std::size_t asked) {
@@ -65,10 +68,6 @@ TxnConfig txn_config(const Settings& settings) {
   return out;
 }
 
-bool any_host(const std::string& host) {
-  return host == "0.0.0.0" || host == "::" || host == "*";
-}
-
 }  // namespace
 
 Broker::Broker(Store& store, BrokerOptions options)
@@ -81,11 +80,14 @@ Broker::Broker(Store& store, BrokerOptions options)
       topics_(store, workers_),
       offsets_(store),
       metadata_(standalone_metadata(*this)),
+      security_(std::make_unique<SecurityService>(*this)),
+      logins_(std::make_unique<Logins>()),
       groups_(std::make_unique<GroupService>(*this, group_config(settings_))),
       transactions_(std::make_unique<TxnService>(*this, txn_config(settings_))),
       fetch_sessions_(std::make_unique<FetchSessions>()),
       metrics_(*this),
-      upkeep_(*this) {}
+      upkeep_(*this),
+      listeners_(std::make_unique<Listeners>(*this)) {}
 
 Broker::~Broker() {
   (void)stop(0);
@@ -96,6 +98,7 @@ Result<void> Broker::start() {
   // Members of groups here come over to us when they see it.
   TRY(MembersFile(store_.env().fs, store_.root()).count_server());
   TRY(settings_.load(store_.env()));
+  TRY(security_->load());
   topics_.set_defaults(settings_.topic_defaults());
   TRY(topics_.load());
   if (cluster_) cluster_->prepare();
@@ -105,7 +108,7 @@ Result<void> Broker::start() {
   for (std::size_t i = 0; i < loops; ++i)
     reactors_.push_back(std::make_unique<Reactor>());
   TRY(begin_coordinators());
-  TRY(listen_all());
+  TRY(listeners_->open(reactors_.front()->loop, std::bind_front(&Broker::accept, this)));
   if (cluster_) TRY(begin_cluster());
   TRY(open_watchers());
   TRY(announce());
@@ -185,17 +188,7 @@ Result<void> Broker::begin_cluster() {
       answer_remote(*this, request, reply);
     });
   });
-  net::Address address = options_.advertise.value_or(net::Address());
-  for (const net::Address& a : addresses_) {
-    if (a.local) continue;
-    if (!options_.advertise) address = a;
-    if (address.port == 0) address.port = a.port;
-    break;
-  }
-  if (any_host(address.host) || address.host.empty())
-    return fail(
-        Errc::kUsage,
-        "cannot determine the address at which clients reach this node; set it with --advertise");
+  TRY_ASSIGN(const net::Address address, listeners_->registered_address());
   return cluster_->start(address);
 }
 
@@ -246,33 +239,11 @@ Result<void> Broker::open_watchers() {
   return {};
 }
 
-Result<void> Broker::listen(const net::Address& address, bool own) {
-  const std::size_t number = addresses_.size();
-  // Who may write to the directory's files may ask for it here.
-  const auto mode = own ? std::optional(store_.env().file_mode) : std::nullopt;
-  TRY_ASSIGN(
-      auto listener,
-      net::Listener::open(
-          reactors_.front()->loop, address,
-          [this, number](int fd, const std::string& peer) { accept(fd, peer, number); }, mode));
-  addresses_.push_back(listener->address());
-  listeners_.push_back(std::move(listener));
-  if (own) own_listener_ = number;
-  return {};
-}
-
-Result<void> Broker::listen_all() {
-  const net::Address own{join_path(store_.root(), kSocketFile), 0, true};
-  for (const net::Address& address : options_.listen)
-    if (!address.local || address.host != own.host) TRY(listen(address, false));
-  return listen(own, true);
-}
-
 /// `spool.server` says where the server is, to those who find the directory taken.
 Result<void> Broker::announce() {
   std::string text = fmt::format("spool server 1\npid {}\nboot {}\n", ::getpid(),
                                  store_.env().fs.boot_id().value_or("unknown"));
-  for (const net::Address& a : addresses_)
+  for (const net::Address& a : addresses())
     text += fmt::format("listen {}\n", net::format_address(a));
   auto written =
       replace_file(store_.env().fs, join_path(store_.root(), kServerFile),
@@ -284,38 +255,20 @@ Result<void> Broker::announce() {
 }
 
 std::vector<net::Address> Broker::addresses() const {
-  return addresses_;
+  return listeners_->addresses();
 }
 
-net::Address Broker::address_for(const net::Connection& connection) const {
-  const net::Address& listener = addresses_[connection.listener()];
-  // Who came by the socket in the directory is told of the first other address.
-  net::Address out = listener;
-  if (listener.local)
-    for (const net::Address& a : addresses_)
-      if (!a.local) {
-        out = a;
-        break;
-      }
-  if (options_.advertise) {
-    net::Address told = *options_.advertise;
-    if (told.port == 0) told.port = out.port;
-    return told;
-  }
-  if (any_host(out.host)) {
-    const std::string local = connection.local_host();
-    out.host = local.empty() ? "127.0.0.1" : local;
-  }
-  return out;
+bool Broker::is_local(const net::Connection& connection) const {
+  return listeners_->is_local(connection.listener());
 }
 
 void Broker::accept(int fd, const std::string& peer, std::size_t listener) {
   const auto before = static_cast<std::int64_t>(connections_.fetch_add(1));
   (void)topics_.few_descriptors();
-  // Local commands are not kept out by too many clients.
+  // Local commands are not kept out by too many clients, nor clients by those that never log in.
   if ((before >= settings_.number("max.connections") ||
        fd >= topics_.descriptors().end_of_clients()) &&
-      listener != own_listener_) {
+      !listeners_->is_local(listener) && !logins_->evict_one()) {
     --connections_;
     ::close(fd);
     log("refused " + peer + ": too many connections; raise max.connections or the open file limit");
@@ -327,26 +280,31 @@ void Broker::accept(int fd, const std::string& peer, std::size_t listener) {
 }
 
 void Broker::adopt(Reactor& reactor, int fd, const std::string& peer, std::size_t listener) {
+  const bool local = listeners_->is_local(listener);
+  const auto session = std::make_shared<Session>(*this, listeners_->config(listener), local);
   net::Connection::Handlers handlers;
-  handlers.on_frame = [this](const std::shared_ptr<net::Connection>& c, MutableBytes frame,
-                             std::uint64_t slot) { dispatch(*this, c, frame, slot); };
-  handlers.on_close = [this, &reactor](const std::shared_ptr<net::Connection>& c) {
+  handlers.on_frame = [this, session](const std::shared_ptr<net::Connection>& c, MutableBytes frame,
+                                      std::uint64_t slot) {
+    dispatch(*this, *session, c, frame, slot);
+  };
+  handlers.on_close = [this, &reactor, session](const std::shared_ptr<net::Connection>& c) {
+    session->end();
     if (!c->nonsense().empty()) log_closed(*c, c->nonsense());
     if (reactor.connections.erase(c) > 0) --connections_;
     groups_->forget(c.get());
     fetch_sessions_->end(c.get());
   };
   net::ConnectionLimits limits = limits_;
-  if (listener == own_listener_)
-    limits.frame_bytes_max = std::max(limits.frame_bytes_max, kLocalFrameBytesMax);
-  auto connection =
-      net::Connection::begin(reactor.loop, fd, std::move(handlers), limits, peer, listener);
+  if (local) limits.frame_bytes_max = std::max(limits.frame_bytes_max, kLocalFrameBytesMax);
+  auto connection = net::Connection::begin(reactor.loop, fd, std::move(handlers), limits, peer,
+                                           listener, listeners_->tls(listener));
   if (!connection) {
     ::close(fd);
     --connections_;
     return;
   }
-  reactor.connections.insert(std::move(connection));
+  reactor.connections.insert(connection);
+  session->begin(connection, limits.frame_bytes_max);
 }
 
 void Broker::log_closed(const net::Connection& connection, const std::string& why) {
@@ -362,7 +320,8 @@ void Broker::log_closed(const net::Connection& connection, const std::string& wh
   log("closed " + peer + ": " + why);
 }
 
-/// Ends connections on which nothing happens, and closes the files of idle partitions.
+/// Ends connections on which nothing happens, closes the files of idle partitions, and picks up
+/// renewed certificates.
 void Broker::sweep(Reactor& reactor) {
   const std::int64_t now = reactor.loop.now_ms();
   std::vector<std::shared_ptr<net::Connection>> idle;
@@ -375,6 +334,7 @@ void Broker::sweep(Reactor& reactor) {
       for (const TopicPtr& topic : topics_.all())
         for (const auto& partition : topic->partitions)
           if (partition) partition->park();
+      (void)listeners_->reload_certificates();
     });
   reactor.loop.after(kSweepMs, [this, &reactor] { sweep(reactor); });
 }
@@ -384,7 +344,7 @@ Result<void> Broker::stop(std::int64_t drain_ms) {
   upkeep_.stop();
   if (!std::exchange(started_, false)) {
     watchers_.clear();
-    listeners_.clear();
+    listeners_->close();
     return {};
   }
   // Others lead on before clients notice.
@@ -395,7 +355,7 @@ Result<void> Broker::stop(std::int64_t drain_ms) {
   // The listeners are of the first loop, and are closed there.
   bool closed = false;
   reactors_.front()->loop.post([&] {
-    listeners_.clear();
+    listeners_->close();
     const std::lock_guard guard(mutex);
     closed = true;
     changed.notify_all();
@@ -430,6 +390,7 @@ Result<void> Broker::stop(std::int64_t drain_ms) {
   watchers_.clear();
   if (cluster_) cluster_->stop();
   groups_->stop();
+  logins_->stop();
   judges_.stop();
   if (scrapes_) scrapes_->stop();
   workers_.stop();

@@ -28,6 +28,7 @@
 #include "net/listener.h"
 #include "net/loop.h"
 #include "net/workers.h"
+#include "security/config.h"
 #include "store/store.h"
 
 namespace spool::broker {
@@ -35,8 +36,8 @@ namespace spool::broker {
 enum class LogLevel : std::uint8_t { kInfo, kWarn, kError };
 
 struct BrokerOptions {
-  std::vector<net::Address> listen;
-  std::optional<net::Address> advertise;  ///< what clients are told to connect to
+  std::vector<security::ListenerConfig> listeners;
+  security::SecurityConfig security;
   std::int32_t node_id = 1;
   std::size_t loops = 0;                ///< 0: one for each core
   ConfigValues configs;                 ///< valid ones, see broker_config.h
@@ -50,6 +51,9 @@ class ClusterNode;
 struct ClusterOptions;
 class FetchSessions;
 class GroupService;
+class Listeners;
+class Logins;
+class SecurityService;
 class TxnService;
 
 class Broker {
@@ -80,6 +84,9 @@ class Broker {
   [[nodiscard]] GroupService& groups() { return *groups_; }
   [[nodiscard]] TxnService& transactions() { return *transactions_; }
   [[nodiscard]] FetchSessions& fetch_sessions() { return *fetch_sessions_; }
+  [[nodiscard]] Listeners& listeners() const { return *listeners_; }
+  [[nodiscard]] Logins& logins() { return *logins_; }
+  [[nodiscard]] SecurityService& security() const { return *security_; }
   [[nodiscard]] net::Workers& workers() { return workers_; }
   /// For what takes long and much memory: one at a time.
   [[nodiscard]] net::Workers& judges() { return judges_; }
@@ -105,11 +112,7 @@ class Broker {
   }
   /// Whether a connection came by `spool.sock` in the directory, where local commands ask for what
   /// they would do themselves if there were no server.
-  [[nodiscard]] bool is_local(const net::Connection& connection) const {
-    return connection.listener() == own_listener_;
-  }
-  /// What a client of this connection is told to connect to.
-  [[nodiscard]] net::Address address_for(const net::Connection& connection) const;
+  [[nodiscard]] bool is_local(const net::Connection& connection) const;
   void log(const std::string& text, LogLevel level = LogLevel::kWarn) const {
     if (options_.log) options_.log(level, text);
   }
@@ -125,8 +128,6 @@ class Broker {
   void accept(int fd, const std::string& peer, std::size_t listener);
   void adopt(Reactor& reactor, int fd, const std::string& peer, std::size_t listener);
   void sweep(Reactor& reactor);
-  [[nodiscard]] Result<void> listen(const net::Address& address, bool own);
-  [[nodiscard]] Result<void> listen_all();
   [[nodiscard]] Result<void> announce();
   [[nodiscard]] Result<void> open_watchers();
   [[nodiscard]] Result<void> begin_coordinators();
@@ -148,6 +149,8 @@ class Broker {
   std::mutex grew_mutex_;                       ///< guards grew_
   std::set<PartitionId> grew_;  ///< of the topic of offsets: their readers will be told
   std::unique_ptr<MetadataStore> metadata_;
+  std::unique_ptr<SecurityService> security_;
+  std::unique_ptr<Logins> logins_;
   std::unique_ptr<GroupService> groups_;
   std::unique_ptr<TxnService> transactions_;
   std::unique_ptr<FetchSessions> fetch_sessions_;
@@ -157,10 +160,8 @@ class Broker {
   std::optional<net::Workers> scrapes_;
   Upkeep upkeep_;
   std::vector<std::unique_ptr<Reactor>> reactors_;
-  std::vector<std::unique_ptr<net::Listener>> listeners_;   ///< of the first loop
+  std::unique_ptr<Listeners> listeners_;                    ///< of the first loop
   std::vector<std::unique_ptr<net::HttpServer>> watchers_;  ///< of the first loop
-  std::vector<net::Address> addresses_;
-  std::size_t own_listener_ = SIZE_MAX;  ///< the one of `spool.sock`, by its place in addresses_
   std::size_t next_reactor_ = 0;
   std::atomic<std::size_t> connections_{0};
   std::atomic<bool> ready_{false};

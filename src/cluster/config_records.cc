@@ -1,14 +1,31 @@
 #include "cluster/config_records.h"
 
+#include <algorithm>
 #include <charconv>
 
 #include <fmt/format.h>
+
+#include "cluster/pack.h"
 
 namespace spool::cluster {
 
 namespace {
 
 constexpr const char* kMetadataVersionName = "#metadata.version";
+constexpr const char* kListenersName = "#listeners";
+constexpr std::string_view kListenersFormat = "1:";
+
+std::vector<Endpoint> endpoints_of(const Image& image, const Node& node) {
+  const auto record = image.configs().find({node.id, kListenersName});
+  if (record != image.configs().end() && record->second.starts_with(kListenersFormat)) {
+    auto all = unpack<std::vector<Endpoint>>(record->second.substr(kListenersFormat.size()));
+    const auto registered = [&](const Endpoint& e) {
+      return e.host == node.host && e.port == node.port;
+    };
+    if (all && std::ranges::any_of(*all, registered)) return *std::move(all);
+  }
+  return {Endpoint{"PLAINTEXT", "PLAINTEXT", node.host, node.port}};
+}
 
 }  // namespace
 
@@ -26,6 +43,21 @@ MetadataVersion metadata_version(const Image& image, NodeId node) {
   if (text.ends_with(fmt::format("@{}", registered->life)))
     std::from_chars(text.data(), text.data() + text.size(), version);
   return static_cast<MetadataVersion>(version);
+}
+
+Change::Config listeners_record(NodeId node, const std::vector<Endpoint>& endpoints) {
+  return {node, kListenersName, std::string(kListenersFormat) + pack(endpoints)};
+}
+
+std::optional<Endpoint> find_endpoint(const Image& image, const Node& node,
+                                      std::string_view listener, std::string_view protocol) {
+  std::optional<Endpoint> fallback;
+  for (const Endpoint& endpoint : endpoints_of(image, node)) {
+    if (endpoint.protocol != protocol) continue;
+    if (endpoint.listener == listener) return endpoint;
+    if (!fallback) fallback = endpoint;
+  }
+  return fallback;
 }
 
 std::vector<Change::Config> broker_config_records(NodeId node, const ConfigUpdates& updates) {

@@ -4,6 +4,7 @@
 ///
 ///     node           name                 value
 ///     ID             #metadata.version    VERSION@BROKER_EPOCH
+///     ID             #listeners           1: and the packed list of its Endpoints
 ///     ID, or -1      a broker config      =VALUE if it is set, - if it was deleted
 ///
 /// A node advertises its metadata version after each registration. The record counts only for that
@@ -16,6 +17,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cluster/image.h"
@@ -32,6 +34,23 @@ enum class MetadataVersion : std::int32_t {
 [[nodiscard]] Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch);
 /// The version that `node` advertised in its latest broker epoch, even if it is down now.
 [[nodiscard]] MetadataVersion metadata_version(const Image& image, NodeId node);
+
+/// The advertised address of a listener.
+struct Endpoint {
+  std::string listener;
+  std::string protocol;
+  std::string host;
+  std::int32_t port = 0;
+  static void fields(auto& io, auto& m) { io(m.listener, m.protocol, m.host, m.port); }
+};
+
+[[nodiscard]] Change::Config listeners_record(NodeId node, const std::vector<Endpoint>& endpoints);
+/// Where a client of `listener` reaches `node`: at the listener with that name and protocol, else
+/// at the first one with that protocol. A record counts only if it has the node's registered
+/// address; without one, that address is the node's only listener, and PLAINTEXT.
+[[nodiscard]] std::optional<Endpoint> find_endpoint(const Image& image, const Node& node,
+                                                    std::string_view listener,
+                                                    std::string_view protocol);
 
 /// Config values by name; nullopt deletes the config.
 using ConfigUpdates = std::map<std::string, std::optional<std::string>>;

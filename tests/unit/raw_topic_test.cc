@@ -12,7 +12,7 @@ TEST_F(RawTopicThreads, AnOutageIsNoTimeOutThatSomebodySet) {
   const auto process = new_process();
   (void)process->create("t");
   broker::BrokerOptions served;
-  served.listen.push_back({"127.0.0.1", 0});
+  served.listeners.push_back({.address = {"127.0.0.1", 0}});
   broker::Broker broker(*process->store, std::move(served));
   must(broker.start());
   remote::Client::Options options;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/listeners.h"
+
 namespace spool::broker {
 
 namespace {
@@ -40,7 +42,7 @@ void when_agreed(const Context& context, std::function<void()> then) {
 Whereabouts::Whereabouts(const Context& context)
     : broker_(context.broker),
       image_(broker_.cluster() != nullptr ? broker_.cluster()->image() : nullptr),
-      address_(context.broker.address_for(*context.connection)) {
+      address_(broker_.listeners().advertised(*context.connection)) {
   if (!image_) {
     cluster_id_ = broker_.cluster_id();
     controller_ = broker_.options().node_id;
@@ -49,9 +51,18 @@ Whereabouts::Whereabouts(const Context& context)
   }
   cluster_id_ = broker_.cluster()->cluster_id();
   controller_ = broker_.cluster()->controller();
+  const auto& listener = broker_.listeners().config(context.connection->listener());
   for (const auto& [id, node] : image_->nodes()) {
     if (node.fenced && !broker_.cluster()->left_lately(id)) continue;
-    Node& out = nodes_.emplace_back(Node{id, node.host, node.port, std::nullopt});
+    const auto endpoint =
+        listener.address.local
+            ? cluster::Endpoint{{}, {}, node.host, node.port}
+            : cluster::find_endpoint(*image_, node, listener.name, listener.protocol());
+    if (!endpoint) {
+      unreachable_.push_back(id);
+      continue;
+    }
+    Node& out = nodes_.emplace_back(Node{id, endpoint->host, endpoint->port, std::nullopt});
     if (!node.rack.empty()) out.rack = node.rack;
   }
   // Clients need somebody to ask again.
@@ -77,6 +88,7 @@ cluster::PartitionState Whereabouts::partition(const Topic& topic, PartitionId n
         topic.info.id ? image_->partition(*topic.info.id, number.value()) : nullptr;
     cluster::PartitionState out = state != nullptr ? *state : cluster::PartitionState();
     if (out.leader == me && !broker_.cluster()->sure()) out.leader = cluster::kNobody;
+    if (cluster::contains(unreachable_, out.leader)) out.leader = cluster::kNobody;
     return out;
   }
   cluster::PartitionState out;

@@ -21,11 +21,11 @@ class Whereabouts {
 
   struct Node {
     std::int32_t id = -1;
-    std::string_view host;
+    std::string host;
     std::int32_t port = -1;
     std::optional<std::string_view> rack;
   };
-  /// Those that are alive, by their ids.
+  /// The live nodes that the client can reach, by id, with the addresses for its listener.
   [[nodiscard]] const std::vector<Node>& nodes() const { return nodes_; }
   /// nullptr for one that is not alive.
   [[nodiscard]] const Node* node(std::int32_t id) const;
@@ -45,6 +45,7 @@ class Whereabouts {
   std::string cluster_id_;
   std::int32_t controller_ = -1;
   std::vector<Node> nodes_;
+  std::vector<std::int32_t> unreachable_;  ///< nodes without a listener for this client
 };
 
 /// Calls `then` at once where this server is alone; else in the connection's loop, when this node

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "broker/broker.h"
+#include "broker/listeners.h"
 #include "io/atomic_file.h"
 #include "quorum/vote_file.h"
 
@@ -129,6 +130,7 @@ Control::Options ClusterNode::control_options(const net::Address& address) const
   out.node.host = address.host;
   out.node.port = address.port;
   out.node.rack = options_.rack;
+  out.endpoints = broker_.listeners().endpoints(address);
   return out;
 }
 

@@ -255,7 +255,8 @@ void Control::register_now() {
 
 void Control::advertise_version() {
   if (std::exchange(advertising_, true)) return;
-  const std::vector records{cluster::metadata_version_record(options_.node.id, life_)};
+  const std::vector records{cluster::metadata_version_record(options_.node.id, life_),
+                            cluster::listeners_record(options_.node.id, options_.endpoints)};
   ask(ControlOp::kSetConfigs, records, kAnswerMs, false, [this](const ControlTold& told) {
     advertising_ = false;
     if (told.decided) advertised_ = told.version;

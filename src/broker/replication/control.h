@@ -12,8 +12,10 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "broker/replication/control_messages.h"
+#include "cluster/config_records.h"
 #include "cluster/pack.h"
 #include "net/loop.h"
 #include "peer/channel.h"
@@ -38,6 +40,7 @@ class Control {
   struct Options {
     cluster::ControllerConfig controller;
     cluster::Node node;  ///< how this node registers
+    std::vector<cluster::Endpoint> endpoints;
     /// How long the quorum's leader was silent at least when another one is elected, unless its
     /// process is gone; one that hears nobody resigns after twice that at most.
     std::int64_t election_ms = 500;

@@ -1,0 +1,156 @@
+#include "broker/listeners.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "net/tls_server.h"
+#include "peer/dial.h"
+
+namespace spool::broker {
+
+namespace {
+
+constexpr const char* kSocketFile = "spool.sock";
+
+bool any_host(const std::string& host) {
+  return host == "0.0.0.0" || host == "::" || host == "*";
+}
+
+}  // namespace
+
+Listeners::Listeners(Broker& broker) : broker_(broker) {
+  const auto& configured = broker.options().listeners;
+  security::ListenerConfig own{.address = {join_path(broker.store().root(), kSocketFile), 0, true}};
+  if (!configured.empty()) own.advertised = configured.front().advertised;
+  for (const security::ListenerConfig& listener : configured)
+    if (!listener.address.local || listener.address.host != own.address.host)
+      entries_.push_back({listener});
+  entries_.push_back({std::move(own)});
+}
+
+Result<void> Listeners::open(net::Loop& loop, const OnAccept& on_accept) {
+  for (Entry& entry : entries_) {
+    if (!entry.config.tls) continue;
+    auto loaded = net::TlsServer::load(*entry.config.tls);
+    if (!loaded)
+      return fail(loaded.error().code,
+                  fmt::format("listener {}: {}", entry.config.name, loaded.error().message()));
+    entry.tls = *std::move(loaded);
+  }
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    security::ListenerConfig& listener = entries_[i].config;
+    // Users who may write to the directory's files may connect to spool.sock.
+    const auto mode = is_local(i) ? std::optional(broker_.store().env().file_mode) : std::nullopt;
+    const auto accept = [on_accept, i](int fd, const std::string& from) { on_accept(fd, from, i); };
+    TRY_ASSIGN(auto socket, net::Listener::open(loop, listener.address, accept, mode));
+    listener.address = socket->address();
+    sockets_.push_back(std::move(socket));
+    warn_if_exposed(listener);
+  }
+  return {};
+}
+
+void Listeners::warn_if_exposed(const security::ListenerConfig& listener) const {
+  if (listener.address.local) return;
+  const auto resolved = peer::resolve(listener.address, false);
+  if (resolved && std::ranges::all_of(*resolved, peer::is_loopback)) return;
+  const auto warn = [&](std::string_view risk) {
+    broker_.log(
+        fmt::format("listener {} on {} is reachable from other machines and {}; see "
+                    "spool-security(7)",
+                    listener.name, net::format_address(listener.address), risk));
+  };
+  if (!listener.uses_sasl() &&
+      (!listener.tls || listener.tls->client_auth != net::ClientAuth::kRequired))
+    warn(broker_.options().security.authorizer
+             ? "accepts unauthenticated clients as User:ANONYMOUS"
+             : "accepts unauthenticated clients, who can read and delete all data");
+  if (!listener.tls &&
+      std::ranges::count(listener.mechanisms, "PLAIN", &security::MechanismConfig::name) > 0)
+    warn("offers SASL PLAIN without TLS, so passwords cross the network unencrypted");
+}
+
+std::vector<net::Address> Listeners::addresses() const {
+  std::vector<net::Address> out;
+  out.reserve(entries_.size());
+  for (const Entry& entry : entries_)
+    out.push_back(entry.config.address);
+  return out;
+}
+
+net::Address Listeners::advertised(const Entry& entry) const {
+  const security::ListenerConfig* listener = &entry.config;
+  // The protocol cannot name a UNIX socket, so its clients get the first TCP listener.
+  if (listener->address.local) {
+    const auto tcp =
+        std::ranges::find_if(entries_, [](const Entry& e) { return !e.config.address.local; });
+    if (tcp != entries_.end()) listener = &tcp->config;
+  }
+  net::Address out = listener->advertised.value_or(listener->address);
+  if (out.port == 0) out.port = listener->address.port;
+  return out;
+}
+
+net::Address Listeners::advertised(const net::Connection& connection) const {
+  net::Address out = advertised(entries_[connection.listener()]);
+  if (any_host(out.host)) {
+    const std::string local = connection.local_host();
+    out.host = local.empty() ? "127.0.0.1" : local;
+  }
+  return out;
+}
+
+Result<net::Address> Listeners::registered_address() const {
+  const Entry* chosen = &entries_.front();
+  for (const Entry& entry : entries_) {
+    const security::ListenerConfig& listener = entry.config;
+    if (listener.address.local) continue;
+    if (listener.secured() && any_host(advertised(entry).host))
+      return fail(Errc::kUsage,
+                  fmt::format("cannot determine the address at which clients reach listener {}; "
+                              "set it with --advertise or advertised.listeners",
+                              listener.name));
+    if (chosen->config.secured() && !listener.secured()) chosen = &entry;
+  }
+  net::Address address = advertised(*chosen);
+  if (!address.local && !any_host(address.host)) return address;
+  return fail(
+      Errc::kUsage,
+      "cannot determine the address at which clients reach this node; set it with --advertise");
+}
+
+std::vector<cluster::Endpoint> Listeners::endpoints(const net::Address& registered) const {
+  std::vector<cluster::Endpoint> out;
+  for (const Entry& entry : entries_) {
+    if (entry.config.address.local) continue;
+    const net::Address address = advertised(entry);
+    out.push_back({entry.config.name, entry.config.protocol(),
+                   any_host(address.host) ? registered.host : address.host, address.port});
+  }
+  return out;
+}
+
+Result<void> Listeners::reload_certificates(std::string_view name) {
+  const std::lock_guard guard(reload_mutex_);
+  Result<void> result;
+  for (Entry& entry : entries_) {
+    if (!entry.tls || (!name.empty() && name != entry.config.name)) continue;
+    const auto changed = entry.tls->reload();
+    if (changed) {
+      entry.reload_error.clear();
+      if (*changed)
+        broker_.log(fmt::format("listener {} reloaded its certificates", entry.config.name),
+                    LogLevel::kInfo);
+      continue;
+    }
+    const std::string why = fmt::format("listener {} keeps its previous certificates: {}",
+                                        entry.config.name, changed.error().message());
+    if (std::exchange(entry.reload_error, why) != why) broker_.log(why);
+    result = fail(Errc::kUsage, why);
+  }
+  return result;
+}
+
+}  // namespace spool::broker
