@@ -6,6 +6,31 @@
 #include <fmt/format.h>
 
 namespace spool {
+namespace {
+
+/// Removes one DER element from `der` and returns its contents; empty if it is truncated.
+std::string_view take_der(std::string_view& der) {
+  if (der.size() < 2) return {};
+  std::size_t size = static_cast<std::uint8_t>(der[1]);
+  const std::size_t header = size < 0x80 ? 2 : 2 + (size & 0x7F);
+  if (header > 2) size = 0;
+  for (const char c : der.substr(2, header - 2))
+    size = size << 8 | static_cast<std::uint8_t>(c);
+  if (header > der.size() || size > der.size() - header) return {};
+  const std::string_view contents = der.substr(header, size);
+  der.remove_prefix(header + size);
+  return contents;
+}
+
+/// The data of an EncryptedPrivateKeyInfo whose algorithm is 1.3.6.1.4.1.42.2.17.1.1.
+std::string_view jks_encrypted_key(std::string_view der) {
+  std::string_view info = take_der(der);
+  std::string_view algorithm = take_der(info);
+  if (take_der(algorithm) != "\x2B\x06\x01\x04\x01\x2A\x02\x11\x01\x01") return {};
+  return take_der(info);
+}
+
+}  // namespace
 
 bool is_jks(std::string_view bytes) {
   return bytes.starts_with("\xFE\xED\xFE\xED") || bytes.starts_with("\xCE\xCE\xCE\xCE");
@@ -34,23 +59,26 @@ std::optional<JksEntries> parse_jks(std::string_view bytes) {
     if (tag != kKeyEntry && tag != kCertificateEntry) return std::nullopt;
     take(integer(2) + 8);  // the alias and the creation time
     std::size_t chain = 1;
+    const bool first_key = tag == kKeyEntry && !out.has_key;
     if (tag == kKeyEntry) {
       out.has_key = true;
-      take(integer(4));
+      const std::string_view key = take(integer(4));
+      if (first_key) out.encrypted_key = jks_encrypted_key(key);
       chain = integer(4);
     }
     for (std::size_t i = 0; ok && i < chain; ++i) {
       if (version > 1) take(integer(2));  // the certificate type
       const std::string_view der = take(integer(4));
       if (i == 0) out.certificates.push_back(der);
+      if (first_key) out.chain.push_back(der);
     }
   }
   if (!ok || bytes.size() != kJksDigestBytes) return std::nullopt;
   return out;
 }
 
-std::string jks_digest_input(std::string_view bytes, std::string_view password) {
-  std::string out;  // starts with the password in big-endian UTF-16
+std::string jks_password(std::string_view password) {
+  std::string out;
   for (std::size_t i = 0; i < password.size();) {
     const auto lead = static_cast<std::uint8_t>(password[i++]);
     unsigned code = lead & (0xFFU >> std::countl_one(lead));
@@ -58,7 +86,13 @@ std::string jks_digest_input(std::string_view bytes, std::string_view password) 
       code = code << 6 | (static_cast<std::uint8_t>(password[i++]) & 0x3FU);
     out += {static_cast<char>(code >> 8), static_cast<char>(code)};
   }
-  return out.append("Mighty Aphrodite").append(bytes.substr(0, bytes.size() - kJksDigestBytes));
+  return out;
+}
+
+std::string jks_digest_input(std::string_view bytes, std::string_view password) {
+  return jks_password(password)
+      .append("Mighty Aphrodite")
+      .append(bytes.substr(0, bytes.size() - kJksDigestBytes));
 }
 
 std::string pem_blocks(std::string_view text, std::string_view label) {

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "net/tls_context.h"
 #include "net/tls_session.h"
 
 namespace spool::net {
@@ -39,26 +40,9 @@ auto pem_reader(const OpenSsl& o, const std::string& pem) {
   return std::unique_ptr<BIO, decltype(o.BIO_free)>(o.BIO_new_mem_buf(pem.c_str(), -1), o.BIO_free);
 }
 
-/// Adds trusted certificates, or else the client's certificate and its chain.
-Result<void> add_certificates(const OpenSsl& o, SSL_CTX* c, const std::string& pem, bool trusted) {
-  const auto in = pem_reader(o, pem);
-  std::string no_password;
-  long result = 0;
-  while (X509* const x = o.PEM_read_bio_X509(in.get(), nullptr, give_password, &no_password)) {
-    result = trusted       ? o.X509_STORE_add_cert(o.SSL_CTX_get_cert_store(c), x)
-             : result == 0 ? o.SSL_CTX_use_certificate(c, x)
-                           : o.SSL_CTX_ctrl(c, SSL_CTRL_CHAIN_CERT, 1, x);
-    o.X509_free(x);
-    if (result != 1) break;
-  }
-  TRY(check_tls_property(o, result, trusted ? "the CA certificates" : "the client certificate"));
-  o.ERR_clear_error();  // reaching the end of the text counts as an error
-  return {};
-}
-
-Result<void> set_identity(const OpenSsl& o, SSL_CTX* c, TlsClientOptions options) {
+Result<void> set_identity(const OpenSsl& o, SSL_CTX* c, const TlsClientOptions& options) {
   if (!options.certificate_pem.empty())
-    TRY(add_certificates(o, c, options.certificate_pem, false));
+    TRY(add_certificates(o, c, options.certificate_pem, CertificateUse::kOwnChain));
   else if (options.certificate.empty())
     return {};
   else if (o.SSL_CTX_use_certificate_chain_file(c, options.certificate.c_str()) != 1)
@@ -71,12 +55,54 @@ Result<void> set_identity(const OpenSsl& o, SSL_CTX* c, TlsClientOptions options
     return fail(tls_file_problem(
         o, file, "is not the certificate's private key, or the key password is wrong"));
   }
-  EVP_PKEY* const key = o.PEM_read_bio_PrivateKey(pem_reader(o, options.key_pem).get(), nullptr,
-                                                  give_password, &options.key_password);
+  return check_tls_property(o, set_private_key(o, c, options.key_pem, options.key_password) ? 1 : 0,
+                            "the client's private key (check the key and ssl.key.password)");
+}
+
+class Files final : public TlsClient {
+ public:
+  Files(const OpenSsl& o, ClientContext context, bool verify_host)
+      : o_(o), context_(std::move(context)), verify_host_(verify_host) {}
+  std::unique_ptr<TlsSession> dial(const std::string& host) override {
+    auto out = std::make_unique<TlsSession>(o_, context_.get(), true);
+    out->expect_host(host, verify_host_);
+    out->begin();
+    return out;
+  }
+
+ private:
+  const OpenSsl& o_;
+  const ClientContext context_;
+  const bool verify_host_;
+};
+
+}  // namespace
+
+Result<void> add_certificates(const OpenSsl& o, SSL_CTX* c, const std::string& pem,
+                              CertificateUse use) {
+  const bool trusted = use != CertificateUse::kOwnChain;
+  const auto in = pem_reader(o, pem);
+  std::string no_password;
+  long result = 0;
+  while (X509* const x = o.PEM_read_bio_X509(in.get(), nullptr, give_password, &no_password)) {
+    result = trusted       ? o.X509_STORE_add_cert(o.SSL_CTX_get_cert_store(c), x)
+             : result == 0 ? o.SSL_CTX_use_certificate(c, x)
+                           : o.SSL_CTX_ctrl(c, SSL_CTRL_CHAIN_CERT, 1, x);
+    if (use == CertificateUse::kTrustedAndNamed) o.SSL_CTX_add_client_CA(c, x);
+    o.X509_free(x);
+    if (result != 1) break;
+  }
+  TRY(check_tls_property(o, result, trusted ? "the CA certificates" : "the certificate"));
+  o.ERR_clear_error();  // reaching the end of the text counts as an error
+  return {};
+}
+
+bool set_private_key(const OpenSsl& o, SSL_CTX* c, const std::string& pem, std::string password) {
+  EVP_PKEY* const key =
+      o.PEM_read_bio_PrivateKey(pem_reader(o, pem).get(), nullptr, give_password, &password);
   const bool used = key != nullptr && o.SSL_CTX_use_PrivateKey(c, key) == 1;
   o.EVP_PKEY_free(key);
-  return check_tls_property(o, used ? o.SSL_CTX_check_private_key(c) : 0,
-                            "the client's private key (check the key and ssl.key.password)");
+  return used && o.SSL_CTX_check_private_key(c) == 1;
 }
 
 Result<void> set_algorithms(const OpenSsl& o, SSL_CTX* c, TlsClientOptions options) {
@@ -108,25 +134,6 @@ Result<void> set_algorithms(const OpenSsl& o, SSL_CTX* c, TlsClientOptions optio
   return set_list(SSL_CTRL_SET_SIGALGS_LIST, options.signature_algorithms, "ssl.sigalgs.list");
 }
 
-class Files final : public TlsClient {
- public:
-  Files(const OpenSsl& o, ClientContext context, bool verify_host)
-      : o_(o), context_(std::move(context)), verify_host_(verify_host) {}
-  std::unique_ptr<TlsSession> dial(const std::string& host) override {
-    auto out = std::make_unique<TlsSession>(o_, context_.get(), true);
-    out->expect_host(host, verify_host_);
-    out->begin();
-    return out;
-  }
-
- private:
-  const OpenSsl& o_;
-  const ClientContext context_;
-  const bool verify_host_;
-};
-
-}  // namespace
-
 Result<std::shared_ptr<TlsClient>> TlsClient::load(const TlsClientOptions& options) {
   TRY_ASSIGN(const OpenSsl* library, load_openssl());
   const OpenSsl& o = *library;
@@ -144,7 +151,7 @@ Result<std::shared_ptr<TlsClient>> TlsClient::load(const TlsClientOptions& optio
   };
   const std::string& authorities = options.authorities;
   if (!options.authorities_pem.empty())
-    TRY(add_certificates(o, c, options.authorities_pem, true));
+    TRY(add_certificates(o, c, options.authorities_pem, CertificateUse::kTrusted));
   else if (authorities.empty())
     CHECK(o.SSL_CTX_set_default_verify_paths(c) == 1);
   else if ((is_folder(authorities) ? o.SSL_CTX_load_verify_dir(c, authorities.c_str())

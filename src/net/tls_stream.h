@@ -26,7 +26,8 @@ inline constexpr std::size_t kTlsRecordBytesMax = 5 + 16384 + 2048;
 /// Not thread-safe. The destructor sends close_notify, so the socket must still be open then.
 class TlsStream {
  public:
-  [[nodiscard]] static std::unique_ptr<TlsStream> accept(const OpenSsl& o, ssl_ctx_st* context,
+  [[nodiscard]] static std::unique_ptr<TlsStream> accept(const OpenSsl& o,
+                                                         std::shared_ptr<ssl_ctx_st> context,
                                                          int fd);
   virtual ~TlsStream() = default;
 

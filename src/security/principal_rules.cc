@@ -1,0 +1,214 @@
+#include "security/principal_rules.h"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <dlfcn.h>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "base/printable.h"
+
+namespace spool::security {
+namespace {
+
+/// PCRE2 has Java's syntax, which POSIX lacks, and unlike std::regex it backtracks on the heap and
+/// within limits. GNU grep needs it, so it is installed nearly everywhere, though without its
+/// header.
+struct Pcre2 {
+  static constexpr std::uint32_t kUtf = 0x80000;
+  static constexpr std::uint32_t kAnchored = 0x80000000, kEndAnchored = 0x20000000;
+  static constexpr std::uint32_t kGlobal = 0x100, kExtended = 0x200, kUnsetEmpty = 0x400;
+  static constexpr std::uint32_t kInfoCaptureCount = 4;
+
+  void* (*compile)(const char* pattern, std::size_t size, std::uint32_t options, int* error,
+                   std::size_t* error_at, void* context);
+  void (*code_free)(void* code);
+  int (*pattern_info)(const void* code, std::uint32_t what, void* out);
+  int (*group_number)(const void* code, const char* name);
+  int (*substitute)(const void* code, const char* subject, std::size_t size, std::size_t start,
+                    std::uint32_t options, void* match, void* context, const char* replacement,
+                    std::size_t replacement_size, char* out, std::size_t* out_size);
+  int (*error_message)(int error, char* out, std::size_t size);
+};
+
+constexpr std::size_t kMappedNameBytesMax = 32767;
+
+const std::optional<Pcre2>& pcre2() {
+  static const auto loaded = []() -> std::optional<Pcre2> {
+    void* const library = ::dlopen("libpcre2-8.so.0", RTLD_NOW | RTLD_LOCAL);
+    const auto find = [&](auto& function, const char* name) {
+      function =
+          reinterpret_cast<std::remove_reference_t<decltype(function)>>(::dlsym(library, name));
+      return function != nullptr;
+    };
+    Pcre2 p{};
+    if (library != nullptr && find(p.compile, "pcre2_compile_8") &&
+        find(p.code_free, "pcre2_code_free_8") && find(p.pattern_info, "pcre2_pattern_info_8") &&
+        find(p.group_number, "pcre2_substring_number_from_name_8") &&
+        find(p.substitute, "pcre2_substitute_8") &&
+        find(p.error_message, "pcre2_get_error_message_8"))
+      return p;
+    return std::nullopt;
+  }();
+  return loaded;
+}
+
+std::string pcre2_problem(int error) {
+  std::array<char, 256> text{};
+  pcre2()->error_message(error, text.data(), text.size());
+  return text.data();
+}
+
+auto bad_rule(std::string_view text, std::string_view why) {
+  return fail(Errc::kUsage, fmt::format("invalid mapping rule at '{}': {}", printable(text), why));
+}
+
+bool skip_rule_text(std::string_view& text, std::string_view prefix) {
+  if (!text.starts_with(prefix)) return false;
+  text.remove_prefix(prefix.size());
+  return true;
+}
+
+/// Takes the text up to the next unescaped slash.
+Result<std::string_view> take_rule_part(std::string_view& text) {
+  std::size_t end = 0;
+  while (end < text.size() && text[end] != '/')
+    end += text[end] == '\\' ? 2U : 1U;
+  if (end >= text.size()) return bad_rule(text, "a closing '/' is missing");
+  return std::exchange(text, text.substr(end + 1)).substr(0, end);
+}
+
+Result<std::shared_ptr<void>> compile_rule(std::string_view pattern) {
+  if (!pcre2())
+    return fail(Errc::kUnsupported,
+                "cannot load PCRE2, which mapping rules need; install it (libpcre2-8-0 on Debian)");
+  // Java's unions and intersections of classes would compile, but mean something else.
+  bool in_class = false;
+  for (std::size_t i = 0; i < pattern.size(); i += pattern[i] == '\\' ? 2U : 1U) {
+    if (in_class && (pattern[i] == '[' || pattern.substr(i).starts_with("&&")))
+      return bad_rule(pattern, "nested character classes and && are not supported");
+    if (pattern[i] == '[' || pattern[i] == ']') in_class = pattern[i] == '[';
+  }
+  const std::string limited = fmt::format("(*LIMIT_MATCH=1000000)(*LIMIT_HEAP=16384){}", pattern);
+  int error = 0;
+  std::size_t at = 0;
+  void* const code =
+      pcre2()->compile(limited.data(), limited.size(), Pcre2::kUtf, &error, &at, nullptr);
+  if (code == nullptr) return bad_rule(pattern, pcre2_problem(error));
+  return std::shared_ptr<void>(code, pcre2()->code_free);
+}
+
+/// Takes what follows a '$' in a Java replacement, and returns the reference in PCRE2's syntax.
+Result<std::string> take_group_reference(const void* code, std::string_view& text) {
+  if (const std::size_t end = text.find('}');
+      text.starts_with('{') && end != std::string_view::npos) {
+    const int named = pcre2()->group_number(code, std::string(text.substr(1, end - 1)).c_str());
+    if (named < 0) return bad_rule(text, "the pattern has no such group");
+    text.remove_prefix(end + 1);
+    return fmt::format("${{{}}}", named);
+  }
+  const auto at_digit = [&] { return !text.empty() && text[0] >= '0' && text[0] <= '9'; };
+  if (!at_digit()) return bad_rule(fmt::format("${}", text), "expected a group after '$'");
+  int groups = 0;
+  CHECK(pcre2()->pattern_info(code, Pcre2::kInfoCaptureCount, &groups) == 0);
+  if (text[0] - '0' > groups) return std::string("\\$");  // Kafka keeps it as text
+  int group = 0;
+  for (; at_digit() && group * 10 + (text[0] - '0') <= groups; text.remove_prefix(1))
+    group = group * 10 + (text[0] - '0');
+  return fmt::format("${{{}}}", group);
+}
+
+Result<std::string> translate_replacement(const void* code, std::string_view text) {
+  std::string out;
+  while (!text.empty()) {
+    if (skip_rule_text(text, "$")) {
+      TRY_ASSIGN(const std::string reference, take_group_reference(code, text));
+      out += reference;
+      continue;
+    }
+    if (skip_rule_text(text, "\\") && (text[0] == '\\' || text[0] == '$')) out += '\\';
+    out += text[0];
+    text.remove_prefix(1);
+  }
+  return out;
+}
+
+/// Returns whether the pattern matched.
+Result<bool> substitute_in(std::string& text, const void* code, std::string_view replacement,
+                           std::uint32_t options) {
+  std::string out(kMappedNameBytesMax, '\0');
+  std::size_t size = out.size();
+  const int count = pcre2()->substitute(
+      code, text.data(), text.size(), 0, options | Pcre2::kExtended | Pcre2::kUnsetEmpty, nullptr,
+      nullptr, replacement.data(), replacement.size(), out.data(), &size);
+  if (count < 0)
+    return fail(Errc::kDenied,
+                "cannot apply ssl.principal.mapping.rules to the client's certificate: " +
+                    pcre2_problem(count));
+  text.assign(out, 0, size);
+  return count > 0;
+}
+
+}  // namespace
+
+struct PrincipalRules::Rule {
+  std::shared_ptr<void> pattern;
+  std::string replacement;
+  std::shared_ptr<void> everything;  ///< matches a whole name, for change_case
+  std::string_view change_case = "$0";
+};
+
+Result<PrincipalRules> PrincipalRules::parse(std::string_view text) {
+  const auto skip_any = [&](std::string_view characters) {
+    text.remove_prefix(std::min(text.find_first_not_of(characters), text.size()));
+    return !text.empty();
+  };
+  PrincipalRules out;
+  out.has_default_ = false;
+  while (skip_any(", \t\r\n")) {
+    if (skip_rule_text(text, "DEFAULT")) {
+      out.has_default_ = true;
+    } else if (skip_rule_text(text, "RULE:")) {
+      Rule rule;
+      TRY_ASSIGN(const std::string_view pattern, take_rule_part(text));
+      TRY_ASSIGN(const std::string_view replacement, take_rule_part(text));
+      TRY_ASSIGN(rule.pattern, compile_rule(pattern));
+      TRY_ASSIGN(rule.everything, compile_rule("(?s).*"));
+      TRY_ASSIGN(rule.replacement, translate_replacement(rule.pattern.get(), replacement));
+      if (skip_rule_text(text, "L"))
+        rule.change_case = "\\L$0";
+      else if (skip_rule_text(text, "U"))
+        rule.change_case = "\\U$0";
+      if (!out.has_default_) out.rules_.push_back(std::make_shared<const Rule>(std::move(rule)));
+    }
+    if (skip_any(" \t\r\n") && !text.starts_with(','))
+      return bad_rule(text,
+                      "expected RULE:pattern/replacement/[LU] or DEFAULT, separated by commas");
+  }
+  if (!out.has_default_ && out.rules_.empty())
+    return fail(Errc::kUsage, "the list of mapping rules is empty; use DEFAULT");
+  return out;
+}
+
+Result<std::string> PrincipalRules::map(std::string_view subject) const {
+  std::string name(subject);
+  for (const auto& rule : rules_) {
+    // As in Kafka, the pattern must match the whole subject, and then every match is replaced.
+    TRY_ASSIGN(const bool matches, substitute_in(name, rule->pattern.get(), "$0",
+                                                 Pcre2::kAnchored | Pcre2::kEndAnchored));
+    if (!matches) continue;
+    TRY(substitute_in(name, rule->pattern.get(), rule->replacement, Pcre2::kGlobal));
+    TRY(substitute_in(name, rule->everything.get(), rule->change_case, 0));
+    return name;
+  }
+  if (has_default_) return name;
+  return fail(Errc::kDenied, fmt::format("no rule in ssl.principal.mapping.rules matches '{}'",
+                                         printable(subject.substr(0, 256))));
+}
+
+}  // namespace spool::security
