@@ -181,7 +181,8 @@ target_link_libraries(spool_quorum PUBLIC spool_peer
 # client: asking a server.
 file(GLOB SPOOL_CLIENT_SOURCES CONFIGURE_DEPENDS src/client/*.cc)
 add_library(spool_client STATIC ${SPOOL_CLIENT_SOURCES})
-target_link_libraries(spool_client PUBLIC spool_net PRIVATE spool_flags fmt::fmt Threads::Threads)
+target_link_libraries(spool_client PUBLIC spool_security
+  PRIVATE spool_flags fmt::fmt Threads::Threads)
 
 # remote: any Kafka cluster, through librdkafka.
 file(GLOB SPOOL_REMOTE_SOURCES CONFIGURE_DEPENDS src/remote/*.cc)

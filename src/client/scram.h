@@ -9,13 +9,14 @@
 
 #include "base/result.h"
 #include "net/openssl.h"
+#include "security/scram.h"
 
 namespace spool::client {
 
 /// For one login.
 class Scram {
  public:
-  enum class Hash { kSha256, kSha512 };
+  using Hash = security::ScramMechanism;
   /// `nonce`: printable, without commas, and never used before.
   Scram(const net::OpenSsl& o, Hash hash, std::string_view user, std::string password,
         std::string nonce);
@@ -29,10 +30,7 @@ class Scram {
   [[nodiscard]] static std::string new_nonce(const net::OpenSsl& o);
 
  private:
-  [[nodiscard]] std::string mac(std::string_view key, std::string_view text) const;
-
-  const net::OpenSsl& o_;
-  const EVP_MD* const digest_;
+  const security::ScramCrypto crypto_;
   const std::string password_;
   const std::string nonce_;
   const std::string bare_;  ///< the first message without its head

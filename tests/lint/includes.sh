@@ -31,7 +31,7 @@ BEGIN {
 	may["src/wire"] = lib
 	may["src/net"] = lib "src/wire "
 	may["src/kafka"] = lib "src/wire "
-	may["src/client"] = lib "src/wire src/kafka src/net "
+	may["src/client"] = lib "src/wire src/kafka src/net src/security "
 	may["src/security"] = lib "src/wire src/kafka src/net "
 	may["src/peer"] = lib "src/wire src/net "
 	may["src/quorum"] = lib "src/wire src/net src/peer "

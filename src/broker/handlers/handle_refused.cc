@@ -1,7 +1,4 @@
-// What a broker without passwords, quotas and groups of the newer protocols says to those who ask
-// for them: SaslHandshake, SaslAuthenticate, DescribeAcls, CreateAcls, DeleteAcls,
-// DescribeClientQuotas, AlterClientQuotas, DescribeUserScramCredentials, AlterUserScramCredentials,
-// ConsumerGroupHeartbeat, ShareGroupHeartbeat.
+// Requests for features that this broker does not have.
 
 #include "broker/handlers/handlers.h"
 
@@ -13,25 +10,11 @@ using kafka::ErrorCode;
 
 constexpr std::string_view kNoAcls = "this broker has no authorizer";
 constexpr std::string_view kNoQuotas = "this broker does not support quotas";
-constexpr std::string_view kNoUsers = "this broker does not store user credentials";
 constexpr std::string_view kClassicOnly =
     "this broker supports only the classic group protocol; set group.protocol=classic";
 constexpr std::string_view kNoShareGroups = "this broker does not support share groups";
 
 }  // namespace
-
-void handle(const Context& context, const kafka::SaslHandshakeRequest&) {
-  kafka::SaslHandshakeResponse out;
-  out.error_code = ErrorCode::kIllegalSaslState;
-  context.reply(out);
-}
-
-void handle(const Context& context, const kafka::SaslAuthenticateRequest&) {
-  kafka::SaslAuthenticateResponse out;
-  out.error_code = ErrorCode::kIllegalSaslState;
-  out.error_message = kNoUsers;
-  context.reply(out);
-}
 
 void handle(const Context& context, const kafka::DescribeAclsRequest&) {
   kafka::DescribeAclsResponse out;
@@ -62,24 +45,6 @@ void handle(const Context& context, const kafka::AlterClientQuotasRequest& reque
   kafka::AlterClientQuotasResponse out;
   for (const auto& e : request.entries)
     out.entries.push_back({ErrorCode::kUnsupportedVersion, kNoQuotas, e.entity});
-  context.reply(out);
-}
-
-void handle(const Context& context, const kafka::DescribeUserScramCredentialsRequest& request) {
-  kafka::DescribeUserScramCredentialsResponse out;
-  out.error_message.reset();
-  if (request.users)
-    for (const auto& u : *request.users)
-      out.results.push_back({u.name, ErrorCode::kResourceNotFound, kNoUsers, {}});
-  context.reply(out);
-}
-
-void handle(const Context& context, const kafka::AlterUserScramCredentialsRequest& request) {
-  kafka::AlterUserScramCredentialsResponse out;
-  for (const auto& d : request.deletions)
-    out.results.push_back({d.name, ErrorCode::kResourceNotFound, kNoUsers});
-  for (const auto& u : request.upsertions)
-    out.results.push_back({u.name, ErrorCode::kUnsupportedVersion, kNoUsers});
   context.reply(out);
 }
 

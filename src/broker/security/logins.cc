@@ -42,6 +42,17 @@ bool Logins::evict_one() {
   return true;
 }
 
+bool Logins::may_log(std::int64_t now_ms) {
+  constexpr std::int64_t kLoginLogWindowMs = 60'000;
+  constexpr std::size_t kLoginLogLines = 100;
+  const std::lock_guard guard(mutex_);
+  if (now_ms >= log_window_end_ms_) {
+    log_window_end_ms_ = now_ms + kLoginLogWindowMs;
+    failures_in_window_ = 0;
+  }
+  return ++failures_in_window_ <= kLoginLogLines;
+}
+
 void Logins::hash(const std::string& queue, Ticket ticket, Task task) {
   const std::lock_guard guard(mutex_);
   if (stopped_) return;

@@ -1,5 +1,5 @@
 #pragma once
-/// Bounds what clients can cost before they have logged in: connections and hashing.
+/// Bounds what clients can cost before they have logged in: connections, hashing and logging.
 
 #include <condition_variable>
 #include <cstddef>
@@ -27,6 +27,8 @@ class Logins {
   void remove(const std::string& host, Ticket ticket);
   /// Evicts the oldest pending connection of the host that has the most. False if there is none.
   bool evict_one();
+  /// Limits the rate of log lines for failed logins.
+  [[nodiscard]] bool may_log(std::int64_t now_ms);
 
   /// Runs `task` on the hashing thread, which starts on first use. The queues take turns. Each
   /// connection has one task at most and cancels it on closing, which bounds the backlog.
@@ -45,6 +47,8 @@ class Logins {
   Ticket last_ticket_ = 0;
   Queues pending_;
   std::size_t pending_count_ = 0;
+  std::int64_t log_window_end_ms_ = 0;
+  std::size_t failures_in_window_ = 0;
   Queues hashes_;
   bool stopped_ = false;
   std::thread thread_;

@@ -65,6 +65,7 @@ class Session : public std::enable_shared_from_this<Session> {
   [[nodiscard]] bool admits_request();
   [[nodiscard]] bool intercept_login(Bytes frame);
   void handshake(Bytes body);
+  void authenticate(Bytes body);
   void evaluate(Bytes token);
   void evaluated(const Result<std::string>& token);
   void deny(const std::string& why);
