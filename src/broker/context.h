@@ -9,10 +9,13 @@
 #include <vector>
 
 #include "broker/broker.h"
+#include "broker/security/identity.h"
 #include "kafka/frame.h"
 #include "net/connection.h"
 
 namespace spool::broker {
+
+class Session;
 
 /// A copy may be kept, and used from any thread; one of the replies is given, once.
 struct Context {
@@ -21,7 +24,9 @@ struct Context {
   std::uint64_t slot = 0;
   kafka::RequestHeader header;  ///< its client_id is borrowed from client_id
   std::shared_ptr<const std::string> client_id;
+  std::shared_ptr<const Identity> identity;  ///< never null
   std::int64_t began_us = RequestTimes::now_us();
+  std::int32_t throttle_ms = 0;  ///< set by the produce quota
 
   template <class M>
   void reply(const M& response) const {
@@ -55,7 +60,7 @@ struct Context {
 };
 
 /// Reads the request in `frame` and answers it, now or later.
-void dispatch(Broker& broker, const std::shared_ptr<net::Connection>& connection,
+void dispatch(Broker& broker, Session& session, const std::shared_ptr<net::Connection>& connection,
               MutableBytes frame, std::uint64_t slot);
 
 /// What a partition is wanted open for.

@@ -10,6 +10,7 @@
 #include "broker/context.h"
 #include "broker/handlers/elsewhere.h"
 #include "broker/handlers/handlers.h"
+#include "broker/security/session.h"
 
 namespace spool::broker {
 
@@ -110,16 +111,21 @@ std::span<const Served> served_apis() {
   return kServed;
 }
 
-void dispatch(Broker& broker, const std::shared_ptr<net::Connection>& connection,
+void dispatch(Broker& broker, Session& session, const std::shared_ptr<net::Connection>& connection,
               MutableBytes frame, std::uint64_t slot) {
+  if (session.intercept(frame, slot)) return;
   const auto end = [&](const std::string& why) {
     broker.log_closed(*connection, why);
     connection->loop().post([connection] { connection->close_for_good(); });
   };
   const auto request = kafka::read_request(frame);
   if (!request) return end(request.error().message());
-  Context context{broker, connection, slot, request->header,
-                  std::make_shared<const std::string>(request->header.client_id.value_or(""))};
+  Context context{broker,
+                  connection,
+                  slot,
+                  request->header,
+                  std::make_shared<const std::string>(request->header.client_id.value_or("")),
+                  session.identity()};
   context.header.client_id = *context.client_id;
   if (!request->served() && context.header.api_key == ApiKey::kApiVersions)
     return answer_unknown_api_versions(context);
