@@ -228,7 +228,7 @@ bool Connection::take_frames() {
   if (fd_ < 0) return true;
   if (at > 0) std::memmove(in_.data(), in_.data() + at, in_used_ - at);
   in_used_ -= at;
-  if (in_used_ == 0 && in_.size() > kKeepBytes) in_ = Buffer();
+  if (in_used_ == 0 && (in_.size() > kKeepBytes || in_.capacity() > 2 * kKeepBytes)) in_ = Buffer();
   return true;
 }
 
