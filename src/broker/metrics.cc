@@ -8,6 +8,7 @@
 #include "base/printable.h"
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
+#include "broker/security/security_service.h"
 #include "group/offset_records.h"
 #include "log/lookup.h"
 
@@ -240,6 +241,12 @@ void MetricsReader::write_server(MetricsText& out) const {
         replicas.controller ? 1 : 0);
   gauge("kafka_server_socket_server_metrics_connection_count", "Connections that are open.",
         static_cast<std::int64_t>(broker_.connections()));
+  out.family("kafka_server_socket_server_metrics_failed_authentication_total", "counter",
+             "Failed logins.");
+  out.value({}, static_cast<std::int64_t>(broker_.security().failed_logins()));
+  out.family("spool_authorization_denied_total", "counter",
+             "Operations that the authorizer denied.");
+  out.value({}, static_cast<std::int64_t>(broker_.security().denials()));
   rusage used{};
   if (::getrusage(RUSAGE_SELF, &used) != 0) return;
   out.family("process_cpu_seconds_total", "counter", "Processor time, of user and system.");

@@ -28,7 +28,8 @@ namespace spool::cluster {
 enum class MetadataVersion : std::int32_t {
   kInitial = 1,        ///< advertises nothing
   kBrokerConfigs = 2,  ///< applies the broker configs in the config table
-  kLatest = kBrokerConfigs,
+  kSecurity = 3,       ///< applies users, ACLs and quotas; see security_records.h
+  kLatest = kSecurity,
 };
 
 [[nodiscard]] Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch);

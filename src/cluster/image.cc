@@ -10,6 +10,18 @@ namespace {
 
 constexpr char kVersion = 1;
 
+std::shared_ptr<const Image::Configs> updated_configs(Image::Configs configs,
+                                                      const Change& change) {
+  for (const Change::Config& c : change.configs) {
+    if (c.value) {
+      configs[{c.node, c.name}] = *c.value;
+    } else {
+      configs.erase({c.node, c.name});
+    }
+  }
+  return std::make_shared<const Image::Configs>(std::move(configs));
+}
+
 }  // namespace
 
 std::string encode(const Change& change) {
@@ -83,13 +95,7 @@ bool Image::apply(const Change& change) {
       copy->partitions[static_cast<std::size_t>(p.number)] = p.state;
   }
   if (copy) put(std::move(copy));
-  for (const Change::Config& c : change.configs) {
-    if (c.value) {
-      configs_[{c.node, c.name}] = *c.value;
-    } else {
-      configs_.erase({c.node, c.name});
-    }
-  }
+  if (!change.configs.empty()) configs_ = updated_configs(*configs_, change);
   if (change.next_producer_id) next_producer_id_ = *change.next_producer_id;
   return true;
 }
@@ -102,7 +108,7 @@ std::string Image::snapshot() const {
     all.nodes.push_back(node);
   for (const auto& [name, topic] : by_name_)
     all.topics.push_back(*topic);
-  for (const auto& [key, value] : configs_)
+  for (const auto& [key, value] : *configs_)
     all.configs.push_back({key.first, key.second, value});
   all.next_producer_id = next_producer_id_;
   return encode(all);

@@ -127,7 +127,7 @@ struct Change {
 /// read.
 [[nodiscard]] Result<Change> decode_change(std::string_view text);
 
-/// A value; copies share their topics.
+/// A value; copies share their topics and configs.
 class Image {
  public:
   using TopicPtr = std::shared_ptr<const TopicState>;
@@ -143,7 +143,9 @@ class Image {
   [[nodiscard]] TopicPtr topic(const Uuid& id) const;
   /// nullptr where there is none.
   [[nodiscard]] const PartitionState* partition(const Uuid& topic, std::int32_t number) const;
-  [[nodiscard]] const Configs& configs() const { return configs_; }
+  [[nodiscard]] const Configs& configs() const { return *configs_; }
+  /// The same pointer until the table changes.
+  [[nodiscard]] std::shared_ptr<const Configs> shared_configs() const { return configs_; }
   [[nodiscard]] std::int64_t next_producer_id() const { return next_producer_id_; }
 
   /// False, and nothing changed, where it is for another version.
@@ -161,7 +163,7 @@ class Image {
   std::map<NodeId, Node> nodes_;
   std::map<std::string, TopicPtr, std::less<>> by_name_;
   std::map<Uuid, TopicPtr> by_id_;
-  Configs configs_;
+  std::shared_ptr<const Configs> configs_ = std::make_shared<const Configs>();
   /// Above what a single directory gives (producer_ids.h), so that one that grows into a cluster
   /// never gives an id twice.
   std::int64_t next_producer_id_ = std::int64_t{1} << 48;

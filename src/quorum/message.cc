@@ -197,7 +197,8 @@ std::optional<Answer> decode_answer(std::string_view text) {
   out.leader = in.get<NodeId>();
   out.unknown_to_leader = in.get<std::uint8_t>() != 0;
   const auto peers = in.get<std::uint32_t>();
-  if (peers > kPeersMax || state > static_cast<std::uint8_t>(State::kMember)) return std::nullopt;
+  if (peers > kPeersMax || state > static_cast<std::uint8_t>(State::kWithSettings))
+    return std::nullopt;
   for (std::uint32_t i = 0; i < peers; ++i)
     out.peers.push_back(in.get<NodeId>());
   return in.done() ? std::optional(std::move(out)) : std::nullopt;

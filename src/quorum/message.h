@@ -51,6 +51,7 @@ enum class State : std::uint8_t {
   kNew,         ///< belongs to no cluster
   kWithTopics,  ///< the same, and would bring topics of its own
   kMember,
+  kWithSettings,  ///< as kNew, with a first snapshot that has no topics
 };
 struct Answer {
   State state = State::kNew;

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -23,6 +24,11 @@ constexpr std::int64_t kLookMs = 500;
 constexpr std::uint64_t kFirstIndex = 2;
 /// How long it counts that a member answered, or did not.
 constexpr std::int64_t kAskedMs = 2000;
+
+State state_before_joining(const Options& options) {
+  if (!options.first_snapshot) return State::kNew;
+  return options.first_snapshot_optional ? State::kWithSettings : State::kWithTopics;
+}
 
 }  // namespace
 
@@ -100,11 +106,12 @@ void Node::on_answers() {
   std::vector<NodeId> founders;  // whose topics the cluster begins with
   std::vector<NodeId> own_peers{channel_.self()};
   std::string silent;
-  if (options_.first_snapshot) founders.push_back(channel_.self());
+  const State own = state_before_joining(options_);
+  if (own == State::kWithTopics) founders.push_back(channel_.self());
   for (const auto& [id, answer] : answers_) {
     own_peers.push_back(id);
     if (answer && answer->state == State::kMember) {
-      if (options_.first_snapshot && answer->cluster_id != options_.former_cluster)
+      if (own == State::kWithTopics && answer->cluster_id != options_.former_cluster)
         return refuse({Errc::kConflict, 0,
                        fmt::format("cannot join: '{}' has topics of its own, and node {} already "
                                    "belongs to cluster {}; start this node with an empty directory",
@@ -130,6 +137,10 @@ void Node::on_answers() {
          fmt::format(
              "nodes {} and {} both have topics; only one node of a new cluster may start with data",
              founders[0], founders[1])});
+  // Without topics, the lowest node with settings is next in line.
+  std::ranges::copy_if(own_peers, std::back_inserter(founders), [&](NodeId id) {
+    return (id == channel_.self() ? own : answers_[id]->state) == State::kWithSettings;
+  });
   const NodeId founder = founders.empty() ? own_peers.front() : founders.front();
   if (founder != channel_.self()) return ask_peers();
   if (const auto done = found(); !done) end_process(done.error());
@@ -190,7 +201,7 @@ void Node::look_for_leader() {
 Answer Node::answer(const Question& question) const {
   Answer out;
   if (!engine_.started()) {
-    out.state = options_.first_snapshot ? State::kWithTopics : State::kNew;
+    out.state = state_before_joining(options_);
     for (const Member& m : options_.peers)
       out.peers.push_back(m.id);
     std::sort(out.peers.begin(), out.peers.end());

@@ -93,6 +93,8 @@ struct Options {
   /// What a directory that was used alone brings: the first snapshot of the new cluster, which only
   /// this node may begin then.
   std::optional<std::string> first_snapshot{};
+  /// The first snapshot has no topics: this node yields to one that has, and may join any cluster.
+  bool first_snapshot_optional = false;
   /// Which cluster that directory was of before: it may join it again with its topics.
   std::string former_cluster{};
   /// Of a cluster that this node begins; empty: a new one.

@@ -69,7 +69,7 @@ TEST_F(ConfigRecordsTest, SnapshotFixtureOfMetadataVersion2) {
   EXPECT_EQ(broker_configs(*restored, kNobody), defaults);
   EXPECT_EQ(broker_configs(*restored, 1), own);
 
-  (void)controller_.set_configs({metadata_version_record(1, start(1))});
+  (void)controller_.set_configs({{1, "#metadata.version", "2@" + std::to_string(start(1))}});
   alter(kNobody, defaults);
   alter(1, own);
   EXPECT_EQ(image().snapshot(), kSnapshot);

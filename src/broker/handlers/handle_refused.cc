@@ -8,32 +8,12 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr std::string_view kNoAcls = "this broker has no authorizer";
 constexpr std::string_view kNoQuotas = "this broker does not support quotas";
 constexpr std::string_view kClassicOnly =
     "this broker supports only the classic group protocol; set group.protocol=classic";
 constexpr std::string_view kNoShareGroups = "this broker does not support share groups";
 
 }  // namespace
-
-void handle(const Context& context, const kafka::DescribeAclsRequest&) {
-  kafka::DescribeAclsResponse out;
-  out.error_code = ErrorCode::kSecurityDisabled;
-  out.error_message = kNoAcls;
-  context.reply(out);
-}
-
-void handle(const Context& context, const kafka::CreateAclsRequest& request) {
-  kafka::CreateAclsResponse out;
-  out.results.assign(request.creations.size(), {ErrorCode::kSecurityDisabled, kNoAcls});
-  context.reply(out);
-}
-
-void handle(const Context& context, const kafka::DeleteAclsRequest& request) {
-  kafka::DeleteAclsResponse out;
-  out.filter_results.assign(request.filters.size(), {ErrorCode::kSecurityDisabled, kNoAcls, {}});
-  context.reply(out);
-}
 
 void handle(const Context& context, const kafka::DescribeClientQuotasRequest&) {
   kafka::DescribeClientQuotasResponse out;

@@ -6,6 +6,7 @@
 
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
+#include "broker/security/replicated_security.h"
 
 namespace spool::broker {
 
@@ -58,7 +59,7 @@ ClusterNode::Answer ClusterNode::alter_broker_configs(NodeId node,
 }
 
 void ClusterNode::apply_broker_configs(const cluster::Image& image) {
-  if (applied_configs_ == image.configs()) return;
+  if (applied_configs_ == image.shared_configs()) return;
   Settings& settings = broker_.settings();
   const cluster::ConfigUpdates defaults = cluster::broker_configs(image, cluster::kNobody);
   const auto stored = settings.apply_replicated(broker_.store().env(), defaults,
@@ -73,7 +74,15 @@ void ClusterNode::apply_broker_configs(const cluster::Image& image) {
             fmt::format("the broker default {}={} applies to node {} only, because it was never "
                         "replicated; set it again for all brokers, or delete it",
                         name, value, me_));
-  applied_configs_ = image.configs();
+  applied_configs_ = image.shared_configs();
+}
+
+void ClusterNode::apply_security(const cluster::Image& image) {
+  const Result<void> applied = security_->apply(image);
+  if (applied) return;
+  if (applied.error().code == Errc::kCorrupt && options_.refused)
+    return options_.refused(applied.error());
+  failed(applied.error().message());
 }
 
 }  // namespace spool::broker

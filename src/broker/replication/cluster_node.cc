@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "broker/broker.h"
 #include "broker/listeners.h"
+#include "broker/security/replicated_security.h"
 #include "io/atomic_file.h"
 #include "quorum/vote_file.h"
 
@@ -36,7 +37,8 @@ ClusterNode::ClusterNode(Broker& broker, ClusterOptions options)
     : broker_(broker),
       options_(std::move(options)),
       me_(broker.options().node_id),
-      windows_(std::make_shared<cluster::ReplicationWindows>(options_.lag_ms, steady_ms)) {}
+      windows_(std::make_shared<cluster::ReplicationWindows>(options_.lag_ms, steady_ms)),
+      security_(std::make_unique<ReplicatedSecurity>(broker, *this, [this] { act_later(); })) {}
 
 ClusterNode::~ClusterNode() {
   stop();
@@ -135,6 +137,7 @@ Control::Options ClusterNode::control_options(const net::Address& address) const
 }
 
 Result<void> ClusterNode::start(const net::Address& address) {
+  TRY(security_->load());
   if (options_.new_cluster) TRY(leave_lost_cluster());
   TRY_ASSIGN(const auto first, first_image());
   load_watermarks();
@@ -164,6 +167,7 @@ Result<void> ClusterNode::start(const net::Address& address) {
           "reconnects");
     replicas_.run([this] { suspend_all(); });
   };
+  hooks.session = std::bind_front(&ReplicatedSecurity::on_heartbeat, security_.get());
   hooks.gone = [this](NodeId node) {
     const std::lock_guard guard(mutex_);
     if (const cluster::Node* const was = image_->node(node)) gone_[node] = was->life;
@@ -188,10 +192,12 @@ Result<void> ClusterNode::start(const net::Address& address) {
   options.dir = broker_.store().root();
   TRY_ASSIGN(options.peers, known_nodes());
   options.first_snapshot = first;
+  options.first_snapshot_optional = broker_.topics().all().empty();
   if (!options_.new_cluster) options.former_cluster = former_cluster_;
   TRY_ASSIGN(const auto promise, quorum::read_promise(broker_.store().env().fs, options.dir));
   const bool member = promise && promise->settled;
-  const bool brings_topics = first && options.former_cluster.empty();
+  const bool brings_topics =
+      first && !options.first_snapshot_optional && options.former_cluster.empty();
   if (options.peers.size() == 1 && !member && !brings_topics && !options_.new_cluster) {
     const auto caller = channel_->caller(kCalledMs);
     if (caller) {
@@ -269,7 +275,7 @@ Result<void> ClusterNode::leave_lost_cluster() {
 }
 
 /// What a directory that was used alone brings into the cluster that it begins: its topics, with
-/// this node as their only replica.
+/// this node as their only replica, and its users, ACLs and quotas.
 Result<std::optional<std::string>> ClusterNode::first_image() {
   const LogEnv& env = broker_.store().env();
   if (env.fs.stat(join_path(env.root, "spool.quorum"))) return std::optional<std::string>();
@@ -293,10 +299,12 @@ Result<std::optional<std::string>> ClusterNode::first_image() {
       if (epochs && !epochs->empty()) state.leader_epoch = epochs->back().epoch.value();
     }
   }
-  if (all.topics.empty()) return std::optional<std::string>();
+  const auto secured = security_->first_records();
+  if (all.topics.empty() && secured.empty()) return std::optional<std::string>();
   const ConfigValues defaults = broker_.settings().changed(true);
   all.configs =
       cluster::broker_config_records(cluster::kNobody, {defaults.begin(), defaults.end()});
+  all.configs.insert(all.configs.end(), secured.begin(), secured.end());
   // Producers may go on whose ids a cluster before has given: these are above all of them.
   constexpr std::int64_t kIdsAMillisecond = 4096;
   cluster::Image image;
@@ -410,6 +418,7 @@ void ClusterNode::learn(ImagePtr image) {
     }
     image_ = std::move(image);
   }
+  security_->on_image(*this->image());
   control_->learned();
   act_soon();
 }

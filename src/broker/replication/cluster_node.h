@@ -31,6 +31,7 @@
 namespace spool::broker {
 
 class Broker;
+class ReplicatedSecurity;
 
 /// Thread-safe, but for start() and stop().
 class ClusterNode : private quorum::StateMachine {
@@ -86,7 +87,10 @@ class ClusterNode : private quorum::StateMachine {
   /// Commits validated configs of `node`, or cluster-wide defaults for kNobody. Waits like agree().
   [[nodiscard]] Answer alter_broker_configs(NodeId node, const cluster::ConfigUpdates& updates,
                                             bool validate_only);
+  [[nodiscard]] Answer require_version(cluster::MetadataVersion needed, NodeId node,
+                                       std::string_view action);
 
+  [[nodiscard]] ReplicatedSecurity& security() { return *security_; }
   [[nodiscard]] cluster::ReplicationWindows& replication_windows() { return *windows_; }
 
   /// What holds here for a config of a broker that nobody has set, where that isn't as alone.
@@ -113,9 +117,8 @@ class ClusterNode : private quorum::StateMachine {
   void learn(std::shared_ptr<const cluster::Image> image);
   void wait_for_others(std::int64_t version);
   void tell_when_known(const std::string& request, peer::Channel::Reply reply);
-  [[nodiscard]] Answer require_version(cluster::MetadataVersion needed, NodeId node,
-                                       std::string_view action);
   void apply_broker_configs(const cluster::Image& image);
+  void apply_security(const cluster::Image& image);
   void act_soon();
   void act();
   void act_later();
@@ -151,6 +154,7 @@ class ClusterNode : private quorum::StateMachine {
   const ClusterOptions options_;
   const NodeId me_;
   const std::shared_ptr<cluster::ReplicationWindows> windows_;
+  const std::unique_ptr<ReplicatedSecurity> security_;
   Uuid directory_;              ///< a new one has nothing of what the node had before
   std::string former_cluster_;  ///< of which it was when it was written down last
   std::unique_ptr<peer::TcpChannel> channel_;
@@ -195,7 +199,7 @@ class ClusterNode : private quorum::StateMachine {
   /// What the controller was told of logs that nobody leads: partition, leader epoch, our life.
   std::set<std::tuple<Uuid, std::int32_t, std::int32_t, std::int64_t>> told_logs_;
   bool tells_again_ = false;
-  std::optional<cluster::Image::Configs> applied_configs_;
+  std::shared_ptr<const cluster::Image::Configs> applied_configs_;
   std::set<std::string> failures_;  ///< of this look at the image, and of the one before
   std::set<std::string> told_failures_;
 

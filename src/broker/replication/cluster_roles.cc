@@ -49,6 +49,7 @@ void ClusterNode::act() {
   // were not there yet. An image that knows this life of the node is as new as the node is.
   const cluster::Node* const me = now->node(me_);
   const bool current = me != nullptr && life_ >= 0 && me->life == life_;
+  if (current) apply_security(*now);
   if (current) apply_broker_configs(*now);
   const bool all = current && mirror(*now);
   const bool stuck = !failures_.empty();

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "cluster/config_records.h"
 #include "cluster/pack.h"
+#include "cluster/security_records.h"
 
 namespace spool::broker {
 
@@ -26,6 +27,12 @@ T body_of(const ControlAsk& ask, bool& good) {
   auto out = cluster::unpack<T>(ask.body);
   good = out.has_value();
   return out ? *std::move(out) : T{};
+}
+
+Decision update_security(cluster::Controller& controller, const cluster::SecurityUpdate& update) {
+  auto records = cluster::security_update_records(controller.draft(), update);
+  if (!records) return {ErrorCode::kInvalidUpdateVersion, "another change came first", {}};
+  return controller.set_configs(*std::move(records));
 }
 
 }  // namespace
@@ -193,6 +200,11 @@ Decision Control::run(const ControlAsk& ask, ControlTold& told) {
       if (!good) break;
       return c.set_configs(std::move(configs));
     }
+    case ControlOp::kUpdateSecurity: {
+      const auto update = body_of<cluster::SecurityUpdate>(ask, good);
+      if (!good) break;
+      return update_security(c, update);
+    }
     case ControlOp::kElect: {
       const auto b = body_of<ElectAsk>(ask, good);
       if (!good) break;
@@ -247,7 +259,7 @@ void Control::register_now() {
     }
     life_ = told.value;
     hooks_.lives(life_);
-    heard(sent);
+    heard(sent, told.version);
     advertise_version();
     beat();
   });
@@ -271,7 +283,8 @@ void Control::register_again() {
 }
 
 /// For this long nobody else thinks that the node is dead.
-void Control::heard(std::int64_t sent_ms) {
+void Control::heard(std::int64_t sent_ms, std::int64_t version) {
+  if (hooks_.session) hooks_.session(version, sent_ms + options_.controller.session_ms);
   sure_until_ms_ = std::max(sure_until_ms_, sent_ms + options_.controller.session_ms);
   if (!std::exchange(sure_, true)) hooks_.sure(true);
 }
@@ -292,7 +305,7 @@ void Control::beat() {
       hooks_.lives(-1);
       return;
     }
-    heard(sent);
+    heard(sent, told.version);
     if (leaving_ != body.leaving) return beat();
     if (!leaving_ || told.value > 0 || !left_) return;
     std::exchange(left_, nullptr)();

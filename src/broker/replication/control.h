@@ -33,6 +33,8 @@ class Control {
     std::function<void(std::int64_t life)> lives;
     /// False: others may think that this node is dead, and have taken over what it leads.
     std::function<void(bool sure)> sure;
+    /// The controller was at image `version` when it extended this node's session to `until_ms`.
+    std::function<void(std::int64_t version, std::int64_t until_ms)> session;
     /// The process of a node is gone; from any thread, at once.
     std::function<void(NodeId node)> gone;
     std::function<void(const std::string&)> log;
@@ -84,7 +86,7 @@ class Control {
   void decide(const ControlAsk& ask, std::function<void(ControlTold)> reply);
   void agree(cluster::Decision decision, ControlTold told, std::function<void(ControlTold)> reply);
   [[nodiscard]] cluster::Decision run(const ControlAsk& ask, ControlTold& told);
-  void heard(std::int64_t sent_ms);
+  void heard(std::int64_t sent_ms, std::int64_t version);
 
   const Options options_;
   peer::Channel& channel_;

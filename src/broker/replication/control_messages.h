@@ -10,17 +10,18 @@
 namespace spool::broker {
 
 enum class ControlOp : std::uint8_t {
-  kRegister = 0,     ///< cluster::RegisterNode; value: the life
-  kHeartbeat = 1,    ///< cluster::Heartbeat; value: partitions that the node still leads
-  kChangeIsr = 2,    ///< IsrAsk
-  kCreateTopic = 3,  ///< cluster::NewTopic
-  kDeleteTopic = 4,  ///< Uuid
-  kAlterTopic = 5,   ///< cluster::AlterTopic
-  kProducerIds = 6,  ///< how many; value: the first one
-  kSetConfigs = 7,   ///< vector of cluster::Change::Config
-  kElect = 8,        ///< ElectAsk
-  kReassign = 9,     ///< ReassignAsk
-  kTellLogs = 10,    ///< cluster::LogsTold
+  kRegister = 0,         ///< cluster::RegisterNode; value: the life
+  kHeartbeat = 1,        ///< cluster::Heartbeat; value: partitions that the node still leads
+  kChangeIsr = 2,        ///< IsrAsk
+  kCreateTopic = 3,      ///< cluster::NewTopic
+  kDeleteTopic = 4,      ///< Uuid
+  kAlterTopic = 5,       ///< cluster::AlterTopic
+  kProducerIds = 6,      ///< how many; value: the first one
+  kSetConfigs = 7,       ///< vector of cluster::Change::Config
+  kElect = 8,            ///< ElectAsk
+  kReassign = 9,         ///< ReassignAsk
+  kTellLogs = 10,        ///< cluster::LogsTold
+  kUpdateSecurity = 11,  ///< cluster::SecurityUpdate; INVALID_UPDATE_VERSION if it is stale
 };
 
 struct ControlAsk {

@@ -11,6 +11,9 @@
 
 namespace spool::broker {
 
+/// The protocol error for a change that is invalid or cannot be stored.
+[[nodiscard]] AdminStatus security_failure(const Error& error);
+
 /// Thread-safe.
 class SecurityService {
  public:
