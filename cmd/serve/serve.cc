@@ -1,16 +1,19 @@
 /// `spool serve`: the directory as a Kafka broker, until a signal comes.
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
 #include <mutex>
 #include <optional>
 #include <poll.h>
+#include <sys/signalfd.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
 
 #include "broker/broker.h"
+#include "broker/listeners.h"
 #include "cli/context.h"
 #include "commands.h"
 #include "quorum/quorum.h"
@@ -25,14 +28,29 @@ constexpr std::int64_t kDrainMs = 5000;
 /// For a cluster that is just choosing a leader, and for the change itself.
 constexpr std::int64_t kOrderMs = 20'000;
 
+/// SIGHUP reloads the certificates of a broker that has some, and stops any other. Returns a
+/// descriptor that receives the signal, or -1. Call it before any thread starts.
+int watch_sighup(const broker::BrokerOptions& options) {
+  if (std::ranges::none_of(options.listeners, [](const auto& l) { return l.tls.has_value(); }))
+    return -1;
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, SIGHUP);
+  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
+  return ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
 /// Waits for a signal, or the end of stdin where that was asked for.
-void wait_for_end(bool stdin_too) {
+void wait_for_end(broker::Broker& broker, int sighup, bool stdin_too) {
   std::array<char, 4096> dropped{};
   for (;;) {
-    std::array<pollfd, 2> fds{
-        {{signal_fd(), POLLIN, 0}, {stdin_too ? STDIN_FILENO : -1, POLLIN, 0}}};
+    std::array<pollfd, 3> fds{{{signal_fd(), POLLIN, 0},
+                               {stdin_too ? STDIN_FILENO : -1, POLLIN, 0},
+                               {sighup, POLLIN, 0}}};
     (void)::poll(fds.data(), fds.size(), -1);
     if (pending_signal() != 0) return;
+    if (fds[2].revents != 0 && ::read(sighup, dropped.data(), dropped.size()) > 0)
+      (void)broker.listeners().reload_certificates();
     if (fds[1].revents == 0) continue;
     const ssize_t n = ::read(STDIN_FILENO, dropped.data(), dropped.size());
     if (n == 0 || (n < 0 && errno != EINTR && errno != EAGAIN)) return;
@@ -98,6 +116,7 @@ int run_serve(const Args& args) {
   if (!serve) return usage_error("serve", serve.error());
   if (serve->remove_node || serve->transfer_leader) return give_order(*serve, kOrderMs);
   install_signals();
+  const int sighup = watch_sighup(serve->broker);
   std::signal(SIGPIPE, SIG_IGN);  // sendfile(2) has no flag for a client that has left
   const auto log = [least = common->quiet     ? broker::LogLevel::kError
                             : common->verbose ? broker::LogLevel::kInfo
@@ -135,7 +154,7 @@ int run_serve(const Args& args) {
   if (const auto started = broker.start(); !started) return report_error(started.error());
   if (const auto told = tell_ready(*serve, broker); !told) return report_error(told.error());
   log(broker::LogLevel::kInfo, fmt::format("serving '{}' on {}", common->dir, addresses(broker)));
-  wait_for_end(serve->stdin_eof_exits);
+  wait_for_end(broker, sighup, serve->stdin_eof_exits);
   notify_manager("STOPPING=1");
   log(broker::LogLevel::kInfo, "stopping");
   const auto stopped = broker.stop(kDrainMs);

@@ -4,26 +4,21 @@
 #include <charconv>
 #include <fcntl.h>
 #include <filesystem>
-#include <map>
 #include <strings.h>
 
 #include <fmt/format.h>
 
+#include "base/nearest.h"
 #include "base/properties.h"
 #include "io/posix_fs.h"
+#include "security/config_defs.h"
+#include "security/server_properties.h"
 
 namespace spool {
 
 namespace {
 
-constexpr const char* kListen = "127.0.0.1:9092";
-
-/// One config, and where it was said: "FILE:LINE: ", or nothing for the command line.
-struct Said {
-  std::string name;
-  std::string value;
-  std::string where;
-};
+using Said = security::Property;
 
 /// Without links, dots and a slash at the end; it need not be there.
 std::filesystem::path real_folder(const std::string& path) {
@@ -43,13 +38,6 @@ Result<Number> parse_number(std::string_view name, std::string_view text, Number
   return out;
 }
 
-std::string_view trim(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\f";
-  const std::size_t from = text.find_first_not_of(kBlanks);
-  if (from == std::string_view::npos) return {};
-  return text.substr(from, text.find_last_not_of(kBlanks) - from + 1);
-}
-
 Result<std::vector<Said>> read_properties(const std::string& path, const std::string& dir) {
   TRY_ASSIGN(const std::string text, read_file(posix_fs(), path, kPropertiesBytesMax));
   TRY_ASSIGN(const auto lines, parse_properties(text, path));
@@ -67,14 +55,51 @@ Result<std::vector<Said>> read_properties(const std::string& path, const std::st
   return out;
 }
 
-std::vector<std::string_view> split(std::string_view list) {
-  std::vector<std::string_view> out;
-  while (!list.empty()) {
-    const std::size_t comma = std::min(list.find(','), list.size());
-    if (const auto entry = trim(list.substr(0, comma)); !entry.empty()) out.push_back(entry);
-    list.remove_prefix(std::min(comma + 1, list.size()));
+Result<security::ListenerFlags> read_listener_flags(const Args& args) {
+  security::ListenerFlags out;
+  for (const std::string& text : args.list("listen")) {
+    TRY_ASSIGN(const net::Address address, net::parse_address(text));
+    out.listen.push_back(address);
   }
+  if (const auto text = args.value("advertise")) {
+    TRY_ASSIGN(out.advertise, net::parse_address(*text));
+    if (out.advertise->local) return fail(Errc::kUsage, "--advertise needs HOST:PORT");
+  }
+  for (const auto& [name, to] :
+       {std::pair{"tls-cert", &out.tls_cert}, std::pair{"tls-key", &out.tls_key},
+        std::pair{"tls-client-ca", &out.tls_client_ca}}) {
+    *to = args.value(name);
+    if (*to == "") return fail(Errc::kUsage, fmt::format("--{} needs a file name", name));
+    if (*to && !out.tls_cert) return fail(Errc::kUsage, fmt::format("--{} needs --tls-cert", name));
+  }
+  out.sasl = args.has("sasl");
   return out;
+}
+
+/// Nodes do not connect to each other's listeners, so Kafka's configs cannot protect that traffic.
+Result<void> check_peer_security(const security::ServerSecurity& server, ServeOptions& out) {
+  if (!out.cluster || out.cluster->certificates) return {};
+  if (out.cluster->plaintext && !server.secures_peers.empty())
+    return fail(Errc::kUsage, fmt::format("{} asks for TLS or SASL between nodes; use --peer-cert "
+                                          "instead of --peer-plaintext",
+                                          server.secures_peers));
+  if (!server.secures_peers.empty() || server.config.authorizer ||
+      std::ranges::any_of(server.listeners, &security::ListenerConfig::secured))
+    out.notes.emplace_back(
+        "connections between nodes are not authenticated or encrypted, so "
+        "anyone who can reach the peer port bypasses logins and ACLs; use --peer-cert");
+  return {};
+}
+
+tl::unexpected<Error> unknown_broker_config(const std::string& name) {
+  Nearest nearest(name);
+  for (const broker::BrokerConfigDef& def : broker::broker_config_defs())
+    nearest.offer(def.name);
+  for (const security::ConfigDef& def : security::config_defs())
+    nearest.offer(def.name);
+  return fail(Errc::kUsage,
+              fmt::format("broker config '{}' is unknown or not supported{}; see spool-serve(8)",
+                          name, nearest.question()));
 }
 
 /// Takes in what was said, one config after the other; the last one of a name wins.
@@ -83,69 +108,31 @@ class Reader {
   Reader(ServeOptions& out, std::string dir) : out_(out), dir_(std::move(dir)) {}
 
   [[nodiscard]] Result<void> take(const std::vector<Said>& all) {
-    for (const Said& s : all) {
-      if (s.name == "listener.security.protocol.map") protocols(s.value);
-      if (s.name == "controller.listener.names") controllers_ = s.value;
-    }
     for (const Said& s : all)
       if (const auto taken = take(s); !taken)
         return fail(taken.error().code, s.where + taken.error().message());
     return {};
   }
 
-  void finish() {
-    if (idle_.empty()) return;
+  [[nodiscard]] Result<void> finish(const security::ListenerFlags& flags) {
+    TRY_ASSIGN(auto server, security::read_server_security(security_, flags));
+    out_.notes = std::move(server.warnings);
+    TRY(check_peer_security(server, out_));
+    out_.broker.listeners = std::move(server.listeners);
+    out_.broker.security = std::move(server.config);
+    idle_.insert(idle_.end(), server.unused.begin(), server.unused.end());
+    if (idle_.empty()) return {};
     std::string names;
     for (const std::string& name : idle_)
       names += (names.empty() ? "" : ", ") + name;
     out_.notes.push_back("these configs have no effect in spool: " + names);
+    return {};
   }
 
  private:
-  /// "NAME:PROTOCOL,..": which listeners a client without a password can use.
-  void protocols(std::string_view map) {
-    for (const std::string_view entry : split(map)) {
-      const std::size_t colon = std::min(entry.find(':'), entry.size() - 1);
-      protocols_.insert_or_assign(std::string(entry.substr(0, colon)),
-                                  std::string(entry.substr(colon + 1)));
-    }
-  }
-
-  /// "NAME://HOST:PORT,..", without those of controllers.
-  [[nodiscard]] Result<std::vector<net::Address>> addresses(std::string_view list) {
-    std::vector<net::Address> out;
-    for (const std::string_view entry : split(list)) {
-      const std::size_t sign = entry.find("://");
-      if (sign == std::string_view::npos)
-        return fail(Errc::kUsage, fmt::format("'{}' is not in the form NAME://HOST:PORT", entry));
-      const std::string name(entry.substr(0, sign));
-      const auto controllers = split(controllers_);
-      if (std::ranges::find(controllers, name) != controllers.end()) continue;
-      const auto known = protocols_.find(name);
-      const std::string protocol = known == protocols_.end() ? name : known->second;
-      if (protocol != "PLAINTEXT")
-        return fail(Errc::kUsage,
-                    fmt::format("listener '{}' uses {}, but spool supports PLAINTEXT only", name,
-                                protocol));
-      std::string address(entry.substr(sign + 3));
-      if (address.starts_with(':')) address.insert(0, "0.0.0.0");
-      TRY_ASSIGN(const net::Address parsed, net::parse_address(address));
-      out.push_back(parsed);
-    }
-    return out;
-  }
-
   [[nodiscard]] Result<void> take(const Said& s) {
-    if (s.name == "listeners") {
-      TRY_ASSIGN(const auto all, addresses(s.value));
-      out_.broker.listeners.clear();
-      for (const net::Address& a : all)
-        out_.broker.listeners.push_back({.address = a});
-      return {};
-    }
-    if (s.name == "advertised.listeners") {
-      TRY_ASSIGN(const auto told, addresses(s.value));
-      if (!told.empty()) out_.advertise = told.front();
+    if (security::parse_config_name(s.name).def != nullptr) {
+      security_.push_back(s);
       return {};
     }
     if (s.name == "node.id" || s.name == "broker.id") {
@@ -160,7 +147,6 @@ class Reader {
               "{} is '{}', but the directory being served is '{}'; choose the directory with -d",
               s.name, s.value, dir_));
     }
-    if (s.name == "listener.security.protocol.map") return {};
     if (out_.cluster && s.name == "default.replication.factor") {
       TRY_ASSIGN(out_.cluster->replication_factor,
                  parse_number<std::int32_t>(s.name, s.value, 1, 100));
@@ -170,7 +156,6 @@ class Reader {
       TRY_ASSIGN(out_.cluster->lag_ms, parse_number<std::int64_t>(s.name, s.value, 100, INT32_MAX));
       return {};
     }
-    if (s.name == "security.inter.broker.protocol" && s.value == "PLAINTEXT") return {};
     if (const broker::BrokerConfigDef* def = broker::find_broker_config(s.name)) {
       std::string value = s.value;
       for (const char* const boolean : {"true", "false"})
@@ -179,18 +164,14 @@ class Reader {
       out_.broker.configs.insert_or_assign(s.name, value);
       return {};
     }
-    if (!broker::is_idle_broker_config(s.name))
-      return fail(Errc::kUsage,
-                  fmt::format("broker config '{}' is unknown or not supported; see spool-serve(1)",
-                              s.name));
+    if (!broker::is_idle_broker_config(s.name)) return unknown_broker_config(s.name);
     idle_.push_back(s.name);
     return {};
   }
 
   ServeOptions& out_;
   const std::string dir_;
-  std::map<std::string, std::string, std::less<>> protocols_;
-  std::string controllers_;
+  std::vector<Said> security_;
   std::vector<std::string> idle_;
 };
 
@@ -208,14 +189,14 @@ Result<void> read_configs(const Args& args, const std::string& dir, ServeOptions
     said.push_back({text.substr(0, equal), text.substr(equal + 1), ""});
   }
   TRY(reader.take(said));
-  reader.finish();
-  return {};
+  TRY_ASSIGN(const auto flags, read_listener_flags(args));
+  return reader.finish(flags);
 }
 
 /// "N@HOST:PORT,..".
 Result<std::vector<quorum::Member>> read_peers(std::string_view list) {
   std::vector<quorum::Member> out;
-  for (const std::string_view entry : split(list)) {
+  for (const std::string_view entry : security::split_config(list)) {
     const std::size_t at = entry.find('@');
     if (at == std::string_view::npos)
       return fail(Errc::kUsage, fmt::format("--peers: '{}' is not in the form N@HOST:PORT", entry));
@@ -310,19 +291,6 @@ Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir
   TRY(read_orders(args, out));
   if (out.remove_node || out.transfer_leader) return out;
   TRY(read_configs(args, dir, out));
-  auto listen = args.list("listen");
-  if (!listen.empty()) out.broker.listeners.clear();
-  if (listen.empty() && out.broker.listeners.empty()) listen.emplace_back(kListen);
-  for (const std::string& text : listen) {
-    TRY_ASSIGN(const net::Address address, net::parse_address(text));
-    out.broker.listeners.push_back({.address = address});
-  }
-  if (const auto text = args.value("advertise")) {
-    TRY_ASSIGN(out.advertise, net::parse_address(*text));
-    if (out.advertise->local) return fail(Errc::kUsage, "--advertise needs HOST:PORT");
-  }
-  for (auto& listener : out.broker.listeners)
-    listener.advertised = out.advertise;
   if (const auto text = args.value("node-id")) {
     TRY_ASSIGN(out.broker.node_id, parse_number<std::int32_t>("--node-id", *text, 0, INT32_MAX));
   }

@@ -19,7 +19,6 @@ struct ServeOptions {
   /// Orders for the cluster, from a command that serves nothing.
   std::optional<std::int32_t> remove_node;
   std::optional<std::int32_t> transfer_leader;
-  std::optional<net::Address> advertise;
   std::optional<int> ready_fd;
   bool print_address = false;
   bool stdin_eof_exits = false;

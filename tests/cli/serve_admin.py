@@ -179,7 +179,7 @@ def test_properties(root):
         assert want in done.stderr, done.stderr
     refused("# a comment\n\nssl.keystore.location=/etc/k\n", f"{path}:3: ")
     refused("num.partitions=0\n", f"{path}:1: ")
-    refused("listeners=SSL://:9093\n", "PLAINTEXT only")
+    refused("listeners=SSL://:9093\n", "needs ssl.keystore.location")
     refused("log.dirs=/elsewhere\n", "choose the directory with -d")
     refused("log.dirs=\n", "log.dirs is ''")
     with open(path, "w", encoding="ascii") as f:

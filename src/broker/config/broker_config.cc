@@ -114,6 +114,10 @@ constexpr std::array kServerDefs = std::to_array<BrokerConfigDef>({
      .type = ConfigType::kInt,
      .preset = "1",
      .use = ConfigUse::kFixed},
+    {.name = "transaction.state.log.num.partitions",
+     .type = ConfigType::kInt,
+     .preset = "1",
+     .use = ConfigUse::kFixed},
     {.name = "transaction.state.log.replication.factor",
      .type = ConfigType::kInt,
      .preset = "1",
@@ -179,7 +183,7 @@ std::vector<BrokerConfigDef> make_defs() {
 }
 
 /// Names, and beginnings that end with a dot.
-constexpr std::array<std::string_view, 56> kIdle{
+constexpr std::array<std::string_view, 57> kIdle{
     "add.partitions.to.txn.",
     "alter.log.dirs.replication.quota.",
     "auto.leader.rebalance.enable",
@@ -229,6 +233,7 @@ constexpr std::array<std::string_view, 56> kIdle{
     "replication.quota.",
     "request.timeout.ms",
     "server.max.startup.time.ms",
+    "share.coordinator.",
     "socket.connection.setup.",
     "socket.listen.backlog.size",
     "socket.receive.buffer.bytes",

@@ -78,6 +78,7 @@ constexpr std::array kTexts = std::to_array<Text>({
     {"offsets.topic.replication.factor", "Fixed; the topic uses the broker's defaults."},
     {"socket.request.max.bytes", "Maximum size of a request."},
     {"transaction.state.log.min.isr", "Fixed; the topic uses the broker's defaults."},
+    {"transaction.state.log.num.partitions", "Number of partitions of __transaction_state."},
     {"transaction.state.log.replication.factor", "Fixed; the topic uses the broker's defaults."},
     {"transaction.max.timeout.ms", "Maximum transaction timeout that a producer may request."},
     {"transactional.id.expiration.ms", "Expire transactional ids that are unused for this long."},

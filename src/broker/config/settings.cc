@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "io/atomic_file.h"
+#include "security/config_defs.h"
 
 namespace spool::broker {
 
@@ -32,9 +33,9 @@ bool fits_a_line(std::string_view value) {
 
 Result<void> validate_dynamic_config(std::string_view name, std::string_view value) {
   const BrokerConfigDef* def = find_broker_config(name);
-  if (def == nullptr)
+  if (def == nullptr && security::parse_config_name(name).def == nullptr)
     return fail(Errc::kUsage, fmt::format("broker config '{}' is unknown or not supported", name));
-  if (!def->dynamic)
+  if (def == nullptr || !def->dynamic)
     return fail(Errc::kUsage, fmt::format("broker config '{}' cannot be changed while the broker "
                                           "runs; set it with -c when the broker is started",
                                           name));
