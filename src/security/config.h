@@ -47,8 +47,6 @@ struct SecurityConfig {
   bool authorizer = false;                              ///< whether ACLs are enforced
   std::set<std::string, std::less<>> super_users = {};  ///< such as "User:admin"
   bool allow_everyone_if_no_acl = false;
-  std::int64_t quota_windows = 11;        ///< quota.window.num
-  std::int64_t quota_window_seconds = 1;  ///< quota.window.size.seconds
   /// The listener and security configs that were set, for DescribeConfigs. Secrets are empty.
   std::map<std::string, std::string, std::less<>> configs = {};
 };
