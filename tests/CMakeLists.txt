@@ -103,10 +103,10 @@ set_tests_properties(sim.cluster PROPERTIES LABELS sim TIMEOUT 600)
 # `spool_fuzz --seconds 1200 batch tests/fuzz/corpus/batch`, best in the asan build.
 if(NOT SPOOL_SANITIZE STREQUAL "thread")
   add_executable(spool_fuzz fuzz/main.cc fuzz/targets.cc fault/mem_disk.cc fault/mem_disk_crash.cc)
-  target_sources(spool_fuzz PRIVATE fuzz/json_stream.cc)
+  target_sources(spool_fuzz PRIVATE fuzz/json_stream.cc fuzz/sasl.cc)
   target_link_libraries(spool_fuzz PRIVATE spool_cmd spool_wire_cases spool_flags fmt::fmt)
   foreach(name batch catalogue checkpoint format frame index json json_stream offsets peer
-      properties values)
+      properties sasl values)
     add_test(NAME fuzz.${name}
       COMMAND spool_fuzz --runs 5000 ${name} ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${name})
     set_tests_properties(fuzz.${name} PROPERTIES

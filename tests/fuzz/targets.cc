@@ -272,6 +272,7 @@ constexpr std::array kTargets = std::to_array<FuzzTarget>({
     {"offsets", fuzz_offsets},
     {"peer", fuzz_peer},
     {"properties", fuzz_properties},
+    {"sasl", fuzz_sasl},
     {"values", fuzz_values},
 });
 

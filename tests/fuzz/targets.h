@@ -14,5 +14,6 @@ struct FuzzTarget {
 [[nodiscard]] std::span<const FuzzTarget> fuzz_targets();
 
 void fuzz_json_stream(std::string_view input);
+void fuzz_sasl(std::string_view input);
 
 }  // namespace spool::test
