@@ -92,6 +92,13 @@ int dump_snapshot(Fs& fs, const std::string& path, DumpOut& out) {
 int dump_text(Fs& fs, const std::string& path, DumpOut& out) {
   const auto text = read_file(fs, path);
   if (!text) return report_error(text.error());
+  if (file_name(path).starts_with("spool.security") ||
+      (file_name(path).starts_with("spool.quorum-") &&
+       text->find("#security.") != std::string::npos))
+    return report_error({Errc::kInvalid, 0,
+                         fmt::format("cannot dump '{}': it may hold password verifiers; use 'spool "
+                                     "serve users', 'acls' or 'quotas'",
+                                     path)});
   std::string_view left = *text;
   while (!left.empty()) {
     const std::size_t end = left.find('\n');

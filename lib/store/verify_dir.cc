@@ -174,10 +174,18 @@ Result<void> DirectoryCheck::check_file(const std::string& name) {
     findings_.push_back(note_on(path, "an unknown file; not checked"));
     return {};
   }
-  TRY_ASSIGN(const auto text, read_small(name));
+  const std::string security = join_path(env_.root, "spool.security");
+  if (name == "spool.secured" && !env_.fs.stat(security))
+    findings_.push_back(damage_in(security, "the file of users, ACLs and quotas is missing"));
+  auto read = read_small(name);
+  if (!read && read.error().code == Errc::kDenied && path.starts_with(security)) {
+    findings_.push_back(note_on(path, "only its owner can read it; not checked"));
+    return {};
+  }
+  TRY_ASSIGN(const auto text, std::move(read));
   // Files with a checksum end in a line of it.
   constexpr std::size_t kTailBytes = 22;
-  const bool has_one = text && (name == kProducerIdsFile ||
+  const bool has_one = text && (name == kProducerIdsFile || path == security ||
                                 (text->size() >= kTailBytes &&
                                  text->substr(text->size() - kTailBytes).starts_with("xxh3 ")));
   if (has_one && !without_checksum(*text, path))
