@@ -1,6 +1,6 @@
 #!/bin/sh
 # clang-tidy with .clang-tidy over the sources and tests that are not exempt, or over the given files.
-# Each as it is compiled alone, which the presets that tests run in don't.
+# Headers take most of the time, so the C++ files of a folder are checked as one translation unit.
 set -eu
 . tests/lint/common.sh
 need clang-tidy-19
@@ -14,7 +14,12 @@ if [ $# -eq 0 ]; then
 	new_files '*.cc' '*.c'
 else
 	printf '%s\n' "$@"
-fi |
-	xargs -r -P2 -n1 clang-tidy-19 --quiet -p "$build" --extra-arg=-Wno-unknown-warning-option \
+fi | awk -v root="$PWD" '{
+	unit = $0
+	sub(/[^\/]*\.cc$/, "", unit)
+	if (unit in line) line[unit] = line[unit] " \"--extra-arg=-include" root "/" $0 "\""
+	else line[unit] = $0
+} END { for (unit in line) print line[unit] }' |
+	xargs -r -P2 -L1 clang-tidy-19 --quiet -p "$build" --extra-arg=-Wno-unknown-warning-option \
 		--extra-arg=-Wno-deprecated-declarations \
 		2>/dev/null
