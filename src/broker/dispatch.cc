@@ -10,6 +10,7 @@
 #include "broker/context.h"
 #include "broker/handlers/elsewhere.h"
 #include "broker/handlers/handlers.h"
+#include "broker/security/policy.h"
 #include "broker/security/session.h"
 
 namespace spool::broker {
@@ -23,10 +24,11 @@ using kafka::ApiKey;
 constexpr std::size_t kOpenAtOnce = 2;
 constexpr std::int64_t kShownMs = 500;
 
-template <class Request>
+template <class Request, class Policy>
 Result<void> read_and_handle(const Context& context, Bytes body) {
   TRY_ASSIGN(const Request request,
              wire::read<Request>(body, context.header.api_version, wire::Rest::kIgnored));
+  if (acls_apply(context) && !Policy::admit(context, request)) return {};
   if (context.broker.cluster() != nullptr && answered_elsewhere(context, request)) return {};
   handle(context, request);
   return {};
@@ -37,65 +39,81 @@ struct Row {
   Result<void> (*run)(const Context&, Bytes);
 };
 
-template <class Request>
+template <class Request, policy::For<Request> Policy>
 constexpr Row row(std::int16_t told_from = Request::kApi.versions.first) {
   return {{static_cast<ApiKey>(Request::kApi.key), {told_from, Request::kApi.versions.last}},
-          read_and_handle<Request>};
+          read_and_handle<Request, Policy>};
 }
 
 /// Produce is told from version 0: librdkafka silently stops compressing where it is not.
 constexpr std::array kRows = {
-    row<kafka::ProduceRequest>(0),
-    row<kafka::FetchRequest>(),
-    row<kafka::ListOffsetsRequest>(),
-    row<kafka::MetadataRequest>(),
-    row<kafka::FindCoordinatorRequest>(),
-    row<kafka::ApiVersionsRequest>(),
-    row<kafka::CreateTopicsRequest>(),
-    row<kafka::DeleteTopicsRequest>(),
-    row<kafka::InitProducerIdRequest>(),
-    row<kafka::OffsetForLeaderEpochRequest>(),
-    row<kafka::DescribeConfigsRequest>(),
-    row<kafka::DescribeClusterRequest>(),
-    row<kafka::OffsetCommitRequest>(),
-    row<kafka::OffsetFetchRequest>(),
-    row<kafka::JoinGroupRequest>(),
-    row<kafka::HeartbeatRequest>(),
-    row<kafka::LeaveGroupRequest>(),
-    row<kafka::SyncGroupRequest>(),
-    row<kafka::DescribeGroupsRequest>(),
-    row<kafka::ListGroupsRequest>(),
-    row<kafka::DeleteGroupsRequest>(),
-    row<kafka::AddPartitionsToTxnRequest>(),
-    row<kafka::AddOffsetsToTxnRequest>(),
-    row<kafka::TxnOffsetCommitRequest>(),
-    row<kafka::EndTxnRequest>(),
-    row<kafka::WriteTxnMarkersRequest>(),
-    row<kafka::ListTransactionsRequest>(),
-    row<kafka::DescribeTransactionsRequest>(),
-    row<kafka::DescribeProducersRequest>(),
-    row<kafka::OffsetDeleteRequest>(),
-    row<kafka::CreatePartitionsRequest>(),
-    row<kafka::DeleteRecordsRequest>(),
-    row<kafka::AlterConfigsRequest>(),
-    row<kafka::IncrementalAlterConfigsRequest>(),
-    row<kafka::ListConfigResourcesRequest>(),
-    row<kafka::ElectLeadersRequest>(),
-    row<kafka::AlterPartitionReassignmentsRequest>(),
-    row<kafka::ListPartitionReassignmentsRequest>(),
-    row<kafka::DescribeLogDirsRequest>(),
-    row<kafka::DescribeTopicPartitionsRequest>(),
-    row<kafka::SaslHandshakeRequest>(),
-    row<kafka::SaslAuthenticateRequest>(),
-    row<kafka::DescribeAclsRequest>(),
-    row<kafka::CreateAclsRequest>(),
-    row<kafka::DeleteAclsRequest>(),
-    row<kafka::DescribeClientQuotasRequest>(),
-    row<kafka::AlterClientQuotasRequest>(),
-    row<kafka::DescribeUserScramCredentialsRequest>(),
-    row<kafka::AlterUserScramCredentialsRequest>(),
-    row<kafka::ConsumerGroupHeartbeatRequest>(),
-    row<kafka::ShareGroupHeartbeatRequest>(),
+    row<kafka::ProduceRequest, policy::Transactional>(0),
+    row<kafka::FetchRequest, policy::PerResource>(),
+    row<kafka::ListOffsetsRequest, policy::PerResource>(),
+    row<kafka::MetadataRequest, policy::PerResource>(),
+    row<kafka::FindCoordinatorRequest, policy::PerResource>(),
+    row<kafka::ApiVersionsRequest, policy::Open>(),
+    row<kafka::CreateTopicsRequest, policy::PerResource>(),
+    row<kafka::DeleteTopicsRequest, policy::PerResource>(),
+    row<kafka::InitProducerIdRequest, policy::Transactional>(),
+    row<kafka::OffsetForLeaderEpochRequest, policy::PerResource>(),
+    row<kafka::DescribeConfigsRequest, policy::PerResource>(),
+    row<kafka::DescribeClusterRequest, policy::Open>(),
+    row<kafka::OffsetCommitRequest,
+        policy::Needs<kafka::OffsetCommitResponse, right::kReadGroup>>(),
+    row<kafka::OffsetFetchRequest, policy::PerResource>(),
+    row<kafka::JoinGroupRequest, policy::Needs<kafka::JoinGroupResponse, right::kReadGroup>>(),
+    row<kafka::HeartbeatRequest, policy::Needs<kafka::HeartbeatResponse, right::kReadGroup>>(),
+    row<kafka::LeaveGroupRequest, policy::Needs<kafka::LeaveGroupResponse, right::kReadGroup>>(),
+    row<kafka::SyncGroupRequest, policy::Needs<kafka::SyncGroupResponse, right::kReadGroup>>(),
+    row<kafka::DescribeGroupsRequest, policy::PerResource>(),
+    row<kafka::ListGroupsRequest, policy::PerResource>(),
+    row<kafka::DeleteGroupsRequest, policy::PerResource>(),
+    row<kafka::AddPartitionsToTxnRequest, policy::Transactional>(),
+    row<kafka::AddOffsetsToTxnRequest,
+        policy::Needs<kafka::AddOffsetsToTxnResponse, right::kWriteTxn, right::kReadGroup>>(),
+    row<kafka::TxnOffsetCommitRequest,
+        policy::Needs<kafka::TxnOffsetCommitResponse, right::kWriteTxn, right::kReadGroup>>(),
+    row<kafka::EndTxnRequest, policy::Needs<kafka::EndTxnResponse, right::kWriteTxn>>(),
+    row<kafka::WriteTxnMarkersRequest, policy::Transactional>(),
+    row<kafka::ListTransactionsRequest, policy::PerResource>(),
+    row<kafka::DescribeTransactionsRequest, policy::PerResource>(),
+    row<kafka::DescribeProducersRequest, policy::PerResource>(),
+    row<kafka::OffsetDeleteRequest,
+        policy::Needs<kafka::OffsetDeleteResponse, right::kDeleteGroup>>(),
+    row<kafka::CreatePartitionsRequest, policy::PerResource>(),
+    row<kafka::DeleteRecordsRequest, policy::PerResource>(),
+    row<kafka::AlterConfigsRequest, policy::PerResource>(),
+    row<kafka::IncrementalAlterConfigsRequest, policy::PerResource>(),
+    row<kafka::ListConfigResourcesRequest,
+        policy::Needs<kafka::ListConfigResourcesResponse, right::kDescribeClusterConfigs>>(),
+    row<kafka::ElectLeadersRequest,
+        policy::Needs<kafka::ElectLeadersResponse, right::kAlterCluster>>(),
+    row<kafka::AlterPartitionReassignmentsRequest,
+        policy::Needs<kafka::AlterPartitionReassignmentsResponse, right::kAlterCluster>>(),
+    row<kafka::ListPartitionReassignmentsRequest,
+        policy::Needs<kafka::ListPartitionReassignmentsResponse, right::kDescribeCluster>>(),
+    row<kafka::DescribeLogDirsRequest,
+        policy::Needs<kafka::DescribeLogDirsResponse, right::kDescribeCluster>>(),
+    row<kafka::DescribeTopicPartitionsRequest, policy::PerResource>(),
+    row<kafka::SaslHandshakeRequest, policy::Open>(),
+    row<kafka::SaslAuthenticateRequest, policy::Open>(),
+    row<kafka::DescribeAclsRequest,
+        policy::Needs<kafka::DescribeAclsResponse, right::kDescribeCluster>>(),
+    row<kafka::CreateAclsRequest, policy::Needs<kafka::CreateAclsResponse, right::kAlterCluster>>(),
+    row<kafka::DeleteAclsRequest, policy::Needs<kafka::DeleteAclsResponse, right::kAlterCluster>>(),
+    row<kafka::DescribeClientQuotasRequest,
+        policy::Needs<kafka::DescribeClientQuotasResponse, right::kDescribeClusterConfigs>>(),
+    row<kafka::AlterClientQuotasRequest,
+        policy::Needs<kafka::AlterClientQuotasResponse, right::kAlterClusterConfigs>>(),
+    row<kafka::DescribeUserScramCredentialsRequest,
+        policy::Needs<kafka::DescribeUserScramCredentialsResponse, right::kDescribeCluster>>(),
+    row<kafka::AlterUserScramCredentialsRequest,
+        policy::Needs<kafka::AlterUserScramCredentialsResponse, right::kAlterCluster>>(),
+    row<kafka::ConsumerGroupHeartbeatRequest,
+        policy::Needs<kafka::ConsumerGroupHeartbeatResponse, right::kReadGroup>>(),
+    row<kafka::ShareGroupHeartbeatRequest,
+        policy::Needs<kafka::ShareGroupHeartbeatResponse, right::kReadGroup>>(),
 };
 
 constexpr auto kServed = [] {

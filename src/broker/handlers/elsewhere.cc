@@ -1,6 +1,7 @@
 #include "broker/handlers/elsewhere.h"
 
 #include "broker/group/group_service.h"
+#include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
 
 namespace spool::broker {
@@ -33,10 +34,13 @@ bool say_of_each(const Context& context, const Request& request, ErrorCode error
   Response out;
   for (const auto& t : request.topics) {
     typename Response::Topic topic;
-    if constexpr (requires { topic.topic_id = t.topic_id; }) topic.topic_id = t.topic_id;
     topic.name = t.name;
+    Uuid id;
+    if constexpr (requires { t.topic_id; }) id = topic.topic_id = t.topic_id;
+    const TopicAccess found = id != Uuid() ? access_topic(context, right::kReadTopic, id)
+                                           : access_topic(context, right::kReadTopic, t.name);
     for (const auto& p : t.partitions)
-      topic.partitions.push_back({p.partition_index, error});
+      topic.partitions.push_back({p.partition_index, found.denied() ? found.missing : error});
     out.topics.push_back(std::move(topic));
   }
   context.reply(out);
@@ -74,7 +78,7 @@ bool answered_elsewhere(const Context& context, const kafka::DescribeGroupsReque
   for (const std::string_view name : request.groups) {
     out.groups.emplace_back();
     out.groups.back().group_id = name;
-    out.groups.back().error_code = error;
+    out.groups.back().error_code = denial(context, right::kDescribeGroup, name, error);
   }
   context.reply(out);
   return true;
@@ -95,7 +99,7 @@ bool answered_elsewhere(const Context& context, const kafka::DeleteGroupsRequest
   if (error == ErrorCode::kNone) return false;
   kafka::DeleteGroupsResponse out;
   for (const std::string_view name : request.groups_names)
-    out.results.push_back({name, error});
+    out.results.push_back({name, denial(context, right::kDeleteGroup, name, error)});
   context.reply(out);
   return true;
 }
@@ -108,11 +112,18 @@ bool answered_elsewhere(const Context& context, const kafka::OffsetFetchRequest&
   const ErrorCode error = groups(context);
   if (error == ErrorCode::kNone) return false;
   kafka::OffsetFetchResponse out;
-  out.error_code = error;
+  if (context.header.api_version < 8)
+    out.error_code = denial(context, right::kDescribeGroup, request.group_id, error);
+  if (context.header.api_version < 2 && request.topics)  // it has no top-level error code
+    for (const auto& t : *request.topics) {
+      out.topics.push_back({t.name, {}});
+      for (const std::int32_t p : t.partition_indexes)
+        out.topics.back().partitions.push_back({p, -1, -1, "", out.error_code});
+    }
   for (const auto& g : request.groups) {
     out.groups.emplace_back();
     out.groups.back().group_id = g.group_id;
-    out.groups.back().error_code = error;
+    out.groups.back().error_code = denial(context, right::kDescribeGroup, g.group_id, error);
   }
   context.reply(out);
   return true;
@@ -171,7 +182,7 @@ bool answered_elsewhere(const Context& context, const kafka::DescribeTransaction
   kafka::DescribeTransactionsResponse out;
   for (const std::string_view id : request.transactional_ids) {
     out.transaction_states.emplace_back();
-    out.transaction_states.back().error_code = error;
+    out.transaction_states.back().error_code = denial(context, right::kDescribeTxn, id, error);
     out.transaction_states.back().transactional_id = id;
   }
   context.reply(out);

@@ -14,6 +14,8 @@ bool FetchSession::take_epoch(std::int32_t epoch) {
 
 void FetchSession::find(FetchPart& part, bool by_id, const Topics& topics) {
   const TopicPtr topic = by_id ? topics.find(part.topic_id) : topics.find(part.topic);
+  part.acl_name = topic ? topic->info.name : part.topic;
+  part.granted_in.reset();
   part.partition = topic ? topic->partition(part.index) : nullptr;
   part.missing = part.partition    ? ErrorCode::kNone
                  : by_id && !topic ? ErrorCode::kUnknownTopicId

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <tuple>
 
@@ -36,6 +37,11 @@ struct FetchPart {
   std::shared_ptr<Partition> partition;  ///< empty: `missing` says why
   kafka::ErrorCode missing = kafka::ErrorCode::kNone;
   Offset seen;  ///< the end, when it was looked at
+
+  std::string acl_name;  ///< the topic's name, also if it is fetched by id
+  /// The SecurityService::generation() in which the client was last allowed to read the topic.
+  std::optional<std::uint64_t> granted_in;
+  bool denied = false;
 
   /// What the client was told last; -1: nothing yet.
   struct Told {

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "broker/handlers/handlers.h"
+#include "broker/security/access.h"
 
 namespace spool::broker {
 
@@ -62,6 +63,14 @@ std::string change_list(std::string_view list, std::string_view change, Operatio
     if (operation == Operation::kSubtract && at != entries.end()) entries.erase(at);
   }
   return join(entries);
+}
+
+/// Resources other than topics and groups belong to the cluster.
+ErrorCode config_denial(const Context& context, right::Op operation, std::int8_t type,
+                        std::string_view name) {
+  if (type == kafka::kTopicResource) return denial(context, {operation, right::Type::kTopic}, name);
+  if (type == kafka::kGroupResource) return denial(context, {operation, right::Type::kGroup}, name);
+  return denial(context, {operation, right::Type::kCluster});
 }
 
 /// What holds for any resource, before it is looked for.
@@ -217,8 +226,12 @@ void alter(const Context& context, const Request& request, bool whole, Read read
     r.whole = whole;
     for (const auto& c : asked.configs)
       r.ops.push_back(read(c));
-    if (!seen.insert({asked.resource_type, asked.resource_name}).second)
+    const ErrorCode denied = config_denial(context, right::Op::kAlterConfigs, r.type, r.name);
+    if (denied != ErrorCode::kNone) {
+      r.refuse(denied, std::string(kDeniedMessage));
+    } else if (!seen.insert({asked.resource_type, asked.resource_name}).second) {
       r.refuse(ErrorCode::kInvalidRequest, "the resource appears twice in the request");
+    }
     resources.push_back(std::move(r));
   }
   context.broker.metadata().run(
@@ -362,7 +375,11 @@ void handle(const Context& context, const kafka::DescribeConfigsRequest& request
       row.error_message = why;
     };
     const auto all = all_brokers(context, r.resource_name);
-    if (r.resource_type == kafka::kTopicResource) {
+    const ErrorCode denied =
+        config_denial(context, right::Op::kDescribeConfigs, r.resource_type, r.resource_name);
+    if (denied != ErrorCode::kNone) {
+      refuse(denied, kDeniedMessage);
+    } else if (r.resource_type == kafka::kTopicResource) {
       if (!check_topic_name(r.resource_name)) {
         refuse(ErrorCode::kInvalidTopic, "the topic name is invalid");
       } else if (const TopicPtr topic = context.broker.topics().find(r.resource_name)) {

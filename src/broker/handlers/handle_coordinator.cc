@@ -1,8 +1,11 @@
 // FindCoordinator: which node knows of a group, or of a transactional id. Where there are several
 // nodes, that is the one that leads the topic in which it is kept.
 
+#include <algorithm>
+
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
+#include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
 
 namespace spool::broker {
@@ -16,11 +19,18 @@ struct Wanted {
   std::vector<std::string> keys;
 };
 
-ErrorCode judge(const Wanted& wanted, std::string_view key) {
-  if (wanted.type == kafka::kGroupKey)
-    return key.empty() ? ErrorCode::kInvalidGroupId : ErrorCode::kNone;
-  return wanted.type == kafka::kTransactionKey && !key.empty() ? ErrorCode::kNone
-                                                               : ErrorCode::kInvalidRequest;
+Right right_to_find(const Wanted& wanted) {
+  return wanted.type == kafka::kGroupKey ? right::kDescribeGroup : right::kDescribeTxn;
+}
+
+ErrorCode judge(const Context& context, const Wanted& wanted, std::string_view key) {
+  if (wanted.type == kafka::kShareKey && !authorized(context, right::kClusterAction))
+    return ErrorCode::kClusterAuthorizationFailed;
+  if (wanted.type != kafka::kGroupKey && wanted.type != kafka::kTransactionKey)
+    return ErrorCode::kInvalidRequest;
+  const ErrorCode invalid =
+      wanted.type == kafka::kGroupKey ? ErrorCode::kInvalidGroupId : ErrorCode::kInvalidRequest;
+  return denial(context, right_to_find(wanted), key, key.empty() ? invalid : ErrorCode::kNone);
 }
 
 std::string_view topic_of(const Wanted& wanted) {
@@ -31,7 +41,7 @@ void answer_now(const Context& context, const Wanted& wanted) {
   const Whereabouts where(context);
   const Whereabouts::Node* const node = where.coordinator(topic_of(wanted));
   const auto code = [&](std::string_view key) {
-    const ErrorCode error = judge(wanted, key);
+    const ErrorCode error = judge(context, wanted, key);
     return error == ErrorCode::kNone && node == nullptr ? ErrorCode::kCoordinatorNotAvailable
                                                         : error;
   };
@@ -98,7 +108,10 @@ void handle(const Context& context, const kafka::FindCoordinatorRequest& request
     wanted.keys.assign(request.coordinator_keys.begin(), request.coordinator_keys.end());
   }
   const bool known = wanted.type == kafka::kGroupKey || wanted.type == kafka::kTransactionKey;
-  if (!known) return answer(context, wanted);
+  const auto visible = [&](const std::string& key) {
+    return has_right(context, right_to_find(wanted), key);
+  };
+  if (!known || std::ranges::none_of(wanted.keys, visible)) return answer(context, wanted);
   when_made(context, topic_of(wanted), [context, wanted] { answer(context, wanted); });
 }
 

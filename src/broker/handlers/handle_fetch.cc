@@ -8,6 +8,8 @@
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
+#include "broker/security/access.h"
+#include "broker/security/security_service.h"
 
 namespace spool::broker {
 
@@ -43,6 +45,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     std::int64_t bytes = 0;
     bool failed = false;  ///< a partition has an error, which is told at once
   };
+  void authorize();
   [[nodiscard]] Found look();
   [[nodiscard]] Row read(FetchPart& part, std::int64_t& budget, std::vector<Slice>& slices);
   [[nodiscard]] bool is_news(const FetchPart& part, const Row& row) const;
@@ -61,6 +64,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   std::int64_t max_bytes_ = 0;
   std::int64_t until_ms_ = 0;
   bool committed_ = false;
+  bool as_replica_ = false;
   bool answered_ = false;
   std::optional<net::Loop::TimerId> timer_;
   /// Given to the partitions; called by whoever appends.
@@ -76,14 +80,44 @@ Fetch::Fetch(const Context& context, const kafka::FetchRequest& request,
       min_bytes_(request.min_bytes),
       max_bytes_(std::min<std::int64_t>(request.max_bytes, context.broker.fetch_bytes_max())),
       until_ms_(context.connection->loop().now_ms() + std::max(request.max_wait_ms, 0)),
-      committed_(request.isolation_level == 1) {
+      committed_(request.isolation_level == 1),
+      as_replica_(request.replica_id >= 0 ||
+                  (request.replica_state && request.replica_state->replica_id >= 0)) {
   session_->busy = true;
 }
 
+/// Runs before every read, so a revocation also reaches a session and a fetch that is waiting.
+/// A denial stands until the fetch is answered.
+void Fetch::authorize() {
+  if (!acls_apply(context_)) return;
+  auto& parts = session_->parts();
+  if (as_replica_) {
+    if (!parts.empty() && !parts.front().denied && !authorized(context_, right::kClusterAction))
+      for (FetchPart& part : parts)
+        part.denied = true;
+    return;
+  }
+  const std::uint64_t generation = context_.broker.security().generation();
+  const FetchPart* previous = nullptr;
+  for (FetchPart& part : parts) {
+    if (part.denied || part.granted_in == generation || part.missing == ErrorCode::kUnknownTopicId)
+      continue;
+    part.denied = previous != nullptr && previous->acl_name == part.acl_name
+                      ? previous->denied
+                      : !authorized(context_, right::kReadTopic, part.acl_name);
+    if (!part.denied) part.granted_in = generation;
+    previous = &part;
+  }
+}
+
 void Fetch::begin() {
+  if (acls_apply(context_))
+    for (FetchPart& p : session_->parts())
+      p.denied = false;
+  authorize();
   std::vector<std::shared_ptr<Partition>> partitions;
   for (const FetchPart& p : session_->parts())
-    if (p.partition && !p.partition->is_open()) partitions.push_back(p.partition);
+    if (!p.denied && p.partition && !p.partition->is_open()) partitions.push_back(p.partition);
   when_open(context_, Use::kRead, std::move(partitions),
             [self = shared_from_this()] { self->look_and_answer(); });
 }
@@ -94,8 +128,8 @@ Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, std::vector<Slice>
   out.records = Bytes{};
   out.high_watermark = -1;
   out.aborted_transactions.reset();
-  if (!part.partition) {
-    out.error_code = part.missing;
+  if (part.denied || !part.partition) {
+    out.error_code = part.denied ? ErrorCode::kTopicAuthorizationFailed : part.missing;
     return out;
   }
   if (!part.partition->is_open()) {
@@ -179,6 +213,7 @@ void Fetch::add(Found& found, FetchPart& part, Row row) {
 }
 
 Fetch::Found Fetch::look() {
+  authorize();
   Found found;
   found.response.session_id = session_->id();
   std::int64_t budget = max_bytes_;

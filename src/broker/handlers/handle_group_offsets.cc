@@ -7,6 +7,7 @@
 
 #include "broker/group/group_service.h"
 #include "broker/handlers/handlers.h"
+#include "broker/security/access.h"
 #include "kafka/messages/consumer_protocol.h"
 
 namespace spool::broker {
@@ -131,19 +132,23 @@ struct WantedTopic {
   Uuid id;
   std::string name;
   std::vector<std::int32_t> partitions;
+  bool denied = false;
 };
 struct WantedGroup {
   std::string name;
   std::optional<std::vector<WantedTopic>> topics;  ///< none: all
+  bool denied = false;
 };
 
 /// All that a group has committed, as if it had been asked for.
-std::vector<WantedTopic> all_topics(Topics& topics, const std::optional<GroupRecord>& record) {
+std::vector<WantedTopic> all_topics(const Context& context,
+                                    const std::optional<GroupRecord>& record) {
   std::vector<WantedTopic> out;
   if (!record) return out;
   for (const auto& [at, value] : record->offsets) {
     if (out.empty() || out.back().name != at.topic) {
-      const TopicPtr topic = topics.find(at.topic);
+      if (!has_right(context, right::kDescribeTopic, at.topic)) continue;
+      const TopicPtr topic = context.broker.topics().find(at.topic);
       out.push_back({topic ? topic->info.id.value_or(Uuid()) : Uuid(), at.topic, {}});
     }
     out.back().partitions.push_back(at.partition.value());
@@ -151,9 +156,20 @@ std::vector<WantedTopic> all_topics(Topics& topics, const std::optional<GroupRec
   return out;
 }
 
+void authorize_offset_fetch(const Context& context, WantedGroup& group) {
+  group.denied = !authorized(context, right::kDescribeGroup, group.name);
+  // Version 1 can report the group's error only in its partitions.
+  if (group.denied && context.header.api_version >= 2) group.topics.emplace();
+  if (group.denied || !group.topics) return;
+  for (WantedTopic& t : *group.topics)
+    t.denied = !t.name.empty() && !authorized(context, right::kDescribeTopic, t.name);
+}
+
 /// With what transactions commit that have no end yet.
 Result<std::pair<std::optional<GroupRecord>, std::set<TopicPartition>>> read_group(
-    const Context& context, const std::string& name, bool stable) {
+    const Context& context, const WantedGroup& group, bool stable) {
+  if (group.denied) return {};
+  const std::string& name = group.name;
   TRY_ASSIGN(auto record, context.broker.offsets().group(name));
   std::set<TopicPartition> undecided;
   if (stable) {
@@ -169,9 +185,11 @@ void answer(const Context& context, std::vector<WantedGroup> groups, bool stable
   keep.reserve(groups.size());
   const bool many = context.header.api_version >= 8;
   for (WantedGroup& g : groups) {
-    const auto found = read_group(context, g.name, stable);
+    authorize_offset_fetch(context, g);
+    const auto found = read_group(context, g, stable);
     // Looked at last: what was read of a log that has another leader now may have been nothing.
-    ErrorCode error = context.broker.groups().here();
+    ErrorCode error =
+        g.denied ? ErrorCode::kGroupAuthorizationFailed : context.broker.groups().here();
     if (error == ErrorCode::kNone && !found) {
       context.broker.log(found.error().message());
       error = found.error().code == Errc::kUsage ? ErrorCode::kInvalidGroupId
@@ -180,7 +198,7 @@ void answer(const Context& context, std::vector<WantedGroup> groups, bool stable
     const bool known = error == ErrorCode::kNone;
     keep.push_back(known ? found->first : std::nullopt);
     const std::set<TopicPartition> undecided = known ? found->second : std::set<TopicPartition>();
-    if (!g.topics) g.topics = all_topics(context.broker.topics(), keep.back());
+    if (!g.topics) g.topics = all_topics(context, keep.back());
     kafka::OffsetFetchResponse::Group group;
     group.group_id = g.name;
     group.error_code = error;
@@ -189,9 +207,10 @@ void answer(const Context& context, std::vector<WantedGroup> groups, bool stable
       for (const std::int32_t p : t.partitions) {
         rows.push_back(committed(keep.back(), t.name, p));
         if (t.name.empty()) rows.back().error_code = ErrorCode::kUnknownTopicId;
-        if (undecided.contains({t.name, PartitionId(p)})) {
+        if (t.denied || undecided.contains({t.name, PartitionId(p)})) {
           rows.back() = committed(std::nullopt, t.name, p);
-          rows.back().error_code = ErrorCode::kUnstableOffsetCommit;
+          rows.back().error_code =
+              t.denied ? ErrorCode::kTopicAuthorizationFailed : ErrorCode::kUnstableOffsetCommit;
         }
         if (!many && error != ErrorCode::kNone) rows.back().error_code = error;
       }
@@ -245,11 +264,11 @@ ErrorCode judge(const Context& context, const std::optional<GroupDescription>& g
   const bool used = group->state != GroupState::kEmpty && group->state != GroupState::kDead;
   if (used && group->protocol_type != "consumer") return ErrorCode::kNonEmptyGroup;
   for (DeleteTopic& t : deletion.topics) {
-    const TopicPtr topic = context.broker.topics().find(t.name);
+    const TopicAccess topic = access_topic(context, right::kReadTopic, t.name);
     const bool read = used && reads(*group, t.name);
     for (auto& [partition, error] : t.partitions) {
-      if (!topic || !topic->partition(partition)) {
-        error = ErrorCode::kUnknownTopicOrPartition;
+      if (!topic.partition(partition)) {
+        error = topic.missing;
       } else if (read) {
         error = ErrorCode::kGroupSubscribedToTopic;
       }
@@ -317,8 +336,8 @@ void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
     CommitTopic rows;
     rows.id = t.topic_id;
     rows.name = t.name;
-    const TopicPtr topic =
-        by_id ? context.broker.topics().find(t.topic_id) : context.broker.topics().find(t.name);
+    const auto [topic, missing] = by_id ? access_topic(context, right::kReadTopic, t.topic_id)
+                                        : access_topic(context, right::kReadTopic, t.name);
     for (const auto& p : t.partitions) {
       CommitRow row;
       row.index = p.partition_index;
@@ -329,8 +348,7 @@ void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
       row.change.metadata = p.committed_metadata.value_or("");
       row.change.leader_epoch = Epoch(p.committed_leader_epoch);
       if (!row.partition) {
-        row.error =
-            by_id && !topic ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+        row.error = missing;
       } else if (row.change.metadata.size() > metadata_max) {
         row.error = ErrorCode::kOffsetMetadataTooLarge;
       } else {

@@ -5,6 +5,7 @@
 
 #include "broker/group/group_service.h"
 #include "broker/handlers/handlers.h"
+#include "broker/security/access.h"
 
 namespace spool::broker {
 
@@ -126,14 +127,17 @@ void handle(const Context& context, const kafka::LeaveGroupRequest& request) {
 void handle(const Context& context, const kafka::DescribeGroupsRequest& request) {
   std::vector<std::string> names(request.groups.begin(), request.groups.end());
   context.broker.groups().run(
-      [context, names = std::move(names)](Groups& groups, GroupTime, GroupActions&) {
+      [context, names = std::move(names), operations = request.include_authorized_operations](
+          Groups& groups, GroupTime, GroupActions&) {
         kafka::DescribeGroupsResponse out;
         std::vector<std::optional<GroupDescription>> keep;  // the response borrows from them
         keep.reserve(names.size());
         for (const std::string& name : names) {
-          const auto& found = keep.emplace_back(groups.describe(name));
-          kafka::DescribeGroupsResponse::Group row;
+          auto& row = out.groups.emplace_back();
           row.group_id = name;
+          row.error_code = denial(context, right::kDescribeGroup, name);
+          if (row.error_code != ErrorCode::kNone) continue;
+          const auto& found = keep.emplace_back(groups.describe(name));
           row.group_state = group_state_name(found ? found->state : GroupState::kDead);
           if (!found && context.header.api_version >= 6) {
             row.error_code = ErrorCode::kGroupIdNotFound;
@@ -146,7 +150,8 @@ void handle(const Context& context, const kafka::DescribeGroupsRequest& request)
               row.members.push_back({m.member_id, m.instance_id, m.client_id, m.client_host,
                                      as_bytes(m.metadata), as_bytes(m.assignment)});
           }
-          out.groups.push_back(std::move(row));
+          if (operations && row.error_code == ErrorCode::kNone)
+            row.authorized_operations = authorized_operations(context, right::Type::kGroup, name);
         }
         context.reply(out);
       });
@@ -159,8 +164,10 @@ void handle(const Context& context, const kafka::ListGroupsRequest& request) {
                                   Groups& groups, GroupTime, GroupActions&) {
     const auto found = groups.list(states, types);
     kafka::ListGroupsResponse out;
+    const bool all = has_right(context, right::kDescribeCluster);
     for (const GroupListing& g : found)
-      out.groups.push_back({g.group_id, g.protocol_type, group_state_name(g.state), "classic"});
+      if (all || has_right(context, right::kDescribeGroup, g.group_id))
+        out.groups.push_back({g.group_id, g.protocol_type, group_state_name(g.state), "classic"});
     context.reply(out);
   });
 }
@@ -171,7 +178,9 @@ void handle(const Context& context, const kafka::DeleteGroupsRequest& request) {
       [context, names = std::move(names)](Groups& groups, GroupTime, GroupActions&) {
         std::vector<std::pair<std::string, ErrorCode>> rows;
         for (const std::string& name : names)
-          rows.emplace_back(name, groups.remove(name));
+          rows.emplace_back(name, authorized(context, right::kDeleteGroup, name)
+                                      ? groups.remove(name)
+                                      : ErrorCode::kGroupAuthorizationFailed);
         context.broker.groups().write(
             [context, rows = std::move(rows)]() mutable { remove(context, std::move(rows)); });
       });

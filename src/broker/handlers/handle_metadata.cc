@@ -6,6 +6,7 @@
 
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
+#include "broker/security/access.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
@@ -54,8 +55,14 @@ struct MetadataTopic {
 
 using Problems = std::map<std::string, ErrorCode>;
 
+/// Which authorized-operations fields a request wants filled.
+struct WantedOperations {
+  bool topics = false;
+  bool cluster = false;
+};
+
 void answer_now(const Context& context, const std::optional<std::vector<MetadataTopic>>& wanted,
-                const Problems& problems) {
+                const Problems& problems, WantedOperations operations) {
   Broker& broker = context.broker;
   kafka::MetadataResponse out;
   const Whereabouts where(context);
@@ -63,23 +70,32 @@ void answer_now(const Context& context, const std::optional<std::vector<Metadata
     out.brokers.push_back({n.id, n.host, n.port, n.rack});
   out.cluster_id = where.cluster_id();
   out.controller_id = where.controller();
+  if (operations.cluster)
+    out.cluster_authorized_operations = authorized_operations(context, right::Type::kCluster);
+  const auto add_topic = [&](kafka::MetadataResponse::Topic entry) {
+    if (operations.topics && entry.name && entry.error_code != ErrorCode::kTopicAuthorizationFailed)
+      entry.topic_authorized_operations =
+          authorized_operations(context, right::Type::kTopic, *entry.name);
+    out.topics.push_back(std::move(entry));
+  };
   // The response borrows their names.
   std::vector<TopicPtr> topics;
   if (!wanted) {
     topics = broker.topics().all();
     for (const TopicPtr& t : topics)
-      out.topics.push_back(describe(where, *t));
+      if (has_right(context, right::kDescribeTopic, t->info.name)) add_topic(describe(where, *t));
     return context.reply(out);
   }
   for (const MetadataTopic& w : *wanted) {
-    TopicPtr topic = w.id ? broker.topics().find(*w.id) : broker.topics().find(w.name);
-    if (topic) {
-      out.topics.push_back(describe(where, *topic));
-      topics.push_back(std::move(topic));
+    TopicAccess found = w.id ? access_topic(context, right::kDescribeTopic, *w.id)
+                             : access_topic(context, right::kDescribeTopic, w.name);
+    if (found.topic) {
+      add_topic(describe(where, *found.topic));
+      topics.push_back(std::move(found.topic));
       continue;
     }
     kafka::MetadataResponse::Topic missing;
-    missing.error_code = w.id ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+    missing.error_code = found.missing;
     if (const auto problem = problems.find(w.name); problem != problems.end())
       missing.error_code = problem->second;
     missing.topic_id = w.id.value_or(Uuid());
@@ -88,14 +104,16 @@ void answer_now(const Context& context, const std::optional<std::vector<Metadata
     } else {
       missing.name = w.name;
     }
-    out.topics.push_back(std::move(missing));
+    add_topic(std::move(missing));
   }
   context.reply(out);
 }
 
 void answer(const Context& context, const std::optional<std::vector<MetadataTopic>>& wanted,
-            const Problems& problems) {
-  when_agreed(context, [context, wanted, problems] { answer_now(context, wanted, problems); });
+            const Problems& problems, WantedOperations operations) {
+  when_agreed(context, [context, wanted, problems, operations] {
+    answer_now(context, wanted, problems, operations);
+  });
 }
 
 }  // namespace
@@ -117,25 +135,34 @@ void answer_unknown_api_versions(const Context& context) {
 
 void handle(const Context& context, const kafka::MetadataRequest& request) {
   const bool all = !request.topics || (context.header.api_version == 0 && request.topics->empty());
-  if (all) return answer(context, std::nullopt, {});
+  const WantedOperations operations{request.include_topic_authorized_operations,
+                                    request.include_cluster_authorized_operations};
+  if (all) return answer(context, std::nullopt, {}, operations);
   std::vector<MetadataTopic> wanted;
   std::vector<std::string> missing;
   for (const auto& t : *request.topics) {
     MetadataTopic w;
     w.name = t.name.value_or("");
     if (!t.name || w.name.empty()) w.id = t.topic_id;
-    if (!w.id && !context.broker.topics().find(w.name)) missing.push_back(w.name);
+    if (!w.id && has_right(context, right::kDescribeTopic, w.name) &&
+        !context.broker.topics().find(w.name))
+      missing.push_back(w.name);
     wanted.push_back(std::move(w));
   }
   std::map<std::string, ErrorCode> problems;
-  for (const std::string& name : missing)
-    if (!check_topic_name(name)) problems[name] = ErrorCode::kInvalidTopic;
-  std::erase_if(missing, [&](const std::string& name) { return problems.contains(name); });
   const bool make = request.allow_auto_topic_creation &&
                     context.broker.settings().flag("auto.create.topics.enable");
-  if (missing.empty() || !make) return answer(context, wanted, problems);
+  for (const std::string& name : missing) {
+    if (make && !authorized_to_create(context, name)) {
+      problems[name] = ErrorCode::kTopicAuthorizationFailed;
+    } else if (!check_topic_name(name)) {
+      problems[name] = ErrorCode::kInvalidTopic;
+    }
+  }
+  std::erase_if(missing, [&](const std::string& name) { return problems.contains(name); });
+  if (missing.empty() || !make) return answer(context, wanted, problems, operations);
   context.broker.metadata().run([context, wanted = std::move(wanted), missing = std::move(missing),
-                                 problems = std::move(problems)]() mutable {
+                                 problems = std::move(problems), operations]() mutable {
     for (const std::string& name : missing) {
       const auto made = context.broker.metadata().create_topic(
           name, static_cast<std::int32_t>(context.broker.settings().number("num.partitions")),
@@ -145,7 +172,7 @@ void handle(const Context& context, const kafka::MetadataRequest& request) {
           check_creatable(name) ? kafka::error_code_of(made.error()) : ErrorCode::kInvalidTopic;
       context.broker.log(fmt::format("topic '{}': {}", name, made.error().message()));
     }
-    answer(context, wanted, problems);
+    answer(context, wanted, problems, operations);
   });
 }
 
@@ -162,6 +189,8 @@ void handle(const Context& context, const kafka::DescribeClusterRequest& request
   }
   for (const Whereabouts::Node& n : where.nodes())
     out.brokers.push_back({n.id, n.host, n.port, n.rack, false});
+  if (request.include_cluster_authorized_operations)
+    out.cluster_authorized_operations = authorized_operations(context, right::Type::kCluster);
   context.reply(out);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/handlers/handlers.h"
+#include "broker/security/access.h"
 #include "cluster/lineage.h"
 #include "log/epochs.h"
 #include "log/lookup.h"
@@ -19,6 +20,7 @@ struct Question {
   std::int32_t current_epoch = -1;
   std::int32_t epoch = -1;
   std::shared_ptr<Partition> partition;
+  ErrorCode missing = ErrorCode::kNone;  ///< the error if `partition` is null
 };
 struct TopicQuestions {
   std::string name;
@@ -114,8 +116,7 @@ kafka::ListOffsetsResponse::Partition list_one(const Context& context, const Que
   kafka::ListOffsetsResponse::Partition out;
   out.partition_index = q.index;
   if (!q.partition || !q.partition->is_open()) {
-    out.error_code =
-        q.partition ? ErrorCode::kKafkaStorageError : ErrorCode::kUnknownTopicOrPartition;
+    out.error_code = q.partition ? ErrorCode::kKafkaStorageError : q.missing;
     return out;
   }
   const Bounds bounds = q.partition->bounds();
@@ -160,8 +161,7 @@ kafka::OffsetForLeaderEpochResponse::Partition end_of_epoch(const Context& conte
   kafka::OffsetForLeaderEpochResponse::Partition out;
   out.partition = q.index;
   if (!q.partition || !q.partition->is_open()) {
-    out.error_code =
-        q.partition ? ErrorCode::kKafkaStorageError : ErrorCode::kUnknownTopicOrPartition;
+    out.error_code = q.partition ? ErrorCode::kKafkaStorageError : q.missing;
     return out;
   }
   const Bounds bounds = q.partition->bounds();
@@ -213,10 +213,10 @@ void handle(const Context& context, const kafka::ListOffsetsRequest& request) {
   std::vector<TopicQuestions> topics;
   for (const auto& t : request.topics) {
     TopicQuestions rows{std::string(t.name), {}};
-    const TopicPtr topic = context.broker.topics().find(t.name);
+    const TopicAccess topic = access_topic(context, right::kDescribeTopic, t.name);
     for (const auto& p : t.partitions)
       rows.questions.push_back({p.partition_index, p.timestamp, p.current_leader_epoch, -1,
-                                topic ? topic->partition(p.partition_index) : nullptr});
+                                topic.partition(p.partition_index), topic.missing});
     topics.push_back(std::move(rows));
   }
   const bool committed = request.isolation_level == 1;
@@ -235,13 +235,15 @@ void handle(const Context& context, const kafka::ListOffsetsRequest& request) {
 }
 
 void handle(const Context& context, const kafka::OffsetForLeaderEpochRequest& request) {
+  const bool all = has_right(context, right::kClusterAction);
   std::vector<TopicQuestions> topics;
   for (const auto& t : request.topics) {
     TopicQuestions rows{std::string(t.topic), {}};
-    const TopicPtr topic = context.broker.topics().find(t.topic);
+    const TopicAccess topic = all ? TopicAccess{context.broker.topics().find(t.topic)}
+                                  : access_topic(context, right::kDescribeTopic, t.topic);
     for (const auto& p : t.partitions)
       rows.questions.push_back({p.partition, 0, p.current_leader_epoch, p.leader_epoch,
-                                topic ? topic->partition(p.partition) : nullptr});
+                                topic.partition(p.partition), topic.missing});
     topics.push_back(std::move(rows));
   }
   ask(context, std::move(topics), [](const Context& c, const std::vector<TopicQuestions>& asked) {

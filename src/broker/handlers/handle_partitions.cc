@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "broker/handlers/handlers.h"
+#include "broker/security/access.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
@@ -26,6 +27,8 @@ struct Growth : AdminStatus {
 };
 
 void check(const Context& context, Growth& g) {
+  if (!authorized(context, right::kAlterTopic, g.name))
+    return g.refuse(ErrorCode::kTopicAuthorizationFailed, std::string(kDeniedMessage));
   const TopicPtr topic = context.broker.topics().find(g.name);
   if (!topic) return g.refuse(ErrorCode::kUnknownTopicOrPartition, "the topic does not exist");
   if (const auto state = check_not_state(g.name); !state)
@@ -80,6 +83,7 @@ struct Cut {
 struct CutTopic {
   std::string name;
   std::vector<Cut> cuts;
+  bool denied = false;
 };
 
 constexpr std::int64_t kHighWatermark = -1;
@@ -133,8 +137,13 @@ void cut_all(const Context& context, const std::vector<CutTopic>& topics, std::i
     const TopicPtr topic = context.broker.topics().find(t.name);
     kafka::DeleteRecordsResponse::Topic row;
     row.name = t.name;
-    for (const Cut& c : t.cuts)
-      row.partitions.push_back(cut(context, topic, c));
+    for (const Cut& c : t.cuts) {
+      if (t.denied) {
+        row.partitions.push_back({c.partition, -1, ErrorCode::kTopicAuthorizationFailed});
+      } else {
+        row.partitions.push_back(cut(context, topic, c));
+      }
+    }
     out.topics.push_back(std::move(row));
   }
   for (auto& t : out.topics) {
@@ -182,11 +191,11 @@ void handle(const Context& context, const kafka::DeleteRecordsRequest& request) 
   std::vector<CutTopic> topics;
   std::vector<std::shared_ptr<Partition>> partitions;
   for (const auto& t : request.topics) {
-    CutTopic row{std::string(t.name), {}};
-    const TopicPtr topic = context.broker.topics().find(t.name);
+    const TopicAccess topic = access_topic(context, right::kDeleteTopic, t.name);
+    CutTopic row{std::string(t.name), {}, topic.denied()};
     for (const auto& p : t.partitions) {
       row.cuts.push_back({p.partition_index, p.offset});
-      if (topic) partitions.push_back(topic->partition(p.partition_index));
+      partitions.push_back(topic.partition(p.partition_index));
     }
     topics.push_back(std::move(row));
   }

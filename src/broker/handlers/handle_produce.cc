@@ -8,6 +8,7 @@
 
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
+#include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
 #include "store/internal_topics.h"
 
@@ -121,6 +122,8 @@ MutableBytes ours(Bytes records) {
 /// when all that is there is on disk: it shares syncs as it does without a server.
 Appended append_one(const ProduceRow& row, const kafka::ProduceRequest::Partition& data,
                     std::int16_t acks, Rules rules, std::optional<std::int64_t> look_bytes_max) {
+  if (row.missing == ErrorCode::kTopicAuthorizationFailed)
+    return refused(row.missing, std::string(kDeniedMessage));
   if (acks < -1 || acks > 1)
     return refused(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or -1");
   if (!row.partition) return refused(row.missing, "the topic or partition does not exist");
@@ -371,13 +374,13 @@ void handle(const Context& context, const kafka::ProduceRequest& request) {
     const bool by_id = context.header.api_version >= 13;
     rows.id = t.topic_id;
     rows.name = t.name;
-    const TopicPtr topic =
-        by_id ? context.broker.topics().find(t.topic_id) : context.broker.topics().find(t.name);
+    const TopicAccess found = by_id ? access_topic(context, right::kWriteTopic, t.topic_id)
+                                    : access_topic(context, right::kWriteTopic, t.name);
     for (const auto& p : t.partition_data) {
       ProduceRow row;
       row.index = p.index;
-      if (topic) row.partition = topic->partition(p.index);
-      if (!topic && by_id) row.missing = ErrorCode::kUnknownTopicId;
+      row.partition = found.partition(p.index);
+      row.missing = found.missing;
       if (row.partition) {
         all_open = row.partition->takes_appends() && all_open;
         partitions.push_back(row.partition);

@@ -8,6 +8,7 @@
 
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
+#include "broker/security/access.h"
 #include "log/lookup.h"
 
 namespace spool::broker {
@@ -114,7 +115,7 @@ void handle(const Context& context, const kafka::DescribeTopicPartitionsRequest&
     names.emplace_back(t.name);
   if (request.topics.empty())
     for (const TopicPtr& t : context.broker.topics().all())
-      names.push_back(t->info.name);
+      if (has_right(context, right::kDescribeTopic, t->info.name)) names.push_back(t->info.name);
   std::ranges::sort(names);
   names.erase(std::unique(names.begin(), names.end()), names.end());
   if (request.cursor)
@@ -130,6 +131,12 @@ void handle(const Context& context, const kafka::DescribeTopicPartitionsRequest&
     }
     kafka::DescribeTopicPartitionsResponse::Topic row;
     row.name = name;
+    if (!authorized(context, right::kDescribeTopic, name)) {
+      row.error_code = ErrorCode::kTopicAuthorizationFailed;
+      if (!request.topics.empty()) out.topics.push_back(std::move(row));
+      continue;
+    }
+    row.topic_authorized_operations = authorized_operations(context, right::Type::kTopic, name);
     const TopicPtr topic = context.broker.topics().find(name);
     if (!topic) {
       row.error_code =

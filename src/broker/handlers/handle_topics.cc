@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "broker/handlers/handlers.h"
+#include "broker/security/access.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
@@ -92,6 +93,9 @@ void answer_created(const Context& context, const std::vector<NewTopic>& topics)
     row.error_message = std::nullopt;
     if (t.error != ErrorCode::kNone) {
       row.error_message = t.message;
+    } else if (!has_right(context, right::kDescribeTopicConfigs, t.name)) {
+      row.topic_id = t.id;
+      row.topic_config_error_code = ErrorCode::kTopicAuthorizationFailed;
     } else {
       row.topic_id = t.id;
       row.num_partitions = t.partitions;
@@ -108,11 +112,24 @@ struct OldTopic : AdminStatus {
   Uuid id;
 };
 
+/// Reveals a topic's name, or that a name is unknown, only to a client that may describe it.
+bool authorize_deletion(const Context& context, OldTopic& t, const TopicPtr& topic) {
+  if ((!topic && !t.name) || has_right(context, right::kDeleteInCluster)) return true;
+  if (t.name && !authorized(context, right::kDescribeTopic, *t.name)) return false;
+  if (!topic || authorized(context, right::kDeleteTopic, topic->info.name)) return true;
+  if (has_right(context, right::kDescribeTopic, topic->info.name)) t.name = topic->info.name;
+  return false;
+}
+
 void delete_all(const Context& context, std::vector<OldTopic> topics) {
   TopicDeletions found;
   for (OldTopic& t : topics) {
     TopicPtr topic =
         t.name ? context.broker.topics().find(*t.name) : context.broker.topics().find(t.id);
+    if (!authorize_deletion(context, t, topic)) {
+      t.refuse(ErrorCode::kTopicAuthorizationFailed, std::string(kDeniedMessage));
+      continue;
+    }
     if (!topic) {
       t.error = t.name ? ErrorCode::kUnknownTopicOrPartition : ErrorCode::kUnknownTopicId;
       continue;
@@ -161,6 +178,8 @@ void handle(const Context& context, const kafka::CreateTopicsRequest& request) {
     row.replicas = alone && t.replication_factor == -1 ? std::int16_t{1} : t.replication_factor;
     if (twice.contains(t.name)) {
       row.refuse(ErrorCode::kInvalidRequest, "the topic appears twice in the request");
+    } else if (!authorized_to_create(context, t.name)) {
+      row.refuse(ErrorCode::kTopicAuthorizationFailed, std::string(kDeniedMessage));
     } else {
       check(row, t, alone);
     }

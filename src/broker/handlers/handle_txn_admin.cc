@@ -6,6 +6,7 @@
 #include <regex.h>
 
 #include "broker/handlers/handlers.h"
+#include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
 
 namespace spool::broker {
@@ -46,13 +47,14 @@ bool asked_for(const std::vector<T>& filter, const T& value) {
   return filter.empty() || std::ranges::find(filter, value) != filter.end();
 }
 
-kafka::DescribeProducersResponse::Partition producers(const Context& context, const TopicPtr& topic,
+kafka::DescribeProducersResponse::Partition producers(const Context& context,
+                                                      const TopicAccess& topic,
                                                       std::int32_t number) {
   kafka::DescribeProducersResponse::Partition out;
   out.partition_index = number;
-  const auto partition = topic ? topic->partition(number) : nullptr;
+  const auto partition = topic.partition(number);
   if (!partition) {
-    out.error_code = ErrorCode::kUnknownTopicOrPartition;
+    out.error_code = topic.missing;
     return out;
   }
   const auto found = [&]() -> Result<std::map<std::int64_t, ProducerEntry>> {
@@ -94,6 +96,7 @@ void handle(const Context& context, const kafka::ListTransactionsRequest& reques
       if (request.duration_filter >= 0 &&
           (!r.started || (now - *r.started).count() <= request.duration_filter))
         return;
+      if (!has_right(context, right::kDescribeTxn, id)) return;
       if (pattern && !pattern->fits(id)) return;
       out.transaction_states.push_back({scratch.keep(id), r.producer.id, state});
     });
@@ -104,10 +107,15 @@ void handle(const Context& context, const kafka::ListTransactionsRequest& reques
 void handle(const Context& context, const kafka::DescribeTransactionsRequest& request) {
   kafka::DescribeTransactionsResponse out;
   wire::Scratch scratch;
+  for (const std::string_view id : request.transactional_ids) {
+    auto& row = out.transaction_states.emplace_back();
+    row.transactional_id = id;
+    row.error_code = denial(context, right::kDescribeTxn, id);
+  }
   context.broker.transactions().look([&](const Transactions& transactions, TxnTime) {
-    for (const std::string_view id : request.transactional_ids) {
-      auto& row = out.transaction_states.emplace_back();
-      row.transactional_id = id;
+    for (auto& row : out.transaction_states) {
+      if (row.error_code != ErrorCode::kNone) continue;
+      const std::string_view id = row.transactional_id;
       const TxnRecord* r = transactions.find(id);
       if (r == nullptr) {
         row.error_code =
@@ -120,6 +128,7 @@ void handle(const Context& context, const kafka::DescribeTransactionsRequest& re
       row.producer_id = r->producer.id;
       row.producer_epoch = r->producer.epoch;
       for (const TopicPartition& p : r->partitions) {
+        if (!has_right(context, right::kDescribeTopic, p.topic)) continue;
         if (row.topics.empty() || row.topics.back().topic != p.topic)
           row.topics.push_back({scratch.keep(p.topic), {}});
         row.topics.back().partitions.push_back(p.partition.value());
@@ -137,7 +146,7 @@ void handle(const Context& context, const kafka::DescribeProducersRequest& reque
   context.broker.workers().run([context, asked = std::move(asked)] {
     kafka::DescribeProducersResponse out;
     for (const auto& [name, partitions] : asked) {
-      const TopicPtr topic = context.broker.topics().find(name);
+      const TopicAccess topic = access_topic(context, right::kReadTopic, name);
       kafka::DescribeProducersResponse::Topic row;
       row.name = name;
       for (const std::int32_t p : partitions)

@@ -6,6 +6,7 @@
 
 #include "broker/group/group_service.h"
 #include "broker/handlers/handlers.h"
+#include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
 
 namespace spool::broker {
@@ -144,17 +145,17 @@ void handle(const Context& context, const kafka::TxnOffsetCommitRequest& request
   for (const auto& t : request.topics) {
     auto& rows =
         commit->topics.emplace_back(std::string(t.name), std::vector<TxnOffsetRow>()).second;
-    const TopicPtr topic = context.broker.topics().find(t.name);
+    const TopicAccess topic = access_topic(context, right::kReadTopic, t.name);
     for (const auto& p : t.partitions) {
       TxnOffsetRow row;
       row.index = p.partition_index;
-      row.partition = topic ? topic->partition(p.partition_index) : nullptr;
+      row.partition = topic.partition(p.partition_index);
       row.change = {{std::string(t.name), PartitionId(p.partition_index)},
                     Offset(p.committed_offset),
                     std::string(p.committed_metadata.value_or("")),
                     Epoch(p.committed_leader_epoch)};
       if (!row.partition) {
-        row.error = ErrorCode::kUnknownTopicOrPartition;
+        row.error = topic.missing;
       } else if (row.change.metadata.size() > metadata_max) {
         row.error = ErrorCode::kOffsetMetadataTooLarge;
       } else {
@@ -164,6 +165,8 @@ void handle(const Context& context, const kafka::TxnOffsetCommitRequest& request
     }
   }
   if (request.group_id.empty()) return answer(context, commit, ErrorCode::kInvalidGroupId);
+  // With nothing left to commit, the group must not join the transaction.
+  if (partitions.empty()) return answer(context, commit, ErrorCode::kNone);
   when_open(context, Use::kRead, std::move(partitions), [context, commit] {
     context.broker.groups().run([context, commit](Groups& groups, GroupTime now, GroupActions&) {
       const ErrorCode no = groups.admit_txn_commit(commit->caller, now);

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "broker/metadata/metadata_store.h"
+#include "broker/security/denial_log.h"
 #include "security/state.h"
 
 namespace spool::broker {
@@ -52,6 +53,7 @@ class SecurityService {
   /// Puts a committed state in force.
   void publish(security::StatePtr state);
 
+  [[nodiscard]] DenialLog& denial_log() { return denial_log_; }
   void count_denial() { ++denials_; }
   void count_failed_login() { ++failed_logins_; }
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
@@ -65,6 +67,7 @@ class SecurityService {
   mutable std::mutex mutex_;  ///< guards state_
   security::StatePtr state_ = std::make_shared<const security::State>();
   std::atomic<std::uint64_t> generation_{0};
+  DenialLog denial_log_;
   std::atomic<std::uint64_t> denials_{0};
   std::atomic<std::uint64_t> failed_logins_{0};
 };
