@@ -67,6 +67,13 @@ int run_command(std::string_view name, const Args& args) {
 
   if (name == "replay") return run_replay(args);
 
+  if (name.starts_with("serve ")) return run_security_command(name, args);
+  if (name == "serve" && !args.words().empty()) {
+    const std::string& word = args.words().front();
+    return usage_error(
+        name, {Errc::kUsage, 0,
+               fmt::format("unexpected '{}'{}", word, action_hint(*find_command(name), word))});
+  }
   if (name == "serve") return run_serve(args);
   return run_topics(args);
 }

@@ -2,6 +2,7 @@
 /// The subcommands: each parses its options, does its work and returns the exit status.
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/options.h"
@@ -14,6 +15,8 @@ namespace spool {
 [[nodiscard]] int run_consume(const Args& args);
 [[nodiscard]] int run_topics(const Args& args);
 [[nodiscard]] int run_serve(const Args& args);
+/// `name` is "serve users", "serve acls" or "serve quotas".
+[[nodiscard]] int run_security_command(std::string_view name, const Args& args);
 [[nodiscard]] int run_groups(const Args& args);
 [[nodiscard]] int run_reset_offsets(const Args& args);
 [[nodiscard]] int run_replay(const Args& args);

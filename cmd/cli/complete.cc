@@ -11,6 +11,7 @@
 #include "cli/context.h"
 #include "cli/help.h"
 #include "cli/options.h"
+#include "cli/subcommands.h"
 #include "store/topic_config.h"
 
 namespace spool {
@@ -233,6 +234,9 @@ class Completer {
   void word() {
     std::size_t position = line_.words.size();
     std::string_view synopsis = line_.command->synopsis;
+    if (position == 0)
+      for (const CommandDef& c : subcommands_of(line_.command->name))
+        add(last_word(c), c.summary);
     if (!actions_.empty()) {
       if (position == 0) {
         for (const ActionDef& a : actions_)

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/hints.h"
+#include "cli/subcommands.h"
 
 namespace spool {
 
@@ -37,6 +38,16 @@ constexpr auto kSummaries = std::to_array<Summary>({
     {"groups", "delete-offsets", "delete a group's committed offsets for a topic"},
     {"groups", "export", "print offsets as CSV for reset-offsets --from-file"},
     {"groups", "copy", "copy a group's committed offsets to another group"},
+    {"serve users", "list", "show users and their SCRAM mechanisms"},
+    {"serve users", "create", "create a user with a password"},
+    {"serve users", "alter", "change a user's password"},
+    {"serve users", "delete", "delete users"},
+    {"serve acls", "list", "show the ACLs that match the options"},
+    {"serve acls", "create", "allow or deny operations on resources"},
+    {"serve acls", "delete", "delete the ACLs that match the options"},
+    {"serve quotas", "list", "show quotas"},
+    {"serve quotas", "alter", "set or remove quotas of a user or client id"},
+    {"serve quotas", "delete", "delete all quotas of a user or client id"},
 });
 
 /// A heading in --help. Both lists are separated by spaces.
@@ -77,8 +88,15 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"reset-offsets", "new offset options",
      "to-earliest to-latest to-current to-offset shift-by to-datetime by-duration from-file "
      "to-group to undo"},
+    {"users", "password options", "password-file mechanism iterations"},
+    {"acls", "principal options", "allow-principal deny-principal principal allow-host deny-host"},
+    {"acls", "resource options", "topic group transactional-id cluster resource-pattern-type"},
+    {"acls", "operation options", "operation consumer producer idempotent"},
+    {"quotas", "quota options",
+     "user user-defaults client-id client-defaults config delete-config"},
+    {"users acls quotas", "execution options", "if-exists if-not-exists dry-run yes"},
     {"topics reset-offsets", "execution options", "execute yes dry-run strict force"},
-    {"topics groups reset-offsets", "output options",
+    {"topics groups reset-offsets users acls quotas", "output options",
      "members state offsets export format print-data-log"},
     {"serve", "broker options", "listen advertise config properties"},
     {"serve", "cluster options",
@@ -146,6 +164,40 @@ constexpr auto kHelpExamples = std::to_array<HelpExamples>({
     {"serve",
      {"spool serve --listen 127.0.0.1:9092",
       "spool serve -d ./data --listen 127.0.0.1:9092 -c num.partitions=3"}},
+    {"serve users",
+     {"spool serve users create carol --password-file password.txt", "spool serve users list"}},
+    {"serve users list", {"spool serve users list", "spool serve users list alice --format json"}},
+    {"serve users create",
+     {"spool serve users create carol --password-file password.txt",
+      "spool serve users create carol --mechanism SCRAM-SHA-512 < password.txt"}},
+    {"serve users alter",
+     {"spool serve users alter alice --password-file password.txt",
+      "spool serve users alter alice --iterations 8192 < password.txt"}},
+    {"serve users delete",
+     {"spool serve users delete alice --dry-run", "spool serve users delete alice --yes"}},
+    {"serve acls",
+     {"spool serve acls create --allow-principal alice --consumer -t events -g billing",
+      "spool serve acls list"}},
+    {"serve acls list",
+     {"spool serve acls list --principal alice",
+      "spool serve acls list -t events --resource-pattern-type match"}},
+    {"serve acls create",
+     {"spool serve acls create --allow-principal alice --producer -t events",
+      "spool serve acls create --deny-principal '*' --operation delete -t '*'"}},
+    {"serve acls delete",
+     {"spool serve acls delete -t events --dry-run",
+      "spool serve acls delete --principal alice --yes"}},
+    {"serve quotas",
+     {"spool serve quotas alter --user alice -c consumer_byte_rate=10M",
+      "spool serve quotas list"}},
+    {"serve quotas list",
+     {"spool serve quotas list", "spool serve quotas list --user alice --format json"}},
+    {"serve quotas alter",
+     {"spool serve quotas alter --user-defaults -c producer_byte_rate=1M",
+      "spool serve quotas alter --user alice --delete-config consumer_byte_rate"}},
+    {"serve quotas delete",
+     {"spool serve quotas delete --user alice --dry-run",
+      "spool serve quotas delete --user alice --yes"}},
 });
 
 std::string_view summary_of(std::string_view command, std::string_view action) {
@@ -186,8 +238,10 @@ std::string common_lines() {
 }
 
 std::string manual_line(const CommandDef& command) {
-  return fmt::format("\nSee spool-{}({}) for the full manual.\n", command.name,
-                     command.name == "serve" ? 8 : 1);
+  std::string page(command.name);
+  std::ranges::replace(page, ' ', '-');
+  return fmt::format("\nSee spool-{}({}) for the full manual.\n", page,
+                     page.starts_with("serve") ? 8 : 1);
 }
 
 bool lists_word(std::string_view list, std::string_view word) {
@@ -200,7 +254,7 @@ std::string option_sections(const CommandDef& command, std::string_view action) 
   for (const OptionDef& o : command.options) {
     if (!action.empty() && !o.actions.empty() && !lists_word(o.actions, action)) continue;
     const auto section = std::ranges::find_if(kHelpSections, [&](const HelpSection& s) {
-      return lists_word(s.commands, command.name) && lists_word(s.options, o.name);
+      return lists_word(s.commands, last_word(command)) && lists_word(s.options, o.name);
     });
     bodies.at(static_cast<std::size_t>(section - kHelpSections.begin())) += option_line(o);
   }
@@ -260,6 +314,9 @@ std::string command_help(const CommandDef& command) {
   for (const ActionDef& a : actions)
     out +=
         line(fmt::format("  {}{}{}", a.name, a.synopsis.empty() ? "" : " ", a.synopsis), a.summary);
+  if (!subcommands_of(command.name).empty()) out += "\ncommands:\n";
+  for (const CommandDef& c : subcommands_of(command.name))
+    out += line(fmt::format("  {} ACTION", last_word(c)), c.summary);
   out += option_sections(command, "");
   if (!actions.empty())
     out += fmt::format("\n'spool {} ACTION --help' lists the options of an action.", command.name);
@@ -286,6 +343,9 @@ std::string help_text(const CommandDef& command, const std::vector<std::string>&
 
 Result<std::string> help_about(const std::vector<std::string>& words) {
   if (words.empty()) return program_help();
+  if (words.size() > 1)
+    if (const CommandDef* const sub = find_command(words[0] + ' ' + words[1]))
+      return help_text(*sub, {words.begin() + 2, words.end()});
   const CommandDef* const command = find_command(words.front());
   if (command == nullptr)
     return fail(Errc::kUsage,

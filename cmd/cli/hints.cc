@@ -7,6 +7,7 @@
 
 #include "base/nearest.h"
 #include "cli/help.h"
+#include "cli/subcommands.h"
 
 namespace spool {
 
@@ -103,6 +104,32 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"consume", "--print-control-records", "--control"},
     {"consume", "--read-committed", "the default, which is read_committed"},
     {"replay", "-f", "-F FMT, or -J for JSON"},
+    {"serve users", "--password", "the prompt, stdin or --password-file FILE"},
+    {"serve users", "--new-password", "the prompt, stdin or --password-file FILE"},
+    {"serve users", "-p", "the prompt, stdin or --password-file FILE"},
+    {"serve users", "add", "'spool serve users create USER'"},
+    {"serve users", "update", "'spool serve users alter USER'"},
+    {"serve users", "passwd", "'spool serve users alter USER'"},
+    {"serve users", "remove", "'spool serve users delete USER'"},
+    {"serve users", "describe", "'spool serve users list USER'"},
+    {"serve acls", "--add", "'spool serve acls create'"},
+    {"serve acls", "add", "'spool serve acls create'"},
+    {"serve acls", "--remove", "'spool serve acls delete'"},
+    {"serve acls", "remove", "'spool serve acls delete'"},
+    {"serve acls", "--list", "'spool serve acls list'"},
+    {"serve acls", "describe", "'spool serve acls list'"},
+    {"serve acls", "--prefix", "--resource-pattern-type prefixed"},
+    {"serve acls", "--user", "--allow-principal NAME"},
+    {"serve quotas", "set", "'spool serve quotas alter'"},
+    {"serve quotas", "create", "'spool serve quotas alter'"},
+    {"serve quotas", "describe", "'spool serve quotas list'"},
+    {"serve quotas", "--add", "-c K=V"},
+    {"serve quotas", "--delete", "--delete-config K"},
+    {"serve quotas", "--entity-type", "--user NAME or --client-id ID"},
+    {"serve quotas", "--entity-name", "--user NAME or --client-id ID"},
+    {"serve quotas", "--name", "--user NAME or --client-id ID"},
+    {"serve quotas", "--entity-default", "--user-defaults or --client-defaults"},
+    {"serve quotas", "--default", "--user-defaults or --client-defaults"},
     {"", "-C", "'spool consume TOPIC'"},
     {"", "-G", "'spool consume TOPIC -g GROUP'"},
     {"", "-P", "'spool produce TOPIC'"},
@@ -157,6 +184,9 @@ constexpr auto kCommandGuesses = std::to_array<std::pair<std::string_view, std::
     {"seek rewind", "reset-offsets -g GROUP"},
     {"cp mirror backup", "replay TOPIC --to-dir DIR --verbatim"},
     {"start run broker", "serve"},
+    {"user users", "serve users"},
+    {"acl acls", "serve acls"},
+    {"quota quotas", "serve quotas"},
     {"version", "--version"},
 });
 
@@ -171,8 +201,10 @@ std::string_view guessed_command(std::string_view word) {
 }
 
 std::string foreign_hint(const CommandDef& command, std::string_view word) {
+  // The general hints are about topics and records, which no subcommand handles.
+  const bool general = last_word(command) == command.name;
   for (const ForeignWord& f : kForeignWords)
-    if (f.word == word && (f.command.empty() || f.command == command.name))
+    if (f.word == word && (f.command.empty() ? general : f.command == command.name))
       return fmt::format(" (use {})", f.here);
   return {};
 }
@@ -219,6 +251,8 @@ std::string action_hint(const CommandDef& command, std::string_view word) {
   if (const auto guess = guessed_command(word); guess.starts_with(command.name))
     return fmt::format(" (use 'spool {}')", guess);
   Nearest nearest(word);
+  for (const CommandDef& c : subcommands_of(command.name))
+    nearest.offer(last_word(c));
   for (const ActionDef& a : actions_of(command))
     if (std::find(kDestroying.begin(), kDestroying.end(), a.name) == kDestroying.end() ||
         edit_distance(word, a.name) <= 1)

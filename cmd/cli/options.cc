@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/hints.h"
+#include "cli/subcommands.h"
 
 namespace spool {
 
@@ -35,11 +36,9 @@ bool answers_to(const OptionDef& o, std::string_view long_name) {
 const OptionDef* find_option(const CommandDef* command, auto matches) {
   for (const OptionDef& o : common_options())
     if (matches(o)) return &o;
-  for (const CommandDef& c : commands()) {
-    if (command != nullptr && command->name != c.name) continue;
+  for (const CommandDef& c : command != nullptr ? std::span(command, 1) : commands())
     for (const OptionDef& o : c.options)
       if (matches(o)) return &o;
-  }
   return nullptr;
 }
 
@@ -126,7 +125,9 @@ OptionWord read_option_word(const CommandDef* command, const std::string& word) 
 }
 
 const CommandDef* find_command(std::string_view name) {
-  for (const CommandDef& c : commands())
+  const std::size_t blank = name.find(' ');
+  for (const CommandDef& c :
+       blank == std::string_view::npos ? commands() : subcommands_of(name.substr(0, blank)))
     if (c.name == name) return &c;
   return nullptr;
 }
@@ -144,17 +145,25 @@ std::vector<std::string> Args::list(std::string_view name) const {
 
 CommandLine split_command(const std::vector<std::string>& args) {
   CommandLine out;
+  bool complete = false;
   for (std::size_t i = 0; i < args.size(); ++i) {
     const std::string& word = args[i];
-    if (!out.command.empty() || word == "--") {
+    if (complete || word == "--") {
       out.rest.push_back(word);
     } else if (is_option(word)) {
       const std::size_t takes = read_option_word(nullptr, word).takes;
       for (std::size_t k = 0; k < takes && i + k < args.size(); ++k)
         out.rest.push_back(args[i + k]);
       i += takes - 1;
-    } else {
+    } else if (out.command.empty()) {
       out.command = word;
+      complete = !word.empty() && subcommands_of(word).empty();
+    } else {
+      complete = true;
+      if (const CommandDef* const sub = find_command(out.command + ' ' + word))
+        out.command = sub->name;
+      else
+        out.rest.push_back(word);
     }
   }
   return out;

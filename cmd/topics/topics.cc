@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "cli/hints.h"
+#include "cli/subcommands.h"
 #include "commands.h"
 #include "format/pattern.h"
 #include "topics/topics_actions.h"
@@ -37,35 +37,6 @@ constexpr auto kTopicsActions = std::to_array<TopicsAction>({
     {"abort", topics_abort},
     {"dump", nullptr, topics_dump},
 });
-
-std::string action_names() {
-  std::string out;
-  for (const TopicsAction& a : kTopicsActions) {
-    if (!out.empty()) out += &a == &kTopicsActions.back() ? " or " : ", ";
-    out += a.name;
-  }
-  return out;
-}
-
-/// The action that was named, if it takes the options that were given.
-Result<const TopicsAction*> find_action(const Args& args) {
-  if (args.words().empty()) return fail(Errc::kUsage, "no action: " + action_names());
-  std::string name = args.words().front();
-  if (name == "ls") name = "list";
-  const auto action = std::find_if(kTopicsActions.begin(), kTopicsActions.end(),
-                                   [&](const TopicsAction& a) { return a.name == name; });
-  if (action == kTopicsActions.end())
-    return fail(Errc::kUsage,
-                fmt::format("unknown action '{}'{}: {}", name,
-                            action_hint(*find_command("topics"), name), action_names()));
-  for (const OptionDef& o : find_command("topics")->options) {
-    if (!args.has(o.name) || o.actions.empty()) continue;
-    const std::string padded = fmt::format(" {} ", o.actions);
-    if (padded.find(fmt::format(" {} ", name)) == std::string::npos)
-      return fail(Errc::kUsage, fmt::format("--{} cannot be used with {}", o.name, name));
-  }
-  return action;
-}
 
 }  // namespace
 
@@ -178,7 +149,8 @@ int TopicsCall::print(const std::string& text, const Table& table) const {
 int run_topics(const Args& args) {
   const auto run = [&]() -> Result<int> {
     TRY_ASSIGN(const Endpoint endpoint, read_endpoint("topics", args));
-    TRY_ASSIGN(const TopicsAction* const action, find_action(args));
+    TRY_ASSIGN(const std::string_view name, read_action(*find_command("topics"), args));
+    const auto* const action = std::ranges::find(kTopicsActions, name, &TopicsAction::name);
     TopicsCall call{args,
                     endpoint,
                     endpoint.common,

@@ -13,6 +13,10 @@ spool produce events app.log
 spool produce users -k alice --value 1 --config-topic cleanup.policy=compact
 spool consume events -g billing -c 5
 spool reset-offsets -g billing -g audit -t events --to-offset 10 --execute
+echo secret >password.txt
+spool serve users create alice <password.txt
+spool serve acls create --allow-principal alice --consumer -t events
+spool serve quotas alter --user alice -c consumer_byte_rate=1M
 """
 
 
@@ -34,7 +38,7 @@ def run_example(example, fixture):
     with tempfile.TemporaryDirectory(dir=fixture.parent) as name:
         cwd = Path(name)
         subprocess.run(["cp", "-a", f"{fixture}/.", name], check=True)
-        if example.startswith("spool serve"):
+        if example.startswith("spool serve -"):
             assert "--listen 127.0.0.1:9092" in example, example
             example = example.replace(":9092", ":0") + " --print-address"
         elif not example.endswith(" -f"):

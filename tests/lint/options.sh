@@ -102,6 +102,12 @@ compare() {
 		of_manual man/spool.1 >"$dir/manual"
 		compare man/spool.1
 	done
+	for command in $("$SPOOL" serve --help | sed -n 's/^  \([a-z]*\) ACTION .*/\1/p'); do
+		"$SPOOL" serve "$command" --help | of_help own >"$dir/help"
+		of_manual "man/spool-serve-$command.8" >"$dir/manual"
+		compare "man/spool-serve-$command.8"
+		commands="$commands serve-$command"
+	done
 	for page in man/spool-*.1 man/spool-*.8; do
 		command=${page#man/spool-}
 		command=${command%.[18]}

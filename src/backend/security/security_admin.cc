@@ -1,0 +1,140 @@
+/// The SecurityAdmin of a directory, and the choice between it and a cluster's.
+
+#include "backend/security_admin.h"
+
+#include <functional>
+#include <utility>
+
+#include "backend/directory/server_options.h"
+#include "backend/kafka/kafka_backend.h"
+#include "backend/security/broker_security_admin.h"
+#include "client/dir_server.h"
+#include "client/local_server.h"
+#include "remote/servers.h"
+#include "security/scram.h"
+#include "security/state_file.h"
+#include "store/store.h"
+
+namespace spool {
+namespace {
+
+/// Uses the broker while one serves the directory, and the files otherwise.
+class DirectorySecurityAdmin final : public SecurityAdmin {
+ public:
+  explicit DirectorySecurityAdmin(const LogEnv& env)
+      : env_(env), broker_(broker_security_admin([this] { return connect(); }, {})) {}
+
+  Result<Users> users() override {
+    const auto offline = [&]() -> Result<Users> {
+      TRY_ASSIGN(const security::State state, security::read_state(env_));
+      Users out;
+      for (const auto& [name, verifiers] : state.users())
+        for (const auto& [mechanism, verifier] : verifiers)
+          out[name][mechanism] = verifier.iterations;
+      return out;
+    };
+    return route<Users>([&] { return broker_->users(); }, offline);
+  }
+
+  Result<void> set_user(const std::string& user, const std::string& password,
+                        const Credentials& wanted) override {
+    const auto offline = [&]() -> Result<void> {
+      security::Changes changes;
+      for (const auto m : {security::ScramMechanism::kSha256, security::ScramMechanism::kSha512}) {
+        changes.credentials.push_back({user, m});
+        if (!wanted.contains(m)) continue;
+        TRY_ASSIGN(const auto crypto, security::ScramCrypto::load(m));
+        const std::string salt = crypto.new_salt();
+        changes.credentials.back().verifier = crypto.verifier(
+            crypto.salted_password(password, salt, wanted.at(m)), salt, wanted.at(m));
+      }
+      return write(changes);
+    };
+    return route<void>([&] { return broker_->set_user(user, password, wanted); }, offline);
+  }
+
+  Result<Acls> acls() override {
+    const auto offline = [&]() -> Result<Acls> {
+      TRY_ASSIGN(const security::State state, security::read_state(env_));
+      return state.acls(security::AclFilter{});
+    };
+    const auto served = [&] {
+      auto listed = broker_->acls();
+      if (listed || listed.error().code != Errc::kUnsupported) return listed;
+      listed = offline();
+      if (listed && !listed->empty())
+        env_.notice("the stored ACLs are not enforced: the running broker has no authorizer");
+      return listed;
+    };
+    return route<Acls>(served, offline);
+  }
+
+  Result<void> create_acls(const Acls& list) override {
+    const auto offline = [&]() -> Result<void> {
+      TRY(write({.create_acls = list}));
+      env_.notice("ACLs need serve --sasl, --tls-client-ca or authorizer.class.name");
+      return {};
+    };
+    return route<void>([&] { return broker_->create_acls(list); }, offline);
+  }
+
+  Result<void> delete_acls(const Acls& list) override {
+    return route<void>([&] { return broker_->delete_acls(list); },
+                       [&] { return write({.delete_acls = list}); });
+  }
+
+  Result<security::State::Quotas> quotas() override {
+    const auto offline = [&]() -> Result<security::State::Quotas> {
+      TRY_ASSIGN(const security::State state, security::read_state(env_));
+      return state.quotas();
+    };
+    return route<security::State::Quotas>([&] { return broker_->quotas(); }, offline);
+  }
+
+  Result<void> alter_quotas(const QuotaChanges& changes) override {
+    return route<void>([&] { return broker_->alter_quotas(changes); },
+                       [&] { return write({.quotas = changes}); });
+  }
+
+ private:
+  Result<std::unique_ptr<client::Connection>> connect() {
+    auto connection = client::connect_local(env_.fs, env_.root, server_options());
+    if (connection && !*connection) return fail(Errc::kServed, "the broker has stopped");
+    return connection;
+  }
+
+  Result<void> write(const security::Changes& changes) {
+    return security::change_offline(env_, [&](const security::State&) { return changes; });
+  }
+
+  /// Errc::kServed from either side means that a broker has started or stopped meanwhile.
+  template <class T>
+  Result<T> route(const std::function<Result<T>()>& served,
+                  const std::function<Result<T>()>& offline) {
+    for (client::Turns turns(env_.root, env_.stop);;) {
+      TRY_ASSIGN(const bool running, client::is_served(env_.fs, env_.root));
+      auto result = running ? served() : offline();
+      if (result || result.error().code != Errc::kServed) return result;
+      TRY(turns.next(result.error()));
+    }
+  }
+
+  const LogEnv& env_;
+  const std::unique_ptr<SecurityAdmin> broker_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<SecurityAdmin>> open_security_admin(Backend& backend) {
+  if (Store* const store = backend.store())
+    return std::make_unique<DirectorySecurityAdmin>(store->env());
+  const auto& cluster = dynamic_cast<const KafkaBackend&>(backend);
+  TRY(cluster.require_native("managing users, ACLs and quotas"));
+  TRY_ASSIGN(auto options, remote::own_connections(cluster.options(), "security is managed"));
+  options.timeout_ms = cluster.idle_timeout_ms().value_or(options.timeout_ms);
+  return broker_security_admin(
+      [&cluster, options] { return remote::connect_any(cluster.options().settings, options); },
+      cluster.options());
+}
+
+}  // namespace spool
