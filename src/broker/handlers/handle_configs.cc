@@ -8,7 +8,9 @@
 
 #include <fmt/format.h>
 
+#include "broker/config/security_configs.h"
 #include "broker/handlers/handlers.h"
+#include "broker/listeners.h"
 #include "broker/security/access.h"
 
 namespace spool::broker {
@@ -147,8 +149,10 @@ std::string current_list(Broker& broker, NodeId node, const std::string& name) {
   return {};
 }
 
-/// Validates the operations on a broker resource.
-Result<cluster::ConfigUpdates> broker_updates(Broker& broker, NodeId node, const Resource& r) {
+/// Validates the operations on a broker resource. `reloads` gets the listeners whose
+/// certificates are to be reloaded.
+Result<cluster::ConfigUpdates> broker_updates(Broker& broker, NodeId node, const Resource& r,
+                                              std::set<std::string>& reloads) {
   cluster::ConfigUpdates out;
   if (r.whole)
     for (const BrokerConfigDef& def : broker_config_defs())
@@ -157,6 +161,18 @@ Result<cluster::ConfigUpdates> broker_updates(Broker& broker, NodeId node, const
     const BrokerConfigDef* def = find_broker_config(op.name);
     if (op.operation == Operation::kDelete) {
       if (def != nullptr) out.emplace(op.name, std::nullopt);
+      continue;
+    }
+    TRY_ASSIGN(const std::string listener,
+               listener_to_reload(broker.options().listeners, op.name, *op.value));
+    if (!listener.empty() && op.operation == Operation::kSet) {
+      if (node != broker.options().node_id)
+        return fail(
+            Errc::kUsage,
+            fmt::format(
+                "broker config '{}' must be set for one broker, in a request to that broker",
+                op.name));
+      reloads.insert(listener);
       continue;
     }
     if (def == nullptr && is_idle_broker_config(op.name)) continue;
@@ -187,8 +203,14 @@ void alter_broker(const Context& context, Resource& r, bool validate_only) {
     return r.refuse(
         ErrorCode::kInvalidRequest,
         fmt::format("this is broker {}, not '{}'", context.broker.options().node_id, r.name));
-  const auto updates = broker_updates(context.broker, node, r);
+  std::set<std::string> reloads;
+  const auto updates = broker_updates(context.broker, node, r, reloads);
   if (!updates) return r.refuse(ErrorCode::kInvalidConfig, updates.error().message());
+  if (!validate_only)
+    for (const std::string& listener : reloads)
+      if (const auto done = context.broker.listeners().reload_certificates(listener); !done)
+        return r.refuse(ErrorCode::kInvalidConfig, done.error().message());
+  if (!reloads.empty() && updates->empty()) return;
   static_cast<AdminStatus&>(r) = metadata.alter_broker_configs(node, *updates, validate_only);
 }
 
@@ -293,6 +315,8 @@ class Description {
       if (!said.empty()) value = said.front().value;
       add(def.name, def.type, value, !def.dynamic, said, out);
     }
+    for (Described& row : describe_security_configs(broker_.options().security, synonyms_, texts_))
+      if (wanted(row.name)) out.push_back(std::move(row));
   }
 
   /// Only what was changed for all brokers.
