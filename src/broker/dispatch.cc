@@ -12,6 +12,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/security/policy.h"
 #include "broker/security/session.h"
+#include "broker/security/throttle.h"
 
 namespace spool::broker {
 
@@ -150,10 +151,19 @@ void dispatch(Broker& broker, Session& session, const std::shared_ptr<net::Conne
   for (const Row& r : kRows) {
     if (r.served.key != context.header.api_key) continue;
     if (!request->served()) break;
-    if (const auto done = r.run(context, request->body); !done)
-      end(fmt::format("{} version {}: {}", request->api->name, context.header.api_version,
-                      done.error().message()));
-    return;
+    const auto run = [&r, name = request->api->name](const Context& c, Bytes body) {
+      if (const auto done = r.run(c, body); !done) {
+        c.broker.log_closed(
+            *c.connection,
+            fmt::format("{} version {}: {}", name, c.header.api_version, done.error().message()));
+        c.close();
+      }
+    };
+    const std::int32_t delay_ms = throttle_request(context, frame.size());
+    if (delay_ms == 0) return run(context, request->body);
+    const auto kept = std::make_shared<Buffer>();
+    kept->append(request->body);
+    return mute(context, delay_ms, [run, context, kept] { run(context, kept->bytes()); });
   }
   end(fmt::format("{} version {} is not supported", request->api->name,
                   context.header.api_version));

@@ -260,7 +260,10 @@ void Connection::pump() {
   const bool unsent = tls_ && tls_->backlogged();
   if (finishing_ && slots_.empty() && !unsent) return fail();
   if (ended_) {
-    if (held_ == 0 || finishing_) return fail();
+    // A hold can be long, so it keeps the connection open only for unfinished requests.
+    const bool done = in_used_ == 0 &&
+                      std::ranges::all_of(slots_, [](const Slot& s) { return s.out.has_value(); });
+    if (held_ == 0 || finishing_ || done) return fail();
     return watch_->want(0);
   }
   const bool reads = !finishing_ && held_ == 0 && may_take_more();

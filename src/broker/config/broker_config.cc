@@ -100,6 +100,16 @@ constexpr std::array kServerDefs = std::to_array<BrokerConfigDef>({
      .type = ConfigType::kInt,
      .preset = "1",
      .use = ConfigUse::kFixed},
+    {.name = "quota.window.num",
+     .type = ConfigType::kInt,
+     .preset = "11",
+     .min = 1,
+     .max = 1000000},
+    {.name = "quota.window.size.seconds",
+     .type = ConfigType::kInt,
+     .preset = "1",
+     .min = 1,
+     .max = kIntMax},
     {.name = "socket.request.max.bytes",
      .type = ConfigType::kInt,
      .preset = "104857600",
@@ -183,7 +193,7 @@ std::vector<BrokerConfigDef> make_defs() {
 }
 
 /// Names, and beginnings that end with a dot.
-constexpr std::array<std::string_view, 57> kIdle{
+constexpr std::array<std::string_view, 56> kIdle{
     "add.partitions.to.txn.",
     "alter.log.dirs.replication.quota.",
     "auto.leader.rebalance.enable",
@@ -228,7 +238,6 @@ constexpr std::array<std::string_view, 57> kIdle{
     "producer.purgatory.purge.interval.requests",
     "queued.max.request.bytes",
     "queued.max.requests",
-    "quota.window.",
     "replica.",
     "replication.quota.",
     "request.timeout.ms",

@@ -45,6 +45,8 @@ constexpr std::array kTexts = std::to_array<Text>({
     {"remote.log.copy.disable", "No effect: tiered storage is not supported."},
     {"remote.log.delete.on.disable", "No effect: tiered storage is not supported."},
     {"remote.storage.enable", "Tiered storage is not supported."},
+    {"quota.window.num", "Number of windows over which byte rates are measured for quotas."},
+    {"quota.window.size.seconds", "Length of a quota window."},
     {"retention.bytes",
      "Partition size above which the oldest segments are deleted; -1: no limit."},
     {"retention.ms", "Age at which segments are deleted; -1: no limit."},

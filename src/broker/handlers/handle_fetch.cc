@@ -10,6 +10,7 @@
 #include "broker/metadata/whereabouts.h"
 #include "broker/security/access.h"
 #include "broker/security/security_service.h"
+#include "broker/security/throttle.h"
 
 namespace spool::broker {
 
@@ -83,6 +84,9 @@ Fetch::Fetch(const Context& context, const kafka::FetchRequest& request,
       committed_(request.isolation_level == 1),
       as_replica_(request.replica_id >= 0 ||
                   (request.replica_state && request.replica_state->replica_id >= 0)) {
+  const std::int64_t quota_bytes = fetch_quota_bytes(context);
+  min_bytes_ = std::min(min_bytes_, quota_bytes);
+  max_bytes_ = std::min(max_bytes_, quota_bytes);
   session_->busy = true;
 }
 
@@ -291,6 +295,7 @@ void Fetch::answer(Found found) {
   count(found);
   for (const auto& [part, told] : found.told)
     part->told = told;
+  found.response.throttle_time_ms = throttle_fetch(context_, found.bytes);
   reply(found.response);
   for (FetchPart* part : found.with_records)
     session_->move_to_end(*part);

@@ -45,6 +45,7 @@ struct Pending {
 void answer(const Context& context, const std::vector<TopicRows>& topics) {
   const bool local = context.broker.is_local(*context.connection);
   kafka::ProduceResponse out;
+  out.throttle_time_ms = context.throttle_ms;
   std::set<std::int32_t> leaders;
   for (const TopicRows& t : topics) {
     kafka::ProduceResponse::Topic topic;

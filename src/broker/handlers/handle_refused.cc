@@ -8,25 +8,11 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr std::string_view kNoQuotas = "this broker does not support quotas";
 constexpr std::string_view kClassicOnly =
     "this broker supports only the classic group protocol; set group.protocol=classic";
 constexpr std::string_view kNoShareGroups = "this broker does not support share groups";
 
 }  // namespace
-
-void handle(const Context& context, const kafka::DescribeClientQuotasRequest&) {
-  kafka::DescribeClientQuotasResponse out;
-  out.error_message.reset();
-  context.reply(out);
-}
-
-void handle(const Context& context, const kafka::AlterClientQuotasRequest& request) {
-  kafka::AlterClientQuotasResponse out;
-  for (const auto& e : request.entries)
-    out.entries.push_back({ErrorCode::kUnsupportedVersion, kNoQuotas, e.entity});
-  context.reply(out);
-}
 
 /// This and the next are offered although they are refused: where they are not, librdkafka looks
 /// for another coordinator for ever, without a word to its user.

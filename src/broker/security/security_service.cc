@@ -17,6 +17,9 @@ AdminStatus security_failure(const Error& error) {
 }
 
 Result<void> SecurityService::load() {
+  quota_meters_ = std::make_unique<security::QuotaMeters>(
+      broker_.settings().number("quota.window.num"),
+      broker_.settings().number("quota.window.size.seconds") * 1000);
   const LogEnv& env = broker_.store().env();
   TRY_ASSIGN(security::State stored, security::read_state(env));
   if (!stored.secret().empty()) security::mark_secured(env);
@@ -41,6 +44,7 @@ void SecurityService::publish(security::StatePtr state) {
         "--sasl or --tls-client-ca, or set authorizer.class.name");
   const std::lock_guard guard(mutex_);
   state_.swap(state);
+  has_quotas_ = !state_->quotas().empty();
   ++generation_;
 }
 

@@ -3,11 +3,13 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <string_view>
 
 #include "broker/metadata/metadata_store.h"
 #include "broker/security/denial_log.h"
+#include "security/quotas.h"
 #include "security/state.h"
 
 namespace spool::broker {
@@ -59,6 +61,10 @@ class SecurityService {
   [[nodiscard]] std::uint64_t denials() const { return denials_; }
   [[nodiscard]] std::uint64_t failed_logins() const { return failed_logins_; }
 
+  /// Lock-free, so that requests pay nothing while there are no quotas.
+  [[nodiscard]] bool has_quotas() const { return has_quotas_; }
+  [[nodiscard]] security::QuotaMeters& quota_meters() { return *quota_meters_; }
+
  private:
   [[nodiscard]] bool unrestricted(std::string_view principal) const;
 
@@ -67,6 +73,8 @@ class SecurityService {
   mutable std::mutex mutex_;  ///< guards state_
   security::StatePtr state_ = std::make_shared<const security::State>();
   std::atomic<std::uint64_t> generation_{0};
+  std::atomic<bool> has_quotas_{false};
+  std::unique_ptr<security::QuotaMeters> quota_meters_;  ///< set by load()
   DenialLog denial_log_;
   std::atomic<std::uint64_t> denials_{0};
   std::atomic<std::uint64_t> failed_logins_{0};
