@@ -280,7 +280,8 @@ set(CPACK_PRE_BUILD_SCRIPTS ${PROJECT_SOURCE_DIR}/.packaging/deb.cmake)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION utils)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "libavro23, libcurl4, libprotobuf32, librdkafka1, libssl3")
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS
+  "libavro23, libcurl4, libpcre2-8-0, libprotobuf32, librdkafka1, libssl3")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 include(CPack)
 
