@@ -99,6 +99,7 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"topics groups reset-offsets users acls quotas", "output options",
      "members state offsets export format print-data-log"},
     {"serve", "broker options", "listen advertise config properties"},
+    {"serve", "security options", "tls-cert tls-key tls-client-ca sasl"},
     {"serve", "cluster options",
      "node-id peers join peer-listen rack new-cluster remove-node transfer-leader"},
     {"serve", "peer TLS options", "peer-cert peer-key peer-ca peer-plaintext"},

@@ -3,13 +3,13 @@
 . "$(dirname "$0")/common.sh"
 # shellcheck source=examples.sh
 . "$(dirname "$script")/examples.sh"
-need jq
+need jq openssl
 
 for page in "$(dirname "$script")"/../../man/*.[1-8]; do
 	examples=0
 	run_examples "$page" 1
 	case $page in
-	*.1) [ "$examples" -gt 0 ] || fail "no example in $page was run" ;;
+	*.1 | */spool-security.7) [ "$examples" -gt 0 ] || fail "no example in $page was run" ;;
 	*/spool-tutorial.7) [ "$examples" -ge 60 ] || fail "only $examples examples in $page were run" ;;
 	esac
 done
