@@ -8,6 +8,7 @@
 
 #include "base/text_file.h"
 #include "cli/values.h"
+#include "security/quotas.h"
 #include "serve/security_command.h"
 
 namespace spool {
@@ -29,7 +30,7 @@ Result<security::QuotaEntity> read_quota_entity(const Args& args) {
 }
 
 bool is_byte_rate(std::string_view key) {
-  return key == "producer_byte_rate" || key == "consumer_byte_rate";
+  return key == security::kProducerByteRate || key == security::kConsumerByteRate;
 }
 
 Result<double> read_quota_value(std::string_view key, std::string_view text) {

@@ -30,7 +30,7 @@ class SecurityAdmin {
   [[nodiscard]] virtual Result<void> set_user(const std::string& user, const std::string& password,
                                               const Credentials& wanted) = 0;
 
-  // Errc::kUnsupported if the broker has no authorizer.
+  // Errc::kUnsupported if a cluster has no authorizer.
   [[nodiscard]] virtual Result<Acls> acls() = 0;
   [[nodiscard]] virtual Result<void> create_acls(const Acls& list) = 0;
   [[nodiscard]] virtual Result<void> delete_acls(const Acls& list) = 0;

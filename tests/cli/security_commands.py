@@ -24,6 +24,7 @@ def runner(*where):
         done = subprocess.run([SPOOL, "serve", *shlex.split(line), *where], input=stdin, capture_output=True,
                               timeout=TIMEOUT)
         assert done.returncode == status and says in done.stderr.decode(), done
+        assert says or b"not enforced" not in done.stderr, done
         assert b"s3cret" not in done.stdout + done.stderr, done
         return [" ".join(row.split()) for row in done.stdout.decode().splitlines()[1:]]
     return run
@@ -167,9 +168,10 @@ def main():
         for check in (users, acls, quotas):
             check(local)
             check(remote(broker, "admin", "s3cret"))
-    with Broker("data", "--listen", "127.0.0.1:0"):
+    with Broker("data", "--listen", "127.0.0.1:0") as broker:
         assert len(local("acls list", says="not enforced")) == 1
-        local("acls create --allow-principal a --consumer -t t", status=1, says="does not enforce")
+        local("acls create --allow-principal a --consumer -t t", says="not enforced")
+        runner("-b", f"127.0.0.1:{broker.port}")("acls list", status=1, says="does not enforce")
     local("users delete admin -y", says="still has ACLs")
     changes_while_a_broker_starts_and_stops()
 

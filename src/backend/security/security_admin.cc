@@ -2,6 +2,7 @@
 
 #include "backend/security_admin.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -10,6 +11,8 @@
 #include "backend/security/broker_security_admin.h"
 #include "client/dir_server.h"
 #include "client/local_server.h"
+#include "kafka/messages/configs.h"
+#include "kafka/messages/metadata.h"
 #include "remote/servers.h"
 #include "security/scram.h"
 #include "security/state_file.h"
@@ -17,6 +20,23 @@
 
 namespace spool {
 namespace {
+
+Result<bool> lacks_authorizer(client::Connection& broker) {
+  TRY_ASSIGN(const auto metadata, broker.call<kafka::MetadataResponse>(kafka::MetadataRequest{}));
+  // A broker describes only itself, and its id is not known here.
+  for (const auto& node : metadata.brokers) {
+    const std::string id = std::to_string(node.node_id);
+    kafka::DescribeConfigsRequest request;
+    request.resources.push_back({kafka::kBrokerResource, id, std::nullopt});
+    TRY_ASSIGN(const auto reply, broker.call<kafka::DescribeConfigsResponse>(request));
+    for (const auto& result : reply.results)
+      if (result.error_code == kafka::ErrorCode::kNone)
+        return std::ranges::none_of(result.configs, [](const auto& config) {
+          return config.name == "authorizer.class.name" && !config.value.value_or("").empty();
+        });
+  }
+  return false;
+}
 
 /// Uses the broker while one serves the directory, and the files otherwise.
 class DirectorySecurityAdmin final : public SecurityAdmin {
@@ -60,10 +80,7 @@ class DirectorySecurityAdmin final : public SecurityAdmin {
     };
     const auto served = [&] {
       auto listed = broker_->acls();
-      if (listed || listed.error().code != Errc::kUnsupported) return listed;
-      listed = offline();
-      if (listed && !listed->empty())
-        env_.notice("the stored ACLs are not enforced: the running broker has no authorizer");
+      if (listed && !listed->empty()) warn_if_unenforced();
       return listed;
     };
     return route<Acls>(served, offline);
@@ -72,10 +89,17 @@ class DirectorySecurityAdmin final : public SecurityAdmin {
   Result<void> create_acls(const Acls& list) override {
     const auto offline = [&]() -> Result<void> {
       TRY(write({.create_acls = list}));
-      env_.notice("ACLs need serve --sasl, --tls-client-ca or authorizer.class.name");
+      env_.notice(
+          "the broker will enforce ACLs only if it is started with --sasl, --tls-client-ca or "
+          "authorizer.class.name");
       return {};
     };
-    return route<void>([&] { return broker_->create_acls(list); }, offline);
+    const auto served = [&] {
+      auto created = broker_->create_acls(list);
+      if (created) warn_if_unenforced();
+      return created;
+    };
+    return route<void>(served, offline);
   }
 
   Result<void> delete_acls(const Acls& list) override {
@@ -101,6 +125,14 @@ class DirectorySecurityAdmin final : public SecurityAdmin {
     auto connection = client::connect_local(env_.fs, env_.root, server_options());
     if (connection && !*connection) return fail(Errc::kServed, "the broker has stopped");
     return connection;
+  }
+
+  /// Over spool.sock, the ACL APIs work even without an authorizer.
+  void warn_if_unenforced() {
+    if (const auto broker = connect(); broker && lacks_authorizer(**broker).value_or(false))
+      env_.notice(
+          "ACLs are stored but not enforced: restart the broker with --sasl, --tls-client-ca or "
+          "authorizer.class.name");
   }
 
   Result<void> write(const security::Changes& changes) {
