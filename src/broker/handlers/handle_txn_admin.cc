@@ -47,6 +47,16 @@ bool asked_for(const std::vector<T>& filter, const T& value) {
   return filter.empty() || std::ranges::find(filter, value) != filter.end();
 }
 
+bool sees_a_transaction(const Context& context) {
+  bool found = false;
+  context.broker.transactions().look([&](const Transactions& transactions, TxnTime) {
+    transactions.each([&](const std::string& id, const TxnRecord&) {
+      found = found || has_right(context, right::kDescribeTxn, id);
+    });
+  });
+  return found;
+}
+
 kafka::DescribeProducersResponse::Partition producers(const Context& context,
                                                       const TopicAccess& topic,
                                                       std::int32_t number) {
@@ -81,6 +91,8 @@ void handle(const Context& context, const kafka::ListTransactionsRequest& reques
       out.unknown_state_filters.push_back(name);
   std::unique_ptr<Pattern> pattern;
   if (request.transactional_id_pattern && !request.transactional_id_pattern->empty()) {
+    // Compiling can be very expensive, which a client without rights must not be able to exploit.
+    if (acls_apply(context) && !sees_a_transaction(context)) return context.reply(out);
     pattern = std::make_unique<Pattern>(*request.transactional_id_pattern);
     if (!pattern->ok()) {
       out.error_code = ErrorCode::kInvalidRegularExpression;
