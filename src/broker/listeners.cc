@@ -32,6 +32,7 @@ Listeners::Listeners(Broker& broker) : broker_(broker) {
 
 Result<void> Listeners::open(net::Loop& loop, const OnAccept& on_accept) {
   for (Entry& entry : entries_) {
+    warn_if_exposed(entry.config);
     if (!entry.config.tls) continue;
     auto loaded = net::TlsServer::load(*entry.config.tls);
     if (!loaded)
@@ -47,7 +48,6 @@ Result<void> Listeners::open(net::Loop& loop, const OnAccept& on_accept) {
     TRY_ASSIGN(auto socket, net::Listener::open(loop, listener.address, accept, mode));
     listener.address = socket->address();
     sockets_.push_back(std::move(socket));
-    warn_if_exposed(listener);
   }
   return {};
 }
@@ -112,7 +112,9 @@ Result<net::Address> Listeners::registered_address() const {
                   fmt::format("cannot determine the address at which clients reach listener {}; "
                               "set it with --advertise or advertised.listeners",
                               listener.name));
-    if (chosen->config.secured() && !listener.secured()) chosen = &entry;
+    if (listener.secured()) continue;
+    if (chosen->config.secured() || (listener.advertised && !chosen->config.advertised))
+      chosen = &entry;
   }
   net::Address address = advertised(*chosen);
   if (!address.local && !any_host(address.host)) return address;

@@ -3,6 +3,7 @@
 """Named listeners: their configs and flags, advertised addresses and certificate reload."""
 
 import os
+import re
 import signal
 import ssl
 import struct
@@ -112,6 +113,20 @@ def test_refused_settings():
         assert done.returncode == 2 and want in done.stderr and SECRET not in done.stderr, (text, done)
 
 
+def test_warnings():
+    """The missing keystore stops the broker before it opens any socket."""
+    Path("file").write_text(
+        "listeners=OPEN://:0,LOCAL://127.0.0.1:0,PLAIN://:0,SCRAM://:0,SSL://:0\n"
+        "listener.security.protocol.map=OPEN:PLAINTEXT,LOCAL:PLAINTEXT,PLAIN:SASL_PLAINTEXT,SCRAM:SASL_PLAINTEXT\n"
+        "sasl.enabled.mechanisms=SCRAM-SHA-256\nlistener.name.plain.sasl.enabled.mechanisms=PLAIN\n"
+        f"listener.name.plain.plain.sasl.jaas.config={plain_users({'ann': SECRET})}\n"
+        "ssl.keystore.location=missing\nsuper.users=User:ann\n")
+    log = spool("serve", "-d", "log", "--stdin-eof-exits", "--properties", "file").stderr
+    equal(re.findall(r"listener (\w+) on .*(unauthenticated|PLAIN without TLS)", log),
+          [("OPEN", "unauthenticated"), ("PLAIN", "PLAIN without TLS"), ("SSL", "unauthenticated")])
+    assert "super.users has no effect" in log, log
+
+
 def test_kraft_file():
     ca, other = certificate("ca"), certificate("other")
     clear, tls, secure, controller = free_ports(4)
@@ -217,7 +232,8 @@ def test_cluster():
 
 
 if __name__ == "__main__":
-    for test in (test_refused_settings, test_kraft_file, test_reload, test_local_commands_need_no_login, test_cluster):
+    for test in (test_refused_settings, test_warnings, test_kraft_file, test_reload,
+                 test_local_commands_need_no_login, test_cluster):
         with tempfile.TemporaryDirectory() as directory:
             os.chdir(directory)
             test()
