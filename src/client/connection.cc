@@ -231,7 +231,13 @@ Result<void> Connection::read_some(Buffer& to, std::size_t wanted) {
 Result<void> Connection::read_secret() {
   secret_.clear();
   TRY(read_some(secret_, kSecretBytes));
-  if (const auto taken = tls_->receive(secret_.bytes(), in_); !taken) return bad_tls(taken.error());
+  const std::size_t before = in_.size();
+  const auto taken = tls_->receive(secret_.bytes(), in_);
+  if (taken) return {};
+  if (in_.size() == before || taken.error().code != Errc::kUnreachable)
+    return bad_tls(taken.error());
+  // A last reply, such as a refused login, came with the close. The next read reports the end.
+  ::shutdown(fd_, SHUT_RD);
   return {};
 }
 

@@ -109,6 +109,11 @@ bool is_new_warning(const std::string& text) {
 Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
                std::string_view message) {
   if (code > 0) {
+    // librdkafka adds only the names of its internals to these.
+    if (code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
+        code == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED ||
+        code == RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+      message = {};
     Error error = kafka::error_of(static_cast<kafka::ErrorCode>(code), subject,
                                   message == rd.err2str(code) ? std::string_view() : message);
     // "Not now" of a server is no time that somebody has set.

@@ -154,6 +154,9 @@ Result<void> GroupReader::poll(bool released) {
   for (;;) {
     const Reader::Message message{rd_.consumer_poll(client_->handle(), 0), rd_.message_destroy};
     if (message != nullptr) {
+      if (message->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
+        return fail(error_of(rd_, message->err,
+                             fmt::format("group '{}'", *client_->resolved().find("group.id"))));
       const Error error = problem_of(rd_, *message);
       // librdkafka reconnects, and reading reports a deleted topic.
       if (error.code != Errc::kUnreachable && error.code != Errc::kDeleted) return fail(error);

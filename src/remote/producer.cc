@@ -117,6 +117,22 @@ Client::Options configure_producer(const Producer::Options& o) {
   return out;
 }
 
+bool has_fatal_error(const Client& client) {
+  char unused = 0;
+  return client.rd().fatal_error(client.handle(), &unused, 1) != RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+/// After a fatal error every call fails with a generic code, so this reports the cause instead.
+Error produce_error(const Client& client, rd_kafka_resp_err_t code, const std::string& subject,
+                    std::string_view message = {}) {
+  std::array<char, 512> why{};
+  const auto fatal = client.rd().fatal_error(client.handle(), why.data(), why.size());
+  if (fatal == RD_KAFKA_RESP_ERR_NO_ERROR) return error_of(client.rd(), code, subject, message);
+  // This is how a broker refuses a producer id to a user who may write to no topic.
+  const bool denied = fatal == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED;
+  return error_of(client.rd(), fatal, subject, denied ? "not authorized to produce" : why.data());
+}
+
 }  // namespace
 
 Producer::Producer(Options options, std::unique_ptr<Client> client)
@@ -271,7 +287,7 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
     // The first one that is refused is followed by others that are, so that the order stays.
     const rd_kafka_message_t& stuck = batch_[done];
     const bool full = stuck.err == RD_KAFKA_RESP_ERR__QUEUE_FULL;
-    if (!full) fail_with(error_of(rd_, stuck.err, fmt::format("topic '{}'", topic.name)));
+    if (!full) fail_with(produce_error(*client_, stuck.err, fmt::format("topic '{}'", topic.name)));
     if (!full || !wait_for_room()) {
       (void)take_in(topic, static_cast<std::int64_t>(done), 0);
       return std::nullopt;
@@ -326,7 +342,7 @@ bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
     if (code == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
       if (wait_for_room()) continue;
     } else {
-      fail_with(error_of(rd_, code, fmt::format("topic '{}'", topic.name), why));
+      fail_with(produce_error(*client_, code, fmt::format("topic '{}'", topic.name), why));
     }
     if (list != nullptr) rd_.headers_destroy(list);
     return false;
@@ -391,25 +407,23 @@ void Producer::report(const Kept& kept) {
 void Producer::refuse(const rd_kafka_message_t& message) {
   Topic& topic = *topics_.at(rd_.topic_name(message.rkt));
   ++topic.refused;
-  if (message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE ||
-      message.err == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT)
-    return;
-  std::array<char, 512> why{};
-  const auto fatal = rd_.fatal_error(client_->handle(), why.data(), why.size());
-  const std::string subject = fmt::format("{}-{}", topic.name, message.partition);
-  Error error = fatal != RD_KAFKA_RESP_ERR_NO_ERROR
-                    ? error_of(rd_, fatal, subject, why.data())
-                    : error_of(rd_, message.err, subject,
-                               message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
-                                   ? "no acknowledgement in time: " + client_->last_problem()
-                                   : std::string());
-  fail_with(std::move(error));
+  const bool purged = message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE ||
+                      message.err == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT;
+  // librdkafka also purges by itself, after a fatal error.
+  if (purged && !has_fatal_error(*client_)) return;
+  fail_with(produce_error(*client_, message.err,
+                          fmt::format("{}-{}", topic.name, message.partition),
+                          message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
+                              ? "no acknowledgement in time: " + client_->last_problem()
+                              : std::string()));
 }
 
 Result<void> Producer::finish(const std::function<bool()>& give_up) {
   bool given_up = false;
   while (rd_.flush(client_->handle(), kProducerTickMs) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
     if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+    // A record that was queued just as the error occurred would wait for its delivery timeout.
+    if (has_fatal_error(*client_)) (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE);
     if (!give_up()) continue;
     given_up = true;
     (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);

@@ -37,6 +37,9 @@ Result<void> Transactions::until_done(const char* what, const Call& call) {
     client.take_events();
     if (client.gives_up()) return fail(Errc::kCancelled, "cancelled");
     if (auto refusal = client.refusal()) return fail(std::move(*refusal));
+    if (code == RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+      return fail(error_of(
+          rd, code, fmt::format("{} as '{}'", what, *client.resolved().find("transactional.id"))));
     if (!again && has_moved(code)) return fail(Errc::kConflict, what + (": " + why));
     if (!again) return fail(error_of(rd, code, what, why));
   }
