@@ -79,9 +79,10 @@ Result<void> validate(const Acl& acl) {
   TRY(check_enums(acl, false));
   for (const std::string* text : {&acl.name, &acl.principal, &acl.host})
     if (text->size() > kAclTextBytesMax)
-      return fail(Errc::kInvalid,
-                  fmt::format("the resource name, principal and host may each have {} bytes at most",
-                              kAclTextBytesMax));
+      return fail(
+          Errc::kInvalid,
+          fmt::format("the resource name, principal and host may each have {} bytes at most",
+                      kAclTextBytesMax));
   if (acl.name.empty()) return fail(Errc::kInvalid, "the resource name must not be empty");
   if (acl.type == ResourceType::kCluster && acl.name != kClusterResource)
     return fail(Errc::kInvalid,

@@ -53,8 +53,12 @@ std::vector<Acl> State::acls(const AclFilter& filter) const {
   auto end = acls().end();
   // Tools delete with one filter for each ACL, so avoid a full scan for each.
   if (filter.type != ResourceType::kAny && filter.name && filter.pattern != PatternType::kMatch) {
-    at = acls().lower_bound({filter.type, *filter.name, PatternType::kUnknown});
-    end = acls().lower_bound({filter.type, *filter.name + '\0', PatternType::kUnknown});
+    const bool by_principal = filter.principal && filter.pattern != PatternType::kAny;
+    Acl bound{filter.type, *filter.name, by_principal ? filter.pattern : PatternType::kUnknown,
+              filter.principal.value_or(""), ""};
+    at = acls().lower_bound(bound);
+    (by_principal ? bound.principal : bound.name) += '\0';
+    end = acls().lower_bound(bound);
   }
   std::vector<Acl> out;
   for (; at != end; ++at)
