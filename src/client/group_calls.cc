@@ -120,8 +120,7 @@ Result<std::vector<ToldGroup>> describe_groups(Connection& server,
   TRY(ask_coordinator(server, kafka::kGroupKey, names.front(), ask));
   for (const auto& g : told.groups) {
     if (g.error_code != ErrorCode::kNone && g.error_code != ErrorCode::kGroupIdNotFound)
-      return fail(kafka::error_of(g.error_code, fmt::format("group '{}'", g.group_id),
-                                  g.error_message.value_or("")));
+      return fail(local_group_error(g.error_code, g.group_id, g.error_message.value_or("")));
     ToldGroup& group = out.emplace_back();
     group.name = g.group_id;
     group.state = g.group_state;
@@ -161,6 +160,12 @@ Result<std::vector<std::string>> list_groups(Connection& server) {
   for (const auto& g : told.groups)
     out.emplace_back(g.group_id);
   return out;
+}
+
+Error local_group_error(ErrorCode code, std::string_view group, std::string_view message) {
+  if (code == ErrorCode::kNotCoordinator)
+    message = "this broker is not the coordinator; use -b to reach the cluster";
+  return kafka::error_of(code, fmt::format("group '{}'", group), message);
 }
 
 }  // namespace spool::client

@@ -68,4 +68,8 @@ struct ToldGroup {
 /// Names of all groups.
 [[nodiscard]] Result<std::vector<std::string>> list_groups(Connection& server);
 
+/// The error of a local command that got `code` for a group.
+[[nodiscard]] Error local_group_error(kafka::ErrorCode code, std::string_view group,
+                                      std::string_view message = {});
+
 }  // namespace spool::client

@@ -75,6 +75,29 @@ TEST_F(ConfigRecordsTest, SnapshotFixtureOfMetadataVersion2) {
   EXPECT_EQ(image().snapshot(), kSnapshot);
 }
 
+TEST_F(ConfigRecordsTest, ListenersFixture) {
+  const auto record = listeners_record(1, {{"A", "SSL", "h", 1}, {"B", "SSL", "h", 2}});
+  EXPECT_EQ(record.name, "#listeners");
+  EXPECT_EQ(record.value, "1:\4\2A\6SSL\2h\2\2B\6SSL\2h\4");
+  (void)controller_.set_configs({record});
+  EXPECT_TRUE(broker_configs(image(), 1).empty());
+
+  Node node;
+  node.id = 1;
+  node.host = "h";
+  node.port = 1;
+  const auto port = [&](std::string_view listener, std::string_view protocol) {
+    return find_endpoint(image(), node, listener, protocol).value_or(Endpoint()).port;
+  };
+  EXPECT_EQ(port("B", "SSL"), 2);
+  EXPECT_EQ(port("C", "SSL"), 1);
+  EXPECT_EQ(port("B", "PLAINTEXT"), 0);
+  // An older binary has registered another address, and left the record as it was.
+  node.port = 3;
+  EXPECT_EQ(port("B", "SSL"), 0);
+  EXPECT_EQ(port("B", "PLAINTEXT"), 3);
+}
+
 TEST_F(ConfigRecordsTest, DefaultMinIsrAppliesAtOnceAndSurvivesControllerFailover) {
   start_and_unfence(1);
   create_topic({1});

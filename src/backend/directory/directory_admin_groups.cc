@@ -39,7 +39,7 @@ Result<void> check_group_change(ErrorCode code, const std::string& group) {
       code == ErrorCode::kGroupSubscribedToTopic)
     return fail(Errc::kConflict,
                 fmt::format("a member just joined group '{}': nothing was changed", group));
-  return fail(kafka::error_of(code, fmt::format("group '{}'", group)));
+  return fail(client::local_group_error(code, group));
 }
 
 }  // namespace
