@@ -291,6 +291,7 @@ void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
       refusal_ = Error{
           Errc::kUnreachable, 0,
           fmt::format("cannot reach the cluster at '{}': {}", options_.settings.servers, why)};
+      if (dropped) refusal_->context += "; if it requires TLS or SASL, check security.protocol";
       return;
     }
     if (std::exchange(told_, true)) return;

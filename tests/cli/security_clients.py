@@ -95,6 +95,8 @@ def main():
         for line in ("consume t -f", "consume t -g g", "produce t", "topics list",
                      "groups list -Xsasl.mechanism=PLAIN"):
             expect(command(broker, "member", line + " -Xsasl.password=wrong"), 7, "SASL authentication")
+        for line in ("topics list", "serve users list"):
+            expect(command(broker, "member", f"{line} -b ssl://127.0.0.1:{broker.port}"), 7, "security.protocol")
         revoke_while_following(broker, "reader", "consume t -f", "-t t")
         revoke_while_following(broker, "member", "consume t -f -g g", "-g g")
 

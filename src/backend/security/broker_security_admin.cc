@@ -12,6 +12,7 @@
 #include "kafka/messages/quotas.h"
 #include "kafka/messages/sasl.h"
 #include "remote/retry.h"
+#include "remote/servers.h"
 #include "security/scram.h"
 
 namespace spool {
@@ -20,6 +21,8 @@ namespace {
 /// Kafka's controller limits the number of records that one request may write.
 constexpr std::size_t kAclsPerRequest = 1000;
 constexpr std::int64_t kSecurityRetryMs = 100;
+/// Few, because a broker also disconnects a client that has not logged in.
+constexpr int kSecurityDisconnectsMax = 5;
 
 /// What a request is for, and the operation on the cluster that it requires.
 struct AdminTask {
@@ -216,6 +219,7 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
   /// The response is valid until the next call.
   template <class Response>
   Result<Response> call(const auto& request, const auto& check) {
+    int disconnects = 0;
     for (const std::int64_t deadline = steady_ms() + options_.reach_ms;;) {
       if (!connection_) {
         TRY_ASSIGN(connection_, connect_());
@@ -225,6 +229,10 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
       if (checked) return reply;
       const Errc code = checked.error().code;
       if (!reply) connection_.reset();
+      if (!reply && remote::is_disconnect(reply.error().message()) &&
+          ++disconnects == kSecurityDisconnectsMax)
+        return fail(code,
+                    reply.error().message() + "; if it requires SASL, check security.protocol");
       if ((code != Errc::kUnreachable && code != Errc::kTimeout) || steady_ms() > deadline)
         return fail(checked.error());
       TRY(remote::back_off(kSecurityRetryMs, options_.give_up));
