@@ -135,7 +135,8 @@ def passwords(run, broker):
     assert on_terminal("users create bob", b"s3cret", b"s3cret") == 0
     assert on_terminal("users delete bob", b"n") == 1
     assert all(logins(broker, "bob", "s3cret"))
-    remote(broker, "bob", "s3cret")("acls list", status=1, says="DESCRIBE on the cluster")
+    for command in ("users", "acls", "quotas"):
+        remote(broker, "bob", "s3cret")(command + " list", status=1, says="needs DESCRIBE")
     remote(broker, "bob", "wrong")("acls list", status=7, says="authentication")
     for encoding in ("utf-8-sig", "utf-16"):
         password = f" \u00e9 {encoding} "

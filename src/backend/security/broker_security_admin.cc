@@ -74,7 +74,8 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
 
   Result<Users> users() override {
     const AdminTask task{"list users", "DESCRIBE"};
-    const kafka::DescribeUserScramCredentialsRequest request{std::nullopt};
+    // Empty and null both mean all users, but Kafka sends no reply when it denies a null list.
+    const kafka::DescribeUserScramCredentialsRequest request{};
     TRY_ASSIGN(const auto reply,
                describe<kafka::DescribeUserScramCredentialsResponse>(request, task));
     Users out;
