@@ -20,6 +20,8 @@ std::string_view group_state_name(GroupState state) {
       return "CompletingRebalance";
     case GroupState::kStable:
       return "Stable";
+    case GroupState::kReconciling:
+      return "Reconciling";
     case GroupState::kDead:
       break;
   }

@@ -22,6 +22,7 @@ inline constexpr std::size_t kPendingMembersMax = 10000;
 struct GroupTurn {
   const GroupConfig& config;
   const std::function<std::string()>& new_uuid;
+  const GroupLookups& lookups;
   StoreTicket& last_ticket;
   GroupTime now;
   GroupActions& out;
@@ -44,6 +45,8 @@ class Group {
   void on_time(GroupTurn& turn);
   /// Answers all that wait with `error`.
   void answer_all(GroupTurn& turn, kafka::ErrorCode error);
+  /// Starts a rebalance; none may be in preparation.
+  void prepare(GroupTurn& turn);
 
   /// Whether offsets are stored that were committed without members: then it is kept although
   /// nobody has ever joined.
@@ -55,6 +58,11 @@ class Group {
   [[nodiscard]] GroupState state() const { return state_; }
   [[nodiscard]] const std::string& protocol_type() const { return protocol_type_; }
   [[nodiscard]] GroupDescription describe() const;
+  [[nodiscard]] GroupValue value() const;
+  /// The protocols of a current member.
+  [[nodiscard]] const std::vector<GroupProtocol>& protocols(const std::string& member_id) const {
+    return members_.at(member_id).protocols;
+  }
   /// Aborts where the group contradicts itself; for tests.
   void check() const;
 
@@ -107,7 +115,6 @@ class Group {
   [[nodiscard]] bool all_joined() const;
   [[nodiscard]] std::chrono::milliseconds rebalance_timeout() const;
   void drop(GroupTurn& turn, std::string_view member_id);
-  [[nodiscard]] GroupValue value() const;
   void arm(std::optional<GroupTime>& timer, GroupTime at);
   void arm_session(GroupTurn& turn, Member& member);
 
@@ -118,7 +125,6 @@ class Group {
   void replace_static(GroupTurn& turn, JoinEvent& event, const std::string& old_id,
                       const std::string& new_id);
   void prepare_or_complete(GroupTurn& turn);
-  void prepare(GroupTurn& turn);
   void complete_join_if_all(GroupTurn& turn);
   void complete_join(GroupTurn& turn);
   void join_time(GroupTurn& turn);

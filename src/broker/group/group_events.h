@@ -5,13 +5,17 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
 
+#include "group/consumer_group_value.h"
 #include "group/offset_records.h"
 #include "kafka/errors.h"
 
@@ -31,6 +35,33 @@ struct GroupConfig {
   std::size_t max_size = std::numeric_limits<std::int32_t>::max();
 };
 
+/// Kafka's `group.consumer.*` broker settings, with the overrides of one group applied.
+struct ConsumerGroupConfig {
+  std::chrono::milliseconds session_timeout{45000};
+  std::chrono::milliseconds heartbeat_interval{5000};
+  std::size_t max_size = std::numeric_limits<std::int32_t>::max();
+  std::vector<std::string> assignors = {"uniform", "range"};  ///< the first is the default
+  bool upgrade = true;    ///< migration policy: a classic group with members may be converted
+  bool downgrade = true;  ///< migration policy: a group of only classic members is converted back
+};
+
+struct GroupTopic {
+  Uuid id;
+  std::int32_t partitions = 0;
+  bool operator==(const GroupTopic&) const = default;
+};
+
+/// Lookups for consumer groups. They run on heartbeats, so changes need no notification, and they
+/// must not block.
+struct GroupLookups {
+  std::function<std::optional<GroupTopic>(std::string_view name)> topic = [](std::string_view) {
+    return std::optional<GroupTopic>();
+  };
+  std::function<ConsumerGroupConfig(std::string_view group_id)> config = [](std::string_view) {
+    return ConsumerGroupConfig();
+  };
+};
+
 /// Empty: no members, perhaps offsets. PreparingRebalance: members are awaited to join.
 /// CompletingRebalance: the leader's assignment is awaited, then its storing. Stable: all have what
 /// they need. Dead: what a group that is not there is called.
@@ -39,11 +70,14 @@ struct GroupConfig {
 ///   PreparingRebalance --nobody left--> Empty
 ///   CompletingRebalance --assignment stored--> Stable
 ///   CompletingRebalance, Stable --join, leave, lapse, failed store--> PreparingRebalance
+///
+/// A consumer group is Empty, Stable, or Reconciling while a member differs from its target.
 enum class GroupState : std::uint8_t {
   kEmpty,
   kPreparingRebalance,
   kCompletingRebalance,
   kStable,
+  kReconciling,
   kDead
 };
 /// As DescribeGroups and ListGroups write it.
@@ -141,14 +175,58 @@ struct SyncReply {
 };
 
 /// Write `value` as the group's record, with the time of day as its state_time, then tell
-/// Groups::stored(). Those of one group are written in the order in which they came.
+/// Groups::stored(). Those of one group are written in the order in which they came. The same
+/// batch deletes the records of a consumer group with this id.
 struct StoreGroup {
   StoreTicket ticket = 0;
   std::string group_id;
   GroupValue value;
 };
 
-using GroupAction = std::variant<JoinReply, SyncReply, StoreGroup>;
+inline constexpr std::int32_t kLeaveEpoch = -1;
+inline constexpr std::int32_t kStaticLeaveEpoch = -2;
+
+/// ConsumerGroupHeartbeat. An absent field is unchanged since the last heartbeat.
+struct ConsumerHeartbeatEvent {
+  GroupToken token = 0;
+  std::int16_t version = 1;  ///< in version 0 the coordinator generates the member id
+  std::string group_id;
+  std::string member_id;
+  std::int32_t member_epoch = 0;
+  std::optional<std::string> instance_id;
+  std::optional<std::string> rack_id;
+  std::string client_id;
+  std::string client_host;
+  std::int32_t rebalance_timeout_ms = -1;
+  std::optional<TopicNameSet> topics;
+  std::optional<std::string> regex;  ///< the caller has checked its syntax
+  std::optional<std::string> assignor;
+  std::optional<PartitionsById> owned;
+  /// Returns the topics that match and that this client may describe. Called during the event only,
+  /// about once a second at most for each expression of a group.
+  std::function<TopicNameSet(const std::string& regex)> resolve_regex;
+};
+
+struct ConsumerHeartbeatReply {
+  GroupToken token = 0;
+  kafka::ErrorCode error = kafka::ErrorCode::kNone;
+  std::optional<std::string> message;
+  std::optional<std::string> member_id;
+  std::int32_t member_epoch = 0;
+  std::int32_t heartbeat_interval_ms = 0;
+  std::optional<PartitionsById> assignment;
+};
+
+/// Atomically make `value` the stored state of the group, replacing a classic record if there is
+/// one, then call Groups::stored(). Ordered with StoreGroup.
+struct StoreConsumerGroup {
+  StoreTicket ticket = 0;
+  std::string group_id;
+  std::shared_ptr<const ConsumerGroupValue> value;
+};
+
+using GroupAction =
+    std::variant<JoinReply, SyncReply, StoreGroup, ConsumerHeartbeatReply, StoreConsumerGroup>;
 using GroupActions = std::vector<GroupAction>;
 
 /// As DescribeGroups tells it. Protocol, metadata and assignments are told of a Stable group only.
@@ -165,12 +243,22 @@ struct GroupDescription {
   std::string protocol_type;
   std::string protocol;
   std::vector<Member> members;
+  /// Set for a consumer group only, whose members are in ConsumerGroupDescription instead.
+  std::optional<TopicNameSet> consumer_topics = {};
+};
+
+struct ConsumerGroupDescription {
+  GroupState state = GroupState::kEmpty;
+  std::string assignor;
+  ConsumerGroupValue value;
+  std::map<Uuid, std::string> topic_names;  ///< of the subscribed topics that exist
 };
 
 struct GroupListing {
   std::string group_id;
   std::string protocol_type;
   GroupState state = GroupState::kEmpty;
+  std::string_view type = "classic";  ///< or "consumer"
 };
 
 }  // namespace spool::broker

@@ -42,11 +42,12 @@ void refuse(GroupActions& out, const JoinEvent& event, ErrorCode error) {
 
 }  // namespace
 
-Groups::Groups(const GroupConfig& config, std::function<std::string()> new_uuid)
-    : config_(config), new_uuid_(std::move(new_uuid)) {}
+Groups::Groups(const GroupConfig& config, std::function<std::string()> new_uuid,
+               GroupLookups lookups)
+    : config_(config), new_uuid_(std::move(new_uuid)), lookups_(std::move(lookups)) {}
 
 GroupTurn Groups::turn(GroupTime now, GroupActions& out) {
-  return {config_, new_uuid_, last_ticket_, now, out};
+  return {config_, new_uuid_, lookups_, last_ticket_, now, out};
 }
 
 void Groups::wait(GroupToken token, const std::string& group_id) {
@@ -179,8 +180,10 @@ LeaveReply Groups::leave(const LeaveEvent& event, GroupTime now, GroupActions& o
   return reply;
 }
 
-ErrorCode Groups::admit(const GroupCaller& caller, ErrorCode if_missing, bool transactional,
+ErrorCode Groups::admit(const GroupCaller& caller, std::int16_t version, bool transactional,
                         GroupTime now) {
+  const ErrorCode if_missing =
+      version >= 9 ? ErrorCode::kGroupIdNotFound : ErrorCode::kIllegalGeneration;
   if (!is_name(caller.group_id)) return ErrorCode::kInvalidGroupId;
   const auto it = groups_.find(caller.group_id);
   if (it == groups_.end()) return missing(caller.generation >= 0 ? if_missing : ErrorCode::kNone);
@@ -192,12 +195,11 @@ ErrorCode Groups::admit(const GroupCaller& caller, ErrorCode if_missing, bool tr
 }
 
 ErrorCode Groups::admit_commit(const GroupCaller& caller, std::int16_t version, GroupTime now) {
-  return admit(caller, version >= 9 ? ErrorCode::kGroupIdNotFound : ErrorCode::kIllegalGeneration,
-               false, now);
+  return admit(caller, version, false, now);
 }
 
 ErrorCode Groups::admit_txn_commit(const GroupCaller& caller, GroupTime now) {
-  return admit(caller, ErrorCode::kIllegalGeneration, true, now);
+  return admit(caller, 0, true, now);
 }
 
 void Groups::stored(StoreTicket ticket, bool ok, GroupTime now, GroupActions& out) {

@@ -1,7 +1,7 @@
 #pragma once
-/// The coordinator of all consumer groups of the classic protocol, as its clients see Kafka's
-/// (KIP-62, 134, 345, 394, 429, 559, 800, 814). It knows no socket, clock, thread or file: it is
-/// told what happened and when, and answers with actions.
+/// The coordinator of all consumer groups of both protocols, as its clients see Kafka's
+/// (KIP-62, 134, 345, 394, 429, 559, 800, 814, 848). It knows no socket, clock, thread or file: it
+/// is told what happened and when, and answers with actions.
 ///
 /// A call appends to `out` what is to be done: replies to requests by their tokens, those of the
 /// call among them where they can be answered, and records to store. The server does all of it, in
@@ -11,6 +11,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -25,15 +26,21 @@
 
 namespace spool::broker {
 
+class ConsumerGroup;
+
 /// Not thread-safe: one thread calls it.
 class Groups {
  public:
   /// `new_uuid` gives a text that was never given before, for ids of members.
-  Groups(const GroupConfig& config, std::function<std::string()> new_uuid);
+  Groups(const GroupConfig& config, std::function<std::string()> new_uuid,
+         GroupLookups lookups = {});
 
   /// A group that was stored, at the start or since; no value: one of which there are offsets only.
   /// Members have their session's time to be heard of. One that is there stays as it is.
   void load(std::string_view group_id, const GroupValue* value, GroupTime now, GroupActions& out);
+  /// The same for a stored consumer group.
+  void load_consumer(std::string_view group_id, const ConsumerGroupValue& value, GroupTime now,
+                     GroupActions& out);
   /// Ends all groups: who waits is told to look for its coordinator anew, and so is who comes until
   /// serve(), for a group that is not here may be elsewhere.
   void unload(GroupTime now, GroupActions& out);
@@ -41,6 +48,8 @@ class Groups {
   /// The same for who waits, and the groups stay as they are.
   void answer_all(GroupTime now, GroupActions& out);
 
+  /// Answered by a ConsumerHeartbeatReply once the state that it reports is durable.
+  void consumer_heartbeat(const ConsumerHeartbeatEvent& event, GroupTime now, GroupActions& out);
   void join(JoinEvent event, GroupTime now, GroupActions& out);
   void sync(SyncEvent event, GroupTime now, GroupActions& out);
   [[nodiscard]] kafka::ErrorCode heartbeat(const GroupCaller& caller, GroupTime now);
@@ -52,6 +61,8 @@ class Groups {
                                               GroupTime now);
   /// Of TxnOffsetCommit: a transaction may commit for a group without being a member.
   [[nodiscard]] kafka::ErrorCode admit_txn_commit(const GroupCaller& caller, GroupTime now);
+  /// Validates the member id and epoch of OffsetFetch; an admin client sends "" and -1.
+  [[nodiscard]] kafka::ErrorCode admit_fetch(const GroupCaller& caller) const;
 
   /// The record of `ticket` is on disk, or is not. A ticket of a group that has gone is ignored.
   void stored(StoreTicket ticket, bool ok, GroupTime now, GroupActions& out);
@@ -63,6 +74,9 @@ class Groups {
 
   /// None: it is not there, and Dead to clients that do not know GROUP_ID_NOT_FOUND.
   [[nodiscard]] std::optional<GroupDescription> describe(std::string_view group_id) const;
+  /// None if the group does not exist or is a classic group.
+  [[nodiscard]] std::optional<ConsumerGroupDescription> describe_consumer(
+      std::string_view group_id) const;
   /// Names of states and types as clients write them, in any case; none: all. By id.
   [[nodiscard]] std::vector<GroupListing> list(std::span<const std::string> states,
                                                std::span<const std::string> types) const;
@@ -79,6 +93,8 @@ class Groups {
   struct Entry {
     Group group;
     std::optional<GroupTime> wake_at;  ///< as wakes_ has it
+    /// If set, this is the group, and `group` is empty and unused.
+    std::shared_ptr<ConsumerGroup> consumer = {};
   };
   using Map = std::map<std::string, Entry, std::less<>>;
 
@@ -92,11 +108,12 @@ class Groups {
   [[nodiscard]] kafka::ErrorCode missing(kafka::ErrorCode error) const {
     return served_ ? error : kafka::ErrorCode::kNotCoordinator;
   }
-  [[nodiscard]] kafka::ErrorCode admit(const GroupCaller& caller, kafka::ErrorCode if_missing,
+  [[nodiscard]] kafka::ErrorCode admit(const GroupCaller& caller, std::int16_t version,
                                        bool transactional, GroupTime now);
 
   GroupConfig config_;
   std::function<std::string()> new_uuid_;
+  GroupLookups lookups_;
   StoreTicket last_ticket_ = 0;
   bool served_ = true;
   Map groups_;
