@@ -266,9 +266,10 @@ void Broker::accept(int fd, const std::string& peer, std::size_t listener) {
   const auto before = static_cast<std::int64_t>(connections_.fetch_add(1));
   (void)topics_.few_descriptors();
   // Local commands are not kept out by too many clients, nor clients by those that never log in.
-  if ((before >= settings_.number("max.connections") ||
-       fd >= topics_.descriptors().end_of_clients()) &&
-      !listeners_->is_local(listener) && !logins_->evict_one()) {
+  // A descriptor that is reserved for files is never kept: the client's retry gets the freed one.
+  const bool reserved = fd >= topics_.descriptors().end_of_clients();
+  if ((reserved || before >= settings_.number("max.connections")) &&
+      !listeners_->is_local(listener) && (!logins_->evict_one() || reserved)) {
     --connections_;
     ::close(fd);
     log("refused " + peer + ": too many connections; raise max.connections or the open file limit");

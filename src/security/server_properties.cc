@@ -360,7 +360,7 @@ class SecurityReader {
     config.allow_everyone_if_no_acl = upper_case(text("allow.everyone.if.no.acl.found")) == "TRUE";
     if (const Property* const users = find("super.users"))
       for (const std::string_view user : split_config(users->value, ';')) {
-        if (!user.starts_with("User:") || user.find(",User:") != std::string_view::npos)
+        if (!user.starts_with("User:") || user.find("User:", 1) != std::string_view::npos)
           return bad_property(*users, fmt::format("'{}' is not in the form User:NAME; separate "
                                                   "principals with semicolons",
                                                   user));

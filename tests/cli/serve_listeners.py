@@ -105,6 +105,7 @@ def test_refused_settings():
         ("sasl.enabled.mechanisms=PLAIN", "", "no listener uses TLS or SASL"),
         ("authorizer.class.name=org.example.Authorizer", "", "not supported"),
         ("super.users=User:a,User:b", "--sasl", "semicolons"),
+        ("super.users=User:a, User:b", "--sasl", "semicolons"),
         ("inter.broker.listener.name=SSL", "--peers 1@127.0.0.1:0 --peer-plaintext", "use --peer-cert"),
         ("", "--tls-client-ca ca.pem", "needs --tls-cert"),
     ]:

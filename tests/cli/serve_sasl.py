@@ -3,6 +3,7 @@
 """SASL logins, re-authentication, the limits before login, and the SCRAM admin APIs."""
 
 import hashlib
+import contextlib
 import os
 import struct
 import subprocess
@@ -207,6 +208,15 @@ def main(root):
 
     with Broker(directory, *tls, "--sasl", properties={"super.users": "User:alice"}) as broker:
         real_clients(broker, ca)
+
+    # Connections that never log in leave the broker descriptors for its files.
+    with Broker(directory, properties=properties({}), launcher=["prlimit", "--nofile=256"]) as broker:
+        idle = []
+        for _ in range(450):
+            idle.append(Client(broker.port))
+            with contextlib.suppress(ConnectionError):
+                idle[-1].ask(18, 0, b"")  # ApiVersions: the broker has accepted or refused it
+        subprocess.run([SPOOL, "produce", "-d", directory, "new"], input=b"a\n", check=True, timeout=60)
 
     with Broker(directory, *tls, properties={"spool.login.timeout.ms": 100}) as broker:
         assert Client(broker.port).closed() and "did not finish its TLS handshake" in broker.log()

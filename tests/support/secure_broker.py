@@ -51,13 +51,13 @@ def plain_users(passwords):
 class Broker:
     """Runs `spool serve`; as a context manager it checks that the broker stops cleanly."""
 
-    def __init__(self, directory, *flags, properties=None):
+    def __init__(self, directory, *flags, properties=None, launcher=()):
         if properties:
             with open(directory + ".properties", "w") as file:
                 file.writelines(f"{key}={value}\n" for key, value in properties.items())
             flags += ("--properties", file.name)
         self.stderr = tempfile.TemporaryFile()
-        self.process = subprocess.Popen([SPOOL, "serve", "-d", directory, "--print-address", *flags],
+        self.process = subprocess.Popen([*launcher, SPOOL, "serve", "-d", directory, "--print-address", *flags],
                                         stdout=subprocess.PIPE, stderr=self.stderr, text=True)
         atexit.register(self.process.kill)
         line = self.process.stdout.readline()

@@ -106,7 +106,13 @@ void Session::start_login() {
   if (listener_.uses_sasl() && listener_.sasl_receive_bytes_max < frame_bytes_max_)
     connection_->set_frame_bytes_max(listener_.sasl_receive_bytes_max,
                                      "sasl.server.max.receive.size");
-  const auto expire = if_open([this] {
+  set_deadline();
+}
+
+void Session::set_deadline() {
+  // A re-authentication queues after earlier requests, and a JoinGroup can take minutes.
+  const auto expire = if_open([this, queued = expires_ms_ && connection_->waits()] {
+    if (queued) return set_deadline();
     if (phase_ == Phase::kCertificate && !connection_->handshaking()) return use_certificate();
     disconnect(fmt::format("the client did not finish its {} within {} ms",
                            connection_->handshaking() ? "TLS handshake" : "login",

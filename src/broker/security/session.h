@@ -58,6 +58,7 @@ class Session : public std::enable_shared_from_this<Session> {
   [[nodiscard]] std::string hash_queue() const;
 
   void start_login();
+  void set_deadline();
   void finish_login();
   void set_user(std::string_view user);
   void use_certificate();
