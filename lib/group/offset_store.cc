@@ -44,7 +44,9 @@ GroupRecord record_of(const GroupEntries::Group& group) {
         out.offsets[{std::string(key->topic), key->partition}] = std::move(*value);
     } else if (key->kind == OffsetsKeyKind::kGroup) {
       if (auto value = decode_group_value(entry.value)) out.classic = std::move(*value);
-    } else if (key->kind == OffsetsKeyKind::kConsumerGroup) {
+    } else {
+      out.other_records.emplace(raw, entry.value);
+      if (key->kind != OffsetsKeyKind::kConsumerGroup) continue;
       if (const auto epoch = decode_consumer_group_epoch(entry.value)) out.consumer_epoch = *epoch;
     }
   }
@@ -455,7 +457,16 @@ Result<void> OffsetStore::put_group(const std::string& name, GroupValue value) {
   const std::lock_guard guard(mutex_);
   value.state_time = store_.env().clock.now();
   Records records;
+  TRY_ASSIGN(Part* const before, current(name));
+  if (const auto* group = before == nullptr ? nullptr : before->entries.find(name))
+    records = removals(newer_protocol_keys(*group));
   records.emplace_back(encode_group_key(name), encode_group_value(value));
+  return write(name, records, [](Part&) { return Result<void>(); });
+}
+
+Result<void> OffsetStore::put_records(const std::string& name, const Records& records) {
+  if (records.empty()) return {};
+  const std::lock_guard guard(mutex_);
   return write(name, records, [](Part&) { return Result<void>(); });
 }
 

@@ -53,6 +53,8 @@ struct GroupRecord {
   std::map<TopicPartition, OffsetValue> offsets;
   std::optional<GroupValue> classic;
   std::optional<std::int32_t> consumer_epoch;  ///< of a group of the newer protocol
+  /// The encoded records that are neither offsets nor the classic group, by key.
+  std::map<std::string, std::string> other_records;
   /// -1 when there is no group record.
   [[nodiscard]] std::int32_t generation() const { return classic ? classic->generation : -1; }
 };
@@ -96,8 +98,12 @@ class OffsetStore {
                                             const std::vector<OffsetChange>& changes, bool raise,
                                             const std::function<Result<void>()>& still = {});
   /// Writes the group's record as it is given, with what it is now as `state_time`; for a server,
-  /// which alone says what a group is. Durable on return.
+  /// which alone says what a group is. It replaces a group of a newer protocol. Durable on return.
   [[nodiscard]] Result<void> put_group(const std::string& name, GroupValue value);
+  /// Encoded keys and values; nullopt is a tombstone.
+  using Records = std::vector<std::pair<std::string, std::optional<std::string>>>;
+  /// Appends records of one group atomically. Durable on return.
+  [[nodiscard]] Result<void> put_records(const std::string& name, const Records& records);
 
   /// For a coordinator of transactions, which says who may write, and ends what it has begun.
   ///
@@ -155,8 +161,6 @@ class OffsetStore {
     std::int64_t written = 0;          ///< batches
     RecentEntries recent;              ///< into `entries`
   };
-
-  using Records = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
   [[nodiscard]] Result<bool> open_topic();
   [[nodiscard]] Result<void> make_topic();

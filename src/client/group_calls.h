@@ -65,6 +65,10 @@ struct ToldGroup {
 };
 [[nodiscard]] Result<std::vector<ToldGroup>> describe_groups(Connection& server,
                                                              const std::vector<std::string>& names);
+/// The groups among `names` that use the consumer protocol (KIP-848); `server` is their
+/// coordinator.
+[[nodiscard]] Result<std::vector<ToldGroup>> describe_consumer_groups(
+    Connection& server, const std::vector<std::string>& names);
 /// Names of all groups.
 [[nodiscard]] Result<std::vector<std::string>> list_groups(Connection& server);
 

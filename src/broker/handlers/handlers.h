@@ -78,6 +78,7 @@ void handle(const Context& context, const kafka::AlterClientQuotasRequest& reque
 void handle(const Context& context, const kafka::DescribeUserScramCredentialsRequest& request);
 void handle(const Context& context, const kafka::AlterUserScramCredentialsRequest& request);
 void handle(const Context& context, const kafka::ConsumerGroupHeartbeatRequest& request);
+void handle(const Context& context, const kafka::ConsumerGroupDescribeRequest& request);
 void handle(const Context& context, const kafka::ShareGroupHeartbeatRequest& request);
 
 /// To a version of ApiVersions that we lack.
