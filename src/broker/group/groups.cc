@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "broker/group/consumer_group.h"
 
 namespace spool::broker {
 
@@ -40,6 +41,24 @@ void refuse(GroupActions& out, const JoinEvent& event, ErrorCode error) {
   out.emplace_back(std::move(reply));
 }
 
+/// Calls `call` with the group of an entry, whichever type it has.
+auto visit_group(auto& entry, const auto& call) {
+  return entry.consumer ? call(*entry.consumer) : call(entry.group);
+}
+
+std::optional<GroupTime> group_wake_at(const auto& entry) {
+  return entry.consumer ? entry.consumer->wake_at() : entry.group.wake_at();
+}
+
+/// An empty consumer group keeps its type until a classic member joins.
+void try_downgrade(auto& entry, GroupTurn& turn, bool classic_joins) {
+  if (!entry.consumer || (entry.consumer->empty() && !classic_joins)) return;
+  std::optional<Group> classic = entry.consumer->downgrade(turn);
+  if (!classic) return;
+  entry.group = std::move(*classic);
+  entry.consumer.reset();
+}
+
 }  // namespace
 
 Groups::Groups(const GroupConfig& config, std::function<std::string()> new_uuid,
@@ -59,6 +78,8 @@ void Groups::drop_unawaited(GroupActions& out, std::size_t from) {
   const auto unawaited = [this](const GroupAction& action) {
     if (const auto* join = std::get_if<JoinReply>(&action)) return waiting_.erase(join->token) == 0;
     if (const auto* sync = std::get_if<SyncReply>(&action)) return waiting_.erase(sync->token) == 0;
+    if (const auto* beat = std::get_if<ConsumerHeartbeatReply>(&action))
+      return waiting_.erase(beat->token) == 0;
     return false;
   };
   const auto first = out.begin() + static_cast<std::ptrdiff_t>(from);
@@ -67,12 +88,15 @@ void Groups::drop_unawaited(GroupActions& out, std::size_t from) {
 
 void Groups::settle(Map::iterator it, GroupActions& out, std::size_t from) {
   drop_unawaited(out, from);
-  for (std::size_t i = from; i < out.size(); ++i)
+  for (std::size_t i = from; i < out.size(); ++i) {
     if (const auto* store = std::get_if<StoreGroup>(&out[i]))
       storing_.emplace(store->ticket, it->first);
+    if (const auto* store = std::get_if<StoreConsumerGroup>(&out[i]))
+      storing_.emplace(store->ticket, it->first);
+  }
   Entry& entry = it->second;
-  const std::optional<GroupTime> wake_at = entry.group.wake_at();
-  const bool gone = entry.group.disposable();
+  const std::optional<GroupTime> wake_at = group_wake_at(entry);
+  const bool gone = !entry.consumer && entry.group.disposable();
   if (entry.wake_at && (gone || wake_at != entry.wake_at))
     wakes_.erase({*entry.wake_at, it->first});
   if (gone) {
@@ -96,11 +120,23 @@ void Groups::load(std::string_view group_id, const GroupValue* value, GroupTime 
   settle(it, out, from);
 }
 
+void Groups::load_consumer(std::string_view group_id, const ConsumerGroupValue& value,
+                           GroupTime now, GroupActions& out) {
+  if (groups_.contains(group_id)) return load(group_id, nullptr, now, out);
+  const std::size_t from = out.size();
+  const std::string id(group_id);
+  GroupTurn t = turn(now, out);
+  const auto it = groups_.emplace(id, Entry{Group(id), std::nullopt}).first;
+  it->second.consumer = std::make_shared<ConsumerGroup>(id, value, t);
+  try_downgrade(it->second, t, false);
+  settle(it, out, from);
+}
+
 void Groups::answer_all(GroupTime now, GroupActions& out) {
   const std::size_t from = out.size();
   GroupTurn t = turn(now, out);
   for (auto& [id, entry] : groups_)
-    entry.group.answer_all(t, ErrorCode::kNotCoordinator);
+    visit_group(entry, [&](auto& group) { group.answer_all(t, ErrorCode::kNotCoordinator); });
   drop_unawaited(out, from);
   waiting_.clear();
 }
@@ -111,6 +147,37 @@ void Groups::unload(GroupTime now, GroupActions& out) {
   wakes_.clear();
   storing_.clear();
   served_ = false;
+}
+
+void Groups::consumer_heartbeat(const ConsumerHeartbeatEvent& event, GroupTime now,
+                                GroupActions& out) {
+  const auto reject = [&](const HeartbeatError& why) { out.emplace_back(why.reply(event.token)); };
+  const std::string& id = event.group_id;
+  ConsumerGroupConfig config = lookups_.config(id);
+  if (const auto error = validate_heartbeat(event, config)) return reject(*error);
+  if (!served_) return reject({ErrorCode::kNotCoordinator, "This broker is not the coordinator."});
+  auto it = groups_.find(id);
+  if (it == groups_.end()) {
+    if (event.member_epoch != 0)
+      return reject({ErrorCode::kGroupIdNotFound, "The group does not exist."});
+    it = groups_.emplace(id, Entry{Group(id), std::nullopt}).first;
+  }
+  Entry& entry = it->second;
+  const std::size_t from = out.size();
+  GroupTurn t = turn(now, out);
+  if (!entry.consumer) {
+    // The member expired and the group was downgraded. This error makes the client rejoin.
+    if (event.member_epoch != 0)
+      return reject({ErrorCode::kUnknownMemberId, "The member is not in the group."});
+    const auto upgraded = ConsumerGroup::upgrade(t, entry.group, event);
+    if (const auto* error = std::get_if<HeartbeatError>(&upgraded)) return reject(*error);
+    entry.group.answer_all(t, ErrorCode::kRebalanceInProgress);
+    entry.group = Group(id);
+    entry.consumer = std::make_shared<ConsumerGroup>(id, std::get<ConsumerGroupValue>(upgraded), t);
+  }
+  wait(event.token, id);
+  entry.consumer->consumer_heartbeat(t, event, std::move(config));
+  settle(it, out, from);
 }
 
 void Groups::join(JoinEvent event, GroupTime now, GroupActions& out) {
@@ -128,7 +195,8 @@ void Groups::join(JoinEvent event, GroupTime now, GroupActions& out) {
   const std::size_t from = out.size();
   wait(event.token, it->first);
   GroupTurn t = turn(now, out);
-  it->second.group.join(t, std::move(event));
+  try_downgrade(it->second, t, event.member_id.empty());
+  visit_group(it->second, [&](auto& group) { group.join(t, std::move(event)); });
   settle(it, out, from);
 }
 
@@ -145,7 +213,7 @@ void Groups::sync(SyncEvent event, GroupTime now, GroupActions& out) {
   const std::size_t from = out.size();
   wait(event.token, it->first);
   GroupTurn t = turn(now, out);
-  it->second.group.sync(t, std::move(event));
+  visit_group(it->second, [&](auto& group) { group.sync(t, std::move(event)); });
   settle(it, out, from);
 }
 
@@ -155,7 +223,8 @@ ErrorCode Groups::heartbeat(const GroupCaller& caller, GroupTime now) {
   if (it == groups_.end()) return missing(ErrorCode::kUnknownMemberId);
   GroupActions none;
   GroupTurn t = turn(now, none);
-  const ErrorCode error = it->second.group.heartbeat(t, caller);
+  const ErrorCode error =
+      visit_group(it->second, [&](auto& group) { return group.heartbeat(t, caller); });
   settle(it, none, 0);
   return error;
 }
@@ -175,7 +244,7 @@ LeaveReply Groups::leave(const LeaveEvent& event, GroupTime now, GroupActions& o
   }
   const std::size_t from = out.size();
   GroupTurn t = turn(now, out);
-  reply = it->second.group.leave(t, event);
+  reply = visit_group(it->second, [&](auto& group) { return group.leave(t, event); });
   settle(it, out, from);
   return reply;
 }
@@ -187,6 +256,7 @@ ErrorCode Groups::admit(const GroupCaller& caller, std::int16_t version, bool tr
   if (!is_name(caller.group_id)) return ErrorCode::kInvalidGroupId;
   const auto it = groups_.find(caller.group_id);
   if (it == groups_.end()) return missing(caller.generation >= 0 ? if_missing : ErrorCode::kNone);
+  if (it->second.consumer) return it->second.consumer->admit_commit(caller, version, transactional);
   GroupActions none;
   GroupTurn t = turn(now, none);
   const ErrorCode error = it->second.group.admit_commit(t, caller, transactional);
@@ -202,6 +272,12 @@ ErrorCode Groups::admit_txn_commit(const GroupCaller& caller, GroupTime now) {
   return admit(caller, 0, true, now);
 }
 
+ErrorCode Groups::admit_fetch(const GroupCaller& caller) const {
+  const auto it = groups_.find(caller.group_id);
+  if (it == groups_.end()) return missing(ErrorCode::kNone);
+  return it->second.consumer ? it->second.consumer->admit_fetch(caller) : ErrorCode::kNone;
+}
+
 void Groups::stored(StoreTicket ticket, bool ok, GroupTime now, GroupActions& out) {
   const auto node = storing_.extract(ticket);
   if (node.empty()) return;
@@ -209,7 +285,8 @@ void Groups::stored(StoreTicket ticket, bool ok, GroupTime now, GroupActions& ou
   if (it == groups_.end()) return;
   const std::size_t from = out.size();
   GroupTurn t = turn(now, out);
-  it->second.group.stored(t, ticket, ok);
+  visit_group(it->second, [&](auto& group) { group.stored(t, ticket, ok); });
+  try_downgrade(it->second, t, false);
   settle(it, out, from);
 }
 
@@ -233,7 +310,7 @@ void Groups::on_time(GroupTime now, GroupActions& out) {
     const auto it = groups_.find(id);
     const std::size_t from = out.size();
     GroupTurn t = turn(now, out);
-    it->second.group.on_time(t);
+    visit_group(it->second, [&](auto& group) { group.on_time(t); });
     settle(it, out, from);
   }
 }
@@ -241,16 +318,25 @@ void Groups::on_time(GroupTime now, GroupActions& out) {
 std::optional<GroupDescription> Groups::describe(std::string_view group_id) const {
   const auto it = groups_.find(group_id);
   if (it == groups_.end()) return std::nullopt;
-  return it->second.group.describe();
+  return visit_group(it->second, [&](auto& group) { return group.describe(); });
+}
+
+std::optional<ConsumerGroupDescription> Groups::describe_consumer(std::string_view group_id) const {
+  const auto it = groups_.find(group_id);
+  if (it == groups_.end() || !it->second.consumer) return std::nullopt;
+  return it->second.consumer->describe_consumer(lookups_);
 }
 
 std::vector<GroupListing> Groups::list(std::span<const std::string> states,
                                        std::span<const std::string> types) const {
   std::vector<GroupListing> found;
-  if (!has_word(types, "classic")) return found;
-  for (const auto& [id, entry] : groups_)
-    if (has_word(states, group_state_name(entry.group.state())))
-      found.push_back({id, entry.group.protocol_type(), entry.group.state()});
+  for (const auto& [id, entry] : groups_) {
+    GroupListing row{id, entry.group.protocol_type(), entry.group.state()};
+    if (entry.consumer)
+      row = {id, ConsumerGroup::protocol_type(), entry.consumer->state(), kConsumerGroupType};
+    if (has_word(types, row.type) && has_word(states, group_state_name(row.state)))
+      found.push_back(std::move(row));
+  }
   return found;
 }
 
@@ -258,6 +344,9 @@ ErrorCode Groups::remove(std::string_view group_id) {
   const auto it = groups_.find(group_id);
   if (it == groups_.end()) return missing(ErrorCode::kGroupIdNotFound);
   if (it->second.group.state() != GroupState::kEmpty) return ErrorCode::kNonEmptyGroup;
+  const auto& consumer = it->second.consumer;
+  if (consumer && (!consumer->empty() || consumer->holds_replies()))
+    return ErrorCode::kNonEmptyGroup;
   if (it->second.wake_at) wakes_.erase({*it->second.wake_at, it->first});
   groups_.erase(it);
   return ErrorCode::kNone;
@@ -274,8 +363,8 @@ void Groups::drop_stored(std::string_view group_id) {
 void Groups::check() const {
   std::size_t wakes = 0;
   for (const auto& [id, entry] : groups_) {
-    entry.group.check();
-    CHECK(entry.wake_at == entry.group.wake_at());
+    visit_group(entry, [&](auto& group) { group.check(); });
+    CHECK(entry.wake_at == group_wake_at(entry));
     if (!entry.wake_at) continue;
     ++wakes;
     CHECK(wakes_.contains({*entry.wake_at, id}));
