@@ -2,6 +2,7 @@
 /// The consensus with its files, its clock and its messages. All in the loop's thread.
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -63,6 +64,15 @@ class Engine {
   /// A message of the consensus that came from `from`.
   void receive(NodeId from, std::string text);
 
+  /// A follower's last acknowledgement. Times are those of the loop.
+  struct Progress {
+    std::uint64_t term = 0;
+    std::uint64_t stored = 0;
+    std::int64_t contact_ms = 0;
+    std::optional<std::int64_t> caught_up_ms;
+  };
+  [[nodiscard]] const std::map<MemberId, Progress>& progress() const { return progress_; }
+
  private:
   [[nodiscard]] consensus_host host();
   void store_promise(std::uint64_t term, std::uint64_t vote);
@@ -86,6 +96,7 @@ class Engine {
   Promise promise_;
   std::unique_ptr<Disk> disk_;
   consensus* consensus_ = nullptr;
+  std::map<MemberId, Progress> progress_;
   PatientClock clock_;
   std::uint64_t yielded_ = 0;
   std::optional<net::Loop::TimerId> timer_;

@@ -180,6 +180,39 @@ std::string encode(const Result<std::uint64_t>& outcome) {
       .take();
 }
 
+std::string encode(const Description& description) {
+  Writer out;
+  out.put(description.leader).put(description.term).put(description.high_watermark);
+  for (const Description::Replica& r : description.replicas)
+    out.put(r.member.id)
+        .put(static_cast<std::uint8_t>(r.member.role))
+        .text(r.member.address.host)
+        .put(r.member.address.port)
+        .put(r.log_end)
+        .put(r.contact_age_ms)
+        .put(r.caught_up_age_ms);
+  return out.take();
+}
+
+std::optional<Description> decode_description(std::string_view text) {
+  Reader in(text);
+  Description out;
+  out.leader = in.get<NodeId>();
+  out.term = in.get<std::uint64_t>();
+  out.high_watermark = in.get<std::int64_t>();
+  while (in.left() > 0 && out.replicas.size() < kPeersMax) {
+    Description::Replica& r = out.replicas.emplace_back();
+    r.member.id = in.get<NodeId>();
+    r.member.role = in.get<std::uint8_t>() == 0 ? Role::kVoter : Role::kSpare;
+    r.member.address.host = in.text();
+    r.member.address.port = in.get<decltype(net::Address::port)>();
+    r.log_end = in.get<std::int64_t>();
+    r.contact_age_ms = in.get<std::int64_t>();
+    r.caught_up_age_ms = in.get<std::int64_t>();
+  }
+  return in.done() ? std::optional(std::move(out)) : std::nullopt;
+}
+
 std::optional<Question> decode_question(std::string_view text) {
   Reader in(text);
   if (in.get<std::uint8_t>() != kQuestion) return std::nullopt;

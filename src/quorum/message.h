@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "peer/channel.h"
 #include "quorum/consensus.h"
+#include "quorum/quorum.h"
 
 namespace spool::quorum {
 
@@ -91,6 +92,8 @@ struct Candidacy {
   std::uint64_t term = 0;
 };
 inline constexpr std::uint8_t kCandidacy = 20;
+/// The whole request for a Description. Older nodes answer it with an empty message.
+inline constexpr std::uint8_t kDescribeLog = 21;
 
 [[nodiscard]] std::string encode(const Question& question);
 [[nodiscard]] std::string encode(const Answer& answer);
@@ -98,6 +101,7 @@ inline constexpr std::uint8_t kCandidacy = 20;
 [[nodiscard]] std::string encode(const Verdict& verdict);
 [[nodiscard]] std::string encode(const Order& order);
 [[nodiscard]] std::string encode(const Candidacy& candidacy);
+[[nodiscard]] std::string encode(const Description& description);
 /// What became of an order.
 [[nodiscard]] std::string encode(const Result<std::uint64_t>& outcome);
 [[nodiscard]] std::optional<Question> decode_question(std::string_view text);
@@ -106,6 +110,7 @@ inline constexpr std::uint8_t kCandidacy = 20;
 [[nodiscard]] std::optional<Verdict> decode_verdict(std::string_view text);
 [[nodiscard]] std::optional<Order> decode_order(std::string_view text);
 [[nodiscard]] std::optional<Candidacy> decode_candidacy(std::string_view text);
+[[nodiscard]] std::optional<Description> decode_description(std::string_view text);
 [[nodiscard]] Result<std::uint64_t> decode_outcome(std::string_view text);
 
 }  // namespace spool::quorum

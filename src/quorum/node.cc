@@ -15,6 +15,7 @@ namespace {
 constexpr std::int64_t kTakeOverMs = 50;
 /// For a change of the members: a new voter must catch up.
 constexpr std::int64_t kOrderMs = 60000;
+constexpr std::int64_t kDescribeMs = 2000;
 
 }  // namespace
 
@@ -222,6 +223,47 @@ void Node::carry_out(const Order& order, Done done) {
   engine_.step([](consensus*) {});
 }
 
+Description Node::description() const {
+  const consensus_status status = engine_.status();
+  Description out{told_.leader, status.term, static_cast<std::int64_t>(status.applied) + 1, {}};
+  for (const consensus_member& m : engine_.members()) {
+    Description::Replica& r = out.replicas.emplace_back();
+    r.member = {node_of(m.id), net::parse_address(m.address).value_or(net::Address()),
+                m.role == CONSENSUS_VOTER ? Role::kVoter : Role::kSpare};
+    const auto found = engine_.progress().find(m.id);
+    if (m.id == engine_.self()) {
+      r.log_end = static_cast<std::int64_t>(status.last) + 1;
+      r.contact_age_ms = r.caught_up_age_ms = 0;
+    } else if (found != engine_.progress().end() && found->second.term == status.term) {
+      const Engine::Progress& progress = found->second;
+      r.log_end = static_cast<std::int64_t>(progress.stored) + 1;
+      r.contact_age_ms = loop_->now_ms() - progress.contact_ms;
+      if (progress.caught_up_ms) r.caught_up_age_ms = loop_->now_ms() - *progress.caught_up_ms;
+    }
+  }
+  std::ranges::sort(out.replicas, {}, [](const auto& r) { return r.member.id; });
+  return out;
+}
+
+void Node::describe(std::function<void(Result<Description>)> done) {
+  loop_->post([this, done = std::move(done)] {
+    if (closing_) return done(fail(Errc::kCancelled, "this node is shutting down"));
+    if (told_.ready) return done(description());
+    if (told_.leader == kNobody || told_.leader == channel_.self())
+      return done(fail(Errc::kUnreachable,
+                       "the quorum has no leader; check that a majority of the nodes is running"));
+    channel_.call(
+        told_.leader, peer::Kind::kRaft, std::string(1, static_cast<char>(kDescribeLog)),
+        kDescribeMs, [done, leader = told_.leader](const Result<std::string>& got) {
+          if (!got) return done(fail(got.error()));
+          if (auto decoded = decode_description(*got)) return done(*std::move(decoded));
+          done(fail(
+              Errc::kUnreachable,
+              fmt::format("node {} no longer leads the quorum, or runs an older version", leader)));
+        });
+  });
+}
+
 Leadership Node::leadership() const {
   const std::lock_guard guard(mutex_);
   return leadership_;
@@ -265,6 +307,8 @@ void Node::on_request(NodeId from, std::string request, const peer::Channel::Rep
   }
   if (const auto candidacy = decode_candidacy(request)) return engine_.yield(*candidacy);
   if (request.size() == 1 && request[0] == static_cast<char>(kBegun)) return on_gone(from);
+  if (request.size() == 1 && request[0] == static_cast<char>(kDescribeLog))
+    return reply(told_.ready ? encode(description()) : std::string());
   engine_.receive(from, std::move(request));
   reply({});  // a snapshot has arrived
 }

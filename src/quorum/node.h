@@ -30,6 +30,7 @@ class Node final : public Quorum {
   void promote(NodeId node, Done done) override { want({Wish::kPromote, node}, std::move(done)); }
   void remove(NodeId node, Done done) override { want({Wish::kRemove, node}, std::move(done)); }
   void transfer(NodeId node, Done done) override { want({Wish::kTransfer, node}, std::move(done)); }
+  void describe(std::function<void(Result<Description>)> done) override;
   [[nodiscard]] Leadership leadership() const override;
   [[nodiscard]] std::vector<Member> members() const override;
 
@@ -48,6 +49,7 @@ class Node final : public Quorum {
   void stepped();
   void look_at_leader(const consensus_status& status);
   void look_at_members(const consensus_status& status);
+  [[nodiscard]] Description description() const;
   void fail_proposals();
   void carry_out(const Order& order, Done done);
   void on_gone(NodeId node);

@@ -66,6 +66,20 @@ struct Member {
   }
 };
 
+/// The leader's view of the metadata log. Offsets are exclusive; -1 is unknown.
+struct Description {
+  struct Replica {
+    Member member;
+    std::int64_t log_end = -1;
+    std::int64_t contact_age_ms = -1;    ///< since it last acknowledged an append or a heartbeat
+    std::int64_t caught_up_age_ms = -1;  ///< since it last had the leader's whole log
+  };
+  NodeId leader = kNobody;
+  std::uint64_t term = 0;
+  std::int64_t high_watermark = -1;
+  std::vector<Replica> replicas;
+};
+
 /// Called in the quorum's thread, between two commands; all may be empty.
 struct Events {
   /// This node is a member of a cluster, from now on or since an earlier run. Comes before the
@@ -136,6 +150,9 @@ class Quorum {
   /// Hands the leadership to `node`, or to the most advanced voter for kNobody. Done when another
   /// node leads.
   virtual void transfer(NodeId node, Done done) = 0;
+
+  /// Asks the leader, from any node. Fails if no leader answers.
+  virtual void describe(std::function<void(Result<Description>)> done) = 0;
 
   [[nodiscard]] virtual Leadership leadership() const = 0;
   [[nodiscard]] virtual std::vector<Member> members() const = 0;

@@ -30,6 +30,7 @@ namespace spool::broker {
 void handle(const Context& context, const kafka::ApiVersionsRequest& request);
 void handle(const Context& context, const kafka::MetadataRequest& request);
 void handle(const Context& context, const kafka::DescribeClusterRequest& request);
+void handle(const Context& context, const kafka::DescribeQuorumRequest& request);
 void handle(const Context& context, const kafka::FindCoordinatorRequest& request);
 void handle(const Context& context, const kafka::ProduceRequest& request);
 void handle(const Context& context, const kafka::FetchRequest& request);

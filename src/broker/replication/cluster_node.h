@@ -90,6 +90,7 @@ class ClusterNode : private quorum::StateMachine {
   [[nodiscard]] Answer require_version(cluster::MetadataVersion needed, NodeId node,
                                        std::string_view action);
 
+  [[nodiscard]] quorum::Quorum& metadata_quorum() { return *quorum_; }
   [[nodiscard]] ReplicatedSecurity& security() { return *security_; }
   [[nodiscard]] cluster::ReplicationWindows& replication_windows() { return *windows_; }
 
