@@ -78,9 +78,10 @@ std::string damage_advice(const LogEnv& env, const PartitionPlace& place) {
 
 }  // namespace
 
-std::int64_t sendable_bytes(const Slice& slice) {
+std::int64_t sendable_bytes(const Slice& slice, Offset* end) {
   Headers headers(slice.file, slice.limits);
   Offset expected = slice.checked_end;
+  if (end != nullptr) *end = expected;
   for (std::int64_t bytes = slice.checked_bytes; bytes < slice.bytes;) {
     const std::int64_t position = slice.position + bytes;
     const auto header = headers.at(position).value_or(std::nullopt);
@@ -89,6 +90,7 @@ std::int64_t sendable_bytes(const Slice& slice) {
       return bytes;
     expected = header->next_offset();
     bytes += header->size();
+    if (end != nullptr && bytes <= slice.bytes) *end = expected;
   }
   return slice.bytes;
 }

@@ -34,8 +34,8 @@ struct Slice {
 
 /// How much of `slice` may be sent: everything before the first batch with a corrupt header, and at
 /// least the first batch. The CRC does not cover the base offset, so a client cannot check it.
-/// Walks the batch headers; needs no lock.
-[[nodiscard]] std::int64_t sendable_bytes(const Slice& slice);
+/// Walks the batch headers; needs no lock. `end` gets the offset after the last complete batch.
+[[nodiscard]] std::int64_t sendable_bytes(const Slice& slice, Offset* end = nullptr);
 
 /// Not thread-safe. For the process that has the directory alone, and knows where the log ends.
 class Slices {

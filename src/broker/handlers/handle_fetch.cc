@@ -178,13 +178,7 @@ Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, std::vector<Slice>
   out.high_watermark = bounds.end.value();
   out.last_stable_offset = bounds.stable.value();
   out.log_start_offset = bounds.start.value();
-  if (committed_) {
-    out.aborted_transactions.emplace();
-    // As of now: a transaction may have ended since `bounds`, and its records be in the slice.
-    const Offset stable = part.partition->bounds().stable;
-    for (const AbortedEntry& e : part.partition->aborted(part.offset, stable))
-      out.aborted_transactions->push_back({e.producer_id, e.first.value()});
-  }
+  if (committed_) out.aborted_transactions.emplace();  // filled by validate()
   if (slice->bytes == 0) return out;
   out.records = wire::FileSlice{slice->file->descriptor(), slice->position,
                                 static_cast<std::uint32_t>(slice->bytes), slice->file};
@@ -266,14 +260,24 @@ void Fetch::wait() {
     if (p.partition) p.partition->when_more(p.seen, tell_);
 }
 
-/// Ends each row before its first corrupt batch. Runs once per response, not on every wake-up of a
-/// fetch that waits for min_bytes.
+/// Ends each row before its first corrupt batch, and lists the aborted transactions that overlap
+/// the rest. Runs once per response, not on every wake-up of a fetch that waits for min_bytes.
 void Fetch::validate(Found& found) {
   auto slice = found.slices.begin();
+  auto next_part = found.with_records.begin();
   for (auto& topic : found.response.responses)
-    for (Row& row : topic.partitions)
-      if (auto* records = std::get_if<wire::FileSlice>(&row.records))
-        records->bytes = static_cast<std::uint32_t>(sendable_bytes(*slice++));
+    for (Row& row : topic.partitions) {
+      auto* const records = std::get_if<wire::FileSlice>(&row.records);
+      if (records == nullptr) continue;
+      const FetchPart& part = **next_part++;
+      Offset end;
+      records->bytes = static_cast<std::uint32_t>(sendable_bytes(*slice++, &end));
+      if (!row.aborted_transactions) continue;
+      for (const AbortedEntry& e : part.partition->aborted(part.offset, end))
+        row.aborted_transactions->push_back({e.producer_id, e.first.value()});
+      // Retention may have dropped entries since the read. The client's next fetch is out of range.
+      if (part.partition->bounds().start > part.offset) row.records = Bytes{};
+    }
 }
 
 /// Rows of the reply are in the order in which they were noted.
