@@ -83,26 +83,31 @@ const std::byte* skip_headers(const std::byte* at, const std::byte* stop, std::i
   return high < 0x80;
 }
 
-/// Skips a key or value of less than 8 KB, or null.
-[[gnu::always_inline]] inline bool skip_short(const std::byte*& at, const std::byte* stop) {
+/// Skips a key or value of less than 8 KB, or a null, which clears `present`.
+[[gnu::always_inline]] inline bool skip_short(const std::byte*& at, const std::byte* stop,
+                                              bool& present) {
   std::uint32_t length = 0;
   if (stop - at < 2 || !get_short(at, length)) return false;
-  if (length == 1) return true;
+  if (length == 1) {
+    present = false;
+    return true;
+  }
   at += length / 2;
   return length % 2 == 0;
 }
 
-/// What the next record may say.
-struct Allowed {
-  std::int64_t time_delta_max;
-  std::int64_t offset_delta_min;
+/// The state of a pass over the records of a batch.
+struct RecordPass {
+  std::int64_t offset_delta_min;  ///< allowed for the next record
   std::int64_t offset_delta_max;
+  std::int64_t time_delta_max;  ///< seen so far
+  bool all_have_keys;
 };
 
 /// Most records are short and have no headers: the end of one that is, and is sound; nullptr leaves
 /// it to others. It takes a third of the time.
 [[gnu::always_inline]] inline const std::byte* pass_short(const std::byte* at, const std::byte* end,
-                                                          Allowed& allowed) {
+                                                          RecordPass& pass) {
   constexpr std::ptrdiff_t kFixedPart = 7;  // size, attributes, time and offset, of two bytes each
   std::uint32_t size = 0;
   std::uint32_t time = 0;
@@ -111,50 +116,55 @@ struct Allowed {
   if (size / 2 > end - at) return nullptr;
   const std::byte* const stop = at + size / 2;
   ++at;
-  if (!get_short(at, time) || time % 2 != 0 || time / 2 > allowed.time_delta_max) return nullptr;
+  if (!get_short(at, time) || time % 2 != 0) return nullptr;
   if (!get_short(at, offset) || offset % 2 != 0) return nullptr;
-  if (offset / 2 < allowed.offset_delta_min || offset / 2 > allowed.offset_delta_max)
-    return nullptr;
-  if (!skip_short(at, stop) || !skip_short(at, stop)) return nullptr;
+  if (offset / 2 < pass.offset_delta_min || offset / 2 > pass.offset_delta_max) return nullptr;
+  bool has_value = true;
+  if (!skip_short(at, stop, pass.all_have_keys) || !skip_short(at, stop, has_value)) return nullptr;
   if (stop - at != 1 || *at != std::byte{0}) return nullptr;
-  allowed.offset_delta_min = offset / 2 + 1;
+  pass.offset_delta_min = offset / 2 + 1;
+  pass.time_delta_max = std::max<std::int64_t>(pass.time_delta_max, time / 2);
   return stop;
 }
 
-/// True when all is well; faster than the iterator, and no words for what is not.
-bool all_sound(Bytes block, const BatchHeader& h) {
+}  // namespace
+
+std::optional<RecordSummary> summarize_records(Bytes block, const BatchHeader& h) {
   const std::byte* at = block.data();
   const std::byte* const end = at + block.size();
   // Above a difference that overflows nothing is told here.
   constexpr std::int64_t kTimeMax = std::int64_t{1} << 60;
   const std::int64_t base_time = h.base_timestamp.value();
-  if (std::max(base_time, h.max_timestamp.value()) > kTimeMax) return false;
-  if (std::min(base_time, h.max_timestamp.value()) < -kTimeMax) return false;
-  Allowed allowed{h.append_time() ? kTimeMax : h.max_timestamp.value() - base_time, 0,
-                  h.last_offset_delta};
+  if (base_time > kTimeMax || base_time < -kTimeMax) return std::nullopt;
+  RecordPass pass{0, h.last_offset_delta, -kTimeMax, true};
+  std::int64_t time_delta_min = 0;  // pass_short() takes no negative delta
   for (std::int32_t n = 0; n < h.count; ++n) {
-    if (const std::byte* const next = pass_short(at, end, allowed)) {
+    if (const std::byte* const next = pass_short(at, end, pass)) {
       at = next;
       continue;
     }
     std::int64_t length = 0;
-    if (!get(at, end, length) || length < 1 || length > end - at) return false;
+    if (!get(at, end, length) || length < 1 || length > end - at) return std::nullopt;
     const std::byte* const stop = at + length;
     std::int64_t time = 0;
     std::int64_t offset = 0;
     std::int64_t headers = 0;
-    if (!get(++at, stop, time) || time > allowed.time_delta_max || time < -kTimeMax) return false;
-    if (!get(at, stop, offset) || offset < allowed.offset_delta_min) return false;
-    if (offset > allowed.offset_delta_max) return false;
-    if (!skip(at, stop) || !skip(at, stop) || !get(at, stop, headers)) return false;
-    if ((headers != 0 ? skip_headers(at, stop, headers) : at) != stop) return false;
+    if (!get(++at, stop, time) || time > kTimeMax || time < -kTimeMax) return std::nullopt;
+    if (!get(at, stop, offset) || offset < pass.offset_delta_min) return std::nullopt;
+    if (offset > pass.offset_delta_max) return std::nullopt;
+    // A negative varint, here a null key, is odd.
+    if (at < stop && std::to_integer<int>(*at) % 2 != 0) pass.all_have_keys = false;
+    if (!skip(at, stop) || !skip(at, stop) || !get(at, stop, headers)) return std::nullopt;
+    if ((headers != 0 ? skip_headers(at, stop, headers) : at) != stop) return std::nullopt;
     at = stop;
-    allowed.offset_delta_min = offset + 1;
+    pass.offset_delta_min = offset + 1;
+    pass.time_delta_max = std::max(pass.time_delta_max, time);
+    time_delta_min = std::min(time_delta_min, time);
   }
-  return at == end;
+  if (at != end) return std::nullopt;
+  return RecordSummary{TimestampMs(base_time + time_delta_min),
+                       TimestampMs(base_time + pass.time_delta_max), pass.all_have_keys};
 }
-
-}  // namespace
 
 std::string records_flaw(const BatchView& batch, Decompressor& decompressor, Buffer& scratch) {
   return records_flaw(batch, decompressor, scratch, kDecompressedBytesMax).value_or("");
@@ -167,8 +177,10 @@ Result<std::string> records_flaw(const BatchView& batch, Decompressor& decompres
     const bool odd = h.codec() == Codec::kNone && !batch.block().empty();
     return std::string(odd ? "an empty batch has extra bytes after its header" : "");
   }
-  if (h.codec() == Codec::kNone && !h.control() && all_sound(batch.block(), h))
-    return std::string();
+  if (h.codec() == Codec::kNone && !h.control()) {
+    const auto summary = summarize_records(batch.block(), h);
+    if (summary && (h.append_time() || summary->newest <= h.max_timestamp)) return std::string();
+  }
   Bytes block = batch.block();
   if (h.codec() != Codec::kNone) {
     const auto done = decompressor.decompress(h.codec(), block, bytes_max, scratch);

@@ -2,6 +2,7 @@
 /// Whether the records of a batch whose CRC is right are as the format says: the CRC vouches for
 /// the bytes, this is about who wrote them.
 
+#include <optional>
 #include <string>
 
 #include "base/buffer.h"
@@ -9,6 +10,16 @@
 #include "record/batch.h"
 
 namespace spool {
+
+struct RecordSummary {
+  TimestampMs lower_bound;  ///< no record is older
+  TimestampMs newest;
+  bool all_have_keys = true;
+};
+
+/// One fast pass over uncompressed records. Ignores the header's max timestamp and timestamp type.
+/// nullopt if a record is malformed or has extreme values; a RecordIterator can tell which.
+[[nodiscard]] std::optional<RecordSummary> summarize_records(Bytes block, const BatchHeader& h);
 
 /// What is wrong with the records of a whole batch; empty when nothing is. `scratch` is for what
 /// is decompressed. Exceeding the decompression limit is not a flaw.

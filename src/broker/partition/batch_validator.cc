@@ -20,40 +20,115 @@ using kafka::ErrorCode;
 constexpr std::int64_t kMessageBytesMax = 1048588;
 constexpr std::size_t kScratchKeep = std::size_t{1} << 20;
 
-/// Looks at what the batch holds. Says `takes_long` where that is more than `bytes_max`.
-std::optional<Appended> refuse_records(const BatchView& batch, bool keys,
-                                       Decompressor& decompressor, Buffer& scratch,
-                                       std::size_t bytes_max) {
-  const auto flaw = records_flaw(batch, decompressor, scratch, bytes_max);
-  if (!flaw) {
-    Appended out = refused(ErrorCode::kInvalidRecord, flaw.error().message());
-    out.takes_long = bytes_max < kDecompressedBytesMax;
-    return out;
+/// Kafka's Java client reads only a single frame of independent blocks, without a dictionary id.
+bool is_portable_lz4(Bytes frame) {
+  constexpr std::uint32_t kMagic = 0x184D2204, kBlockSizeMask = 0x7FFFFFFF;
+  constexpr unsigned kIndependent = 0x20, kBlockChecksum = 0x10, kContentSize = 0x08,
+                     kContentChecksum = 0x04, kDictionary = 0x01;
+  constexpr std::size_t kFrameHeaderBytes = 7;
+  const auto word = [&](std::size_t position) {
+    return __builtin_bswap32(load_be<std::uint32_t>(frame.data() + position));
+  };
+  if (frame.size() < kFrameHeaderBytes || word(0) != kMagic) return false;
+  const auto has = [&](unsigned flag) { return (std::to_integer<unsigned>(frame[4]) & flag) != 0; };
+  if (!has(kIndependent) || has(kDictionary)) return false;
+  for (std::size_t at = kFrameHeaderBytes + (has(kContentSize) ? 8U : 0U);
+       at + 4 <= frame.size();) {
+    const std::size_t size = word(at) & kBlockSizeMask;
+    at += 4;
+    if (size == 0) return at + (has(kContentChecksum) ? 4U : 0U) == frame.size();
+    at += size + (has(kBlockChecksum) ? 4U : 0U);
   }
-  if (!flaw->empty()) return refused(ErrorCode::kInvalidRecord, *flaw);
-  if (!keys) return std::nullopt;
-  auto records = open_records(batch, decompressor, bytes_max, scratch);
-  if (!records) return refused(ErrorCode::kCorruptMessage, records.error().message());
-  while (const RecordView* r = records->next())
-    if (!r->key)
-      return refused(ErrorCode::kInvalidRecord,
-                     "a compacted topic cannot accept a record without a key");
-  return std::nullopt;
+  return false;
 }
 
-/// Some clients leave out how new the newest record is: brokers work it out. Where the records do
-/// not read nothing is changed, and whoever looks at them says why.
-void complete_time(MutableBytes batch, BatchHeader& header, Decompressor& decompressor,
-                   Buffer& scratch, std::size_t bytes_max) {
-  if (header.max_timestamp >= header.base_timestamp) return;
-  auto records = open_records({header, batch}, decompressor, bytes_max, scratch);
-  if (!records) return;
+/// Like Kafka, lets a client claim LogAppendTime only where CreateTime can replace it.
+bool misuses_append_time(const BatchHeader& h, const RecordPolicy& policy) {
+  return h.append_time() && (policy.log_append_time || h.max_timestamp == kNoTimestamp);
+}
+
+const char* timestamp_violation(TimestampMs time, const BatchHeader& h,
+                                const RecordPolicy& policy) {
+  if (misuses_append_time(h, policy))
+    return "a producer must not set the timestamp type to LogAppendTime";
+  if (time == kNoTimestamp) return nullptr;
+  if (time < policy.earliest)
+    return "the timestamp is outside the range that message.timestamp.before.max.ms allows";
+  if (time > policy.latest)
+    return "the timestamp is outside the range that message.timestamp.after.max.ms allows";
+  return nullptr;
+}
+
+/// Returns the max timestamp of the uncompressed records in `block`, or the rejection.
+tl::expected<TimestampMs, Appended> check_client_records(Bytes block, const BatchHeader& h,
+                                                         const RecordPolicy& policy) {
+  const auto summary = summarize_records(block, h);
+  if (summary && summary->lower_bound >= policy.earliest && summary->newest <= policy.latest &&
+      (summary->all_have_keys || !policy.require_keys) && !misuses_append_time(h, policy))
+    return std::max(summary->newest, kNoTimestamp);
+
+  RecordIterator records(block, h.count, Offset(0), h.last_offset_delta, h.base_timestamp,
+                         h.max_timestamp, false);
+  Appended out;
   TimestampMs newest = kNoTimestamp;
-  while (const RecordView* r = records->next())
+  std::int32_t index = 0;
+  for (; const RecordView* r = records.next(); ++index) {
     newest = std::max(newest, r->timestamp);
-  if (!records->ok()) return;
-  set_max_timestamp(batch, newest);
-  header.max_timestamp = newest;
+    const bool lacks_key = policy.require_keys && !r->key;
+    const char* const reason = lacks_key ? "a compacted topic cannot accept a record without a key"
+                                         : timestamp_violation(r->timestamp, h, policy);
+    if (reason == nullptr) continue;
+    if (out.invalid_records.size() < kInvalidRecordsMax)
+      out.invalid_records.push_back({index, reason});
+    // An invalid timestamp decides the error code, wherever it is in the batch.
+    if (!lacks_key && out.error != ErrorCode::kInvalidTimestamp) {
+      out.error = ErrorCode::kInvalidTimestamp;
+      out.message =
+          fmt::format("record {} with timestamp {}: {}", index, r->timestamp.value(), reason);
+    } else if (out.error == ErrorCode::kNone) {
+      out.error = ErrorCode::kInvalidRecord;
+      out.message = reason;
+    }
+  }
+  if (!records.ok())
+    out = refused(ErrorCode::kInvalidRecord,
+                  index < h.count ? fmt::format("record {} of the batch is malformed", index)
+                                  : "extra bytes follow the last record of the batch");
+  if (out.error == ErrorCode::kNone) return newest;
+  return tl::make_unexpected(std::move(out));
+}
+
+/// Validates the records, and corrects the header in both `batch` and `header`. Sets `takes_long`
+/// if they decompress to more than `bytes_max`.
+std::optional<Appended> refuse_records(MutableBytes batch, BatchHeader& header,
+                                       const RecordPolicy& policy, Decompressor& decompressor,
+                                       Buffer& scratch, std::size_t bytes_max) {
+  const auto unreadable = [&](const Error& error) {
+    Appended out = refused(ErrorCode::kInvalidRecord, error.message());
+    out.takes_long = error.code == Errc::kTooLarge && bytes_max < kDecompressedBytesMax;
+    return out;
+  };
+  if (!policy.correct_header) {
+    const auto flaw = records_flaw({header, batch}, decompressor, scratch, bytes_max);
+    if (!flaw) return unreadable(flaw.error());
+    if (flaw->empty()) return std::nullopt;
+    return refused(ErrorCode::kInvalidRecord, *flaw);
+  }
+  Bytes block = batch.subspan(kBatchHeaderBytes);
+  if (header.codec() != Codec::kNone) {
+    const auto done = decompressor.decompress(header.codec(), block, bytes_max, scratch);
+    if (!done) return unreadable(done.error());
+    block = scratch.bytes();
+  }
+  auto newest = check_client_records(block, header, policy);
+  if (!newest) return std::move(newest.error());
+  if (header.append_time() || header.max_timestamp != *newest) {
+    store_be(batch.data() + batch_field::kAttributes,
+             static_cast<std::uint16_t>(header.attributes & ~batch_attribute::kAppendTime));
+    set_max_timestamp(batch, *newest);  // renews the CRC
+    header = BatchHeader::decode(batch.data());
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -80,20 +155,25 @@ BatchValidator::Verdict BatchValidator::validate(MutableBytes records, Rules rul
     out.rejection = refused(ErrorCode::kInvalidRecord,
                             "a produce request may have only one batch per partition");
   } else {
-    scratch_.clear();
-    if (rules == Rules::kClients && budget)
-      complete_time(records, out.header, decompressor_, scratch_,
-                    static_cast<std::size_t>(*budget));
-    out.rejection = check({out.header, records}, rules, replicated, budget);
-    out.decompressed_bytes = static_cast<std::int64_t>(scratch_.size());
-    scratch_.shrink(kScratchKeep);
+    out.rejection = check_header(out.header, rules, replicated);
   }
+  if (out.rejection || !budget) return out;
+  const RecordPolicy wanted = policy({out.header, records}, rules);
+  if (wanted.recompress) {
+    out.rejection = refused(ErrorCode::kInvalidRecord, "the batch must be recompressed");
+    out.rejection->takes_long = true;
+    return out;
+  }
+  scratch_.clear();
+  out.rejection = refuse_records(records, out.header, wanted, decompressor_, scratch_,
+                                 static_cast<std::size_t>(*budget));
+  out.decompressed_bytes = static_cast<std::int64_t>(scratch_.size());
+  scratch_.shrink(kScratchKeep);
   return out;
 }
 
-std::optional<Appended> BatchValidator::check(const BatchView& batch, Rules rules, bool replicated,
-                                              std::optional<std::int64_t> budget) {
-  const BatchHeader& h = batch.header;
+std::optional<Appended> BatchValidator::check_header(const BatchHeader& h, Rules rules,
+                                                     bool replicated) const {
   const std::int64_t bytes_max =
       config_.max_message_bytes().value_or(rules == Rules::kLocal ? h.size() : kMessageBytesMax);
   if (h.size() > bytes_max)
@@ -116,38 +196,27 @@ std::optional<Appended> BatchValidator::check(const BatchView& batch, Rules rule
   if (h.count == 0 || h.count != h.last_offset_delta + 1)
     return refused(ErrorCode::kInvalidRecord,
                    "the batch is empty or its offsets are not consecutive");
-  if (rules == Rules::kClients)
-    if (auto no = check_timestamp(h)) return no;
-  if (!budget) return std::nullopt;
-  const RecordPolicy wanted = policy(h, rules);
-  if (wanted.recompress) {
-    Appended out = refused(ErrorCode::kInvalidRecord, "the batch must be recompressed");
-    out.takes_long = true;
-    return out;
+  return std::nullopt;
+}
+
+RecordPolicy BatchValidator::policy(const BatchView& batch, Rules rules) const {
+  RecordPolicy out;
+  if (rules != Rules::kClients) return out;
+  out.correct_header = true;
+  out.require_keys = config_.compacts();
+  out.log_append_time = config_.log_append_time();
+  if (!out.log_append_time) {
+    const std::int64_t now = std::max<std::int64_t>(clock_.now().value(), 0);
+    out.earliest = TimestampMs(now - config_.message_timestamp_before_max_ms());
+    out.latest =
+        TimestampMs(now + std::min(config_.message_timestamp_after_max_ms(), INT64_MAX - now));
   }
-  return refuse_records(batch, wanted.require_keys, decompressor_, scratch_,
-                        static_cast<std::size_t>(*budget));
-}
-
-std::optional<Appended> BatchValidator::check_timestamp(const BatchHeader& header) const {
-  if (config_.log_append_time()) return std::nullopt;
-  const std::int64_t now = clock_.now().value();
-  const std::int64_t before = config_.message_timestamp_before_max_ms();
-  const std::int64_t after = config_.message_timestamp_after_max_ms();
-  const std::int64_t newest = header.max_timestamp.value();
-  if (newest < 0 || (newest - now <= after && (now <= before || newest >= now - before)))
-    return std::nullopt;
-  return refused(
-      ErrorCode::kInvalidTimestamp,
-      fmt::format("timestamp {} is outside the range that message.timestamp.{}.max.ms allows",
-                  newest, newest > now ? "after" : "before"));
-}
-
-RecordPolicy BatchValidator::policy(const BatchHeader& header, Rules rules) const {
-  if (rules != Rules::kClients) return {};
-  const std::optional<Codec> codec = config_.compression_type();
-  if (!codec || *codec == header.codec()) return {true, config_.compacts(), std::nullopt, 0};
-  return {true, config_.compacts(), codec, config_.compression_level(*codec)};
+  const Codec codec = config_.compression_type().value_or(batch.header.codec());
+  if (codec != batch.header.codec() || (codec == Codec::kLz4 && !is_portable_lz4(batch.block()))) {
+    out.recompress = codec;
+    out.level = config_.compression_level(codec);
+  }
+  return out;
 }
 
 std::optional<Appended> RecordPolicy::apply(MutableBytes records, Buffer& recompressed) const {
@@ -155,9 +224,8 @@ std::optional<Appended> RecordPolicy::apply(MutableBytes records, Buffer& recomp
   {
     Decompressor decompressor;
     Buffer scratch;
-    if (fill_max_timestamp)
-      complete_time(records, batch.header, decompressor, scratch, kDecompressedBytesMax);
-    auto no = refuse_records(batch, require_keys, decompressor, scratch, kDecompressedBytesMax);
+    auto no =
+        refuse_records(records, batch.header, *this, decompressor, scratch, kDecompressedBytesMax);
     if (no || !recompress) return no;
   }
   if (auto done = repack(batch, *recompress, level, kDecompressedBytesMax, recompressed); !done)

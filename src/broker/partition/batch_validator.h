@@ -1,8 +1,10 @@
 #pragma once
 /// Validates produced batches against the record format and the topic's configs.
 
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/clock.h"
 #include "kafka/errors.h"
@@ -11,6 +13,14 @@
 #include "store/topic_config.h"
 
 namespace spool::broker {
+
+/// A record that caused its batch to be rejected (KIP-467).
+struct InvalidRecord {
+  std::int32_t index = 0;  ///< within the batch
+  const char* reason = "";
+};
+/// Per response. A small compressed batch can hold millions of invalid records.
+inline constexpr std::size_t kInvalidRecordsMax = 10'000;
 
 /// What a client is told of a batch.
 struct Appended {
@@ -27,6 +37,7 @@ struct Appended {
   /// the partition is parked: judge() and append it where nobody waits.
   bool takes_long = false;
   std::int64_t unpacked_bytes = 0;  ///< what was decompressed to look at it
+  std::vector<InvalidRecord> invalid_records = {};
 };
 
 /// What a batch has to fit.
@@ -41,12 +52,15 @@ enum class Rules : std::uint8_t {
 
 /// The checks that need a batch's records. A copy of the configs, so it is usable without a lock.
 struct RecordPolicy {
-  bool fill_max_timestamp = false;
+  bool correct_header = false;   ///< set the timestamp type and max timestamp
+  bool log_append_time = false;  ///< the topic's timestamp type
+  TimestampMs earliest{INT64_MIN};
+  TimestampMs latest{INT64_MAX};
   bool require_keys = false;
   std::optional<Codec> recompress;
   int level = 0;
 
-  /// Returns the rejection, if any. Fills `recompressed` if the topic needs another codec.
+  /// Returns the rejection, if any. Fills `recompressed` if the batch must be recompressed.
   [[nodiscard]] std::optional<Appended> apply(MutableBytes records, Buffer& recompressed) const;
 };
 
@@ -64,12 +78,11 @@ class BatchValidator {
   /// Decompresses at most `budget` bytes. Without a budget, policy() must have been applied.
   [[nodiscard]] Verdict validate(MutableBytes records, Rules rules, bool replicated,
                                  std::optional<std::int64_t> budget);
-  [[nodiscard]] RecordPolicy policy(const BatchHeader& header, Rules rules) const;
+  [[nodiscard]] RecordPolicy policy(const BatchView& batch, Rules rules) const;
 
  private:
-  [[nodiscard]] std::optional<Appended> check(const BatchView& batch, Rules rules, bool replicated,
-                                              std::optional<std::int64_t> budget);
-  [[nodiscard]] std::optional<Appended> check_timestamp(const BatchHeader& header) const;
+  [[nodiscard]] std::optional<Appended> check_header(const BatchHeader& h, Rules rules,
+                                                     bool replicated) const;
 
   Clock& clock_;
   TopicConfig config_;

@@ -189,7 +189,8 @@ Result<void> Partition::look_at_start() {
 std::optional<Appended> Partition::judge(MutableBytes records, Rules rules,
                                          Buffer& repacked) const {
   std::unique_lock guard(mutex_);
-  const RecordPolicy policy = validator_.policy(BatchHeader::decode(records.data()), rules);
+  const RecordPolicy policy =
+      validator_.policy({BatchHeader::decode(records.data()), records}, rules);
   guard.unlock();
   return policy.apply(records, repacked);
 }

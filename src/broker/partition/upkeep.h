@@ -36,6 +36,7 @@ class Upkeep {
  private:
   void run();
   void look_at_all();
+  void queue_compactions();
   void look_at(const Topic& topic, std::int32_t number);
   [[nodiscard]] Result<void> expire(const TopicInfo& kept, Partition& partition,
                                     PartitionId number);
@@ -47,6 +48,8 @@ class Upkeep {
 
   Broker& broker_;
   bool told_unknown_ = false;  ///< of a retention; for the thread
+  /// Compactions that wait for replication; for the thread.
+  std::set<std::pair<std::string, std::int32_t>> deferred_;
   std::thread thread_;
   std::mutex mutex_;  ///< guards all below
   std::condition_variable changed_;
