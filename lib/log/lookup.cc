@@ -310,6 +310,49 @@ Result<bool> too_old(const LogEnv& env, const PartitionPlace& place, Offset base
   return found.has_value();
 }
 
+/// The max timestamp of a segment that has no wanted record; nullopt if it may have one. Reads from
+/// the last time index entry, which its batch must confirm, to the end.
+std::optional<TimestampMs> max_if_unwanted(const LogEnv& env, const PartitionPlace& place,
+                                           Offset base, const RecordTimes& times) {
+  constexpr std::int64_t kSmallSegment = 16384;  // cheaper to read than its two indexes
+  auto log = open_segment_log(env.fs, place.dir, base);
+  if (!log) return std::nullopt;
+  const auto st = (*log)->stat();
+  if (!st) return std::nullopt;
+  std::optional<TimeEntry> unconfirmed;
+  std::int64_t from = 0;
+  if (st->size > kSmallSegment) {
+    const auto index =
+        TimeIndex::open_read(env.fs, segment_path(place.dir, base, kTimeIndexSuffix), base);
+    if (!index || index->count() == 0) return std::nullopt;
+    const auto last = index->at(index->count() - 1);
+    if (!last || times.wants(last->timestamp)) return std::nullopt;
+    unconfirmed = *last;
+    from = position_for(env.fs, place.dir, base, **log, last->offset);
+  }
+  TimestampMs newest = kNoTimestamp;
+  for (BatchReader reader(std::move(*log), from, kSmallSegment); reader.position() < st->size;) {
+    if (!env.go_on() || reader.next() != BatchReader::Item::kBatch) return std::nullopt;
+    const BatchHeader& h = reader.view().header;
+    if (times.wants(h.max_timestamp)) return std::nullopt;
+    newest = std::max(newest, h.max_timestamp);
+    if (unconfirmed && h.last_offset() == unconfirmed->offset &&
+        h.max_timestamp == unconfirmed->timestamp)
+      unconfirmed.reset();
+  }
+  return unconfirmed ? std::nullopt : std::optional(newest);
+}
+
+/// Timestamps need not rise with offsets, so no segment can be skipped by its position alone.
+bool may_have_wanted(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
+                     Offset base, const RecordTimes& times) {
+  if (const auto known = view.max_timestamps.find(base); known != view.max_timestamps.end())
+    return times.wants(known->second);
+  const auto newest = max_if_unwanted(env, place, base, times);
+  if (newest) view.max_timestamps.emplace(base, *newest);
+  return !newest;
+}
+
 }  // namespace
 
 Result<void> find_newest(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
@@ -317,7 +360,9 @@ Result<void> find_newest(const LogEnv& env, const PartitionPlace& place, const P
   Offset segment_end = end;
   for (auto base = view.files.segments.rbegin(); base != view.files.segments.rend(); ++base) {
     if (*base >= end) continue;
-    const auto blocks = blocks_of(env, place, *base, segment_end);
+    std::vector<Block> blocks;
+    if (may_have_wanted(env, place, view, *base, newest))
+      blocks = blocks_of(env, place, *base, segment_end);
     for (auto block = blocks.rbegin(); block != blocks.rend(); ++block) {
       const Offset from = std::max(block->from, view.log_start);
       if (from < block->to)

@@ -3,6 +3,7 @@
 /// records.
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <queue>
 #include <vector>
@@ -26,6 +27,8 @@ struct PartitionView {
   /// Something does not read at the end, and whole batches follow it. Nobody has recovered the log
   /// since the machine stopped or it was copied: the next appender ends it here.
   bool ends_at_damage = false;
+  /// By segment. find_newest() fills it, so that repeated searches do not reopen old segments.
+  mutable std::map<Offset, TimestampMs> max_timestamps = {};
 };
 
 /// A missing folder reads as an empty partition.
