@@ -32,12 +32,16 @@ struct TopicRows {
   Uuid id;
   std::string name;
   std::vector<ProduceRow> rows;
+  bool answered = false;  ///< the request timed out before its batches were appended
 };
 
 /// A produce request that waits for disks.
 struct Pending {
   std::vector<TopicRows> topics;
+  std::vector<ProduceRow*> stored;
+  std::vector<std::atomic<bool>> decided;  ///< for each of `stored`: by its ack or by the timeout
   std::atomic<std::size_t> left{0};
+  std::optional<net::Loop::TimerId> timer;
 };
 
 /// A local command is told the leader epoch too, by which it sees whether a disk has lost
@@ -47,6 +51,7 @@ void answer(const Context& context, const std::vector<TopicRows>& topics) {
   kafka::ProduceResponse out;
   out.throttle_time_ms = context.throttle_ms;
   std::set<std::int32_t> leaders;
+  std::size_t record_errors = 0;
   for (const TopicRows& t : topics) {
     kafka::ProduceResponse::Topic topic;
     topic.topic_id = t.id;
@@ -59,6 +64,9 @@ void answer(const Context& context, const std::vector<TopicRows>& topics) {
       row.log_append_time_ms = r.appended.append_time_ms;
       row.log_start_offset = r.appended.log_start.value();
       if (r.appended.error != ErrorCode::kNone) row.error_message = r.appended.message;
+      for (const InvalidRecord& invalid : r.appended.invalid_records)
+        if (++record_errors <= kInvalidRecordsMax)
+          row.record_errors.push_back({invalid.index, invalid.reason});
       if (local) row.current_leader = {context.broker.options().node_id, r.appended.epoch.value()};
       if (r.appended.error == ErrorCode::kNotLeaderOrFollower && r.partition) {
         const cluster::PartitionState now = r.partition->replicas();
@@ -81,18 +89,58 @@ void answer(const Context& context, const std::vector<TopicRows>& topics) {
   context.reply(out);
 }
 
+/// As in Kafka, the timeout limits the wait for followers, not for the leader's own disk. Local
+/// commands have no retry for it and keep waiting.
+bool can_time_out(const Context& context, const kafka::ProduceRequest& request) {
+  return request.acks == -1 && context.broker.replication_windows() != nullptr &&
+         !context.broker.is_local(*context.connection);
+}
+
+Appended replication_timed_out() {
+  return refused(
+      ErrorCode::kRequestTimedOut,
+      "the batch was not replicated within the request's timeout; it may still be committed");
+}
+
+void row_decided(const Context& context, const std::shared_ptr<Pending>& pending) {
+  if (--pending->left > 0) return;
+  if (!pending->timer) return answer(context, pending->topics);
+  context.connection->loop().post([context, pending] {
+    context.connection->loop().cancel(*pending->timer);
+    answer(context, pending->topics);
+  });
+}
+
+void time_out_rows(const Context& context, const std::shared_ptr<Pending>& pending) {
+  for (std::size_t i = 0; i < pending->stored.size(); ++i) {
+    ProduceRow& row = *pending->stored[i];
+    if (row.partition->replicas().replicas.size() == 1 || pending->decided[i].exchange(true))
+      continue;
+    row.appended = replication_timed_out();
+    row_decided(context, pending);
+  }
+}
+
 /// Answers when all that was stored is on disk; what cannot be told so is told as failed.
-void answer_from_disk(const Context& context, std::vector<TopicRows> topics) {
+void answer_from_disk(const Context& context, const kafka::ProduceRequest& request,
+                      std::vector<TopicRows> topics) {
   const auto pending = std::make_shared<Pending>();
   pending->topics = std::move(topics);
-  std::vector<ProduceRow*> stored;
+  std::vector<ProduceRow*>& stored = pending->stored;
   for (TopicRows& t : pending->topics)
     for (ProduceRow& r : t.rows)
       if (r.appended.error == ErrorCode::kNone) stored.push_back(&r);
   if (stored.empty()) return answer(context, pending->topics);
   pending->left = stored.size();
-  for (ProduceRow* row : stored) {
-    const auto done = [context, pending, row](bool ok) {
+  if (can_time_out(context, request)) {
+    pending->decided = std::vector<std::atomic<bool>>(stored.size());
+    pending->timer = context.connection->loop().after(
+        request.timeout_ms, [context, pending] { time_out_rows(context, pending); });
+  }
+  for (std::size_t i = 0; i < stored.size(); ++i) {
+    ProduceRow* const row = stored[i];
+    const auto done = [context, pending, row, i](bool ok) {
+      if (pending->timer && pending->decided[i].exchange(true)) return;
       if (!ok) {
         const bool moved = row->partition->standing() == Partition::Standing::kElsewhere;
         const bool few = !moved && !row->partition->enough_in_sync();
@@ -107,7 +155,7 @@ void answer_from_disk(const Context& context, std::vector<TopicRows> topics) {
       } else if (row->appended.base < Offset(0)) {
         row->appended.epoch = row->partition->bounds().epoch;
       }
-      if (--pending->left == 0) answer(context, pending->topics);
+      row_decided(context, pending);
     };
     row->partition->when_on_disk(row->appended.upto, done,
                                  row->appended.base < Offset(0) ? Epoch(-1) : row->appended.epoch);
@@ -187,9 +235,11 @@ void answer_nothing(const Context& context, const std::vector<TopicRows>& topics
   context.reply_nothing();
 }
 
-void finish(const Context& context, std::int16_t acks, std::vector<TopicRows> topics) {
-  if (acks == 0) return answer_nothing(context, topics);
-  if (acks == -1) return answer_from_disk(context, std::move(topics));
+void finish(const Context& context, const kafka::ProduceRequest& request,
+            std::vector<TopicRows> topics) {
+  if (!topics.empty() && topics.front().answered) return;
+  if (request.acks == 0) return answer_nothing(context, topics);
+  if (request.acks == -1) return answer_from_disk(context, request, std::move(topics));
   answer(context, topics);
 }
 
@@ -263,7 +313,7 @@ void ask_then_append(const Context& context, const std::shared_ptr<Kept>& kept,
       std::move(event), [context, kept, topics = std::move(topics)](const TxnReply& reply) {
         context.connection->loop().post([context, kept, topics, reply]() mutable {
           append_rest(kept->request, topics, context, reply);
-          finish(context, kept->request.acks, std::move(topics));
+          finish(context, kept->request, std::move(topics));
           context.connection->release();
         });
       });
@@ -286,7 +336,7 @@ void ask_or_finish(const Context& context, const kafka::ProduceRequest& request,
   });
   if (ask && request.transactional_id)
     return ask_then_append(context, keep(request), std::move(topics));
-  finish(context, request.acks, std::move(topics));
+  finish(context, request, std::move(topics));
 }
 
 /// A small batch can give hundreds of megabytes, packing anew takes its time, and a request may be
@@ -338,6 +388,17 @@ void append_reserved(const Context& context, const kafka::ProduceRequest& reques
   append_all(context, request, std::move(topics));
 }
 
+/// The batches are still appended later, so that those after them find no gap in the sequence.
+void time_out_before_append(const Context& context, std::vector<TopicRows>& topics) {
+  for (TopicRows& t : topics) {
+    t.answered = true;
+    for (ProduceRow& row : t.rows)
+      row.appended =
+          row.partition ? replication_timed_out() : append_one(row, {}, -1, Rules::kClients, 0);
+  }
+  answer(context, topics);
+}
+
 /// While a request waits for followers to catch up, its connection is not read. That keeps the
 /// producer's batches in order and slows it down through TCP flow control, whatever its acks.
 void reserve_then_append(const Context& context, const kafka::ProduceRequest& request,
@@ -354,11 +415,17 @@ void reserve_then_append(const Context& context, const kafka::ProduceRequest& re
   if (auto reserved = windows->try_reserve(batches))
     return append_reserved(context, request, std::move(topics), std::move(*reserved));
   context.connection->hold();
-  windows->reserve(std::move(batches), [context, kept = keep(request), rows = std::move(topics)](
-                                           ReplicationWindows::Reservations granted) mutable {
+  const auto rows = std::make_shared<std::vector<TopicRows>>(std::move(topics));
+  std::optional<net::Loop::TimerId> timer;
+  if (can_time_out(context, request))
+    timer = context.connection->loop().after(
+        request.timeout_ms, [context, rows] { time_out_before_append(context, *rows); });
+  windows->reserve(std::move(batches), [context, kept = keep(request), rows,
+                                        timer](ReplicationWindows::Reservations granted) {
     context.connection->loop().post(
-        [context, kept, waited = std::move(rows), space = std::move(granted)]() mutable {
-          append_reserved(context, kept->request, std::move(waited), std::move(space));
+        [context, kept, rows, timer, space = std::move(granted)]() mutable {
+          if (timer) context.connection->loop().cancel(*timer);
+          append_reserved(context, kept->request, std::move(*rows), std::move(space));
           context.connection->release();
         });
   });
