@@ -17,6 +17,7 @@
 #include <thread>
 #include <vector>
 
+#include "broker/config/address_limits.h"
 #include "broker/config/settings.h"
 #include "broker/metadata/metadata_store.h"
 #include "broker/metadata/topics.h"
@@ -137,6 +138,7 @@ class Broker {
   Store& store_;
   const BrokerOptions options_;
   Settings settings_;
+  AddressLimits address_limits_;
   const net::ConnectionLimits limits_;
   const std::int64_t fetch_bytes_max_;
   std::string cluster_id_;

@@ -62,8 +62,10 @@ std::optional<Endpoint> find_endpoint(const Image& image, const Node& node,
 
 std::vector<Change::Config> broker_config_records(NodeId node, const ConfigUpdates& updates) {
   std::vector<Change::Config> out;
-  for (const auto& [name, value] : updates)
+  for (const auto& [name, value] : updates) {
     out.push_back({node, name, value ? fmt::format("={}", *value) : std::string("-")});
+    if (!value && node == kGroupConfigs) out.back().value.reset();
+  }
   return out;
 }
 

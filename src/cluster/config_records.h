@@ -6,11 +6,12 @@
 ///     ID             #metadata.version    VERSION@BROKER_EPOCH
 ///     ID             #listeners           1: and the packed list of its Endpoints
 ///     ID, or -1      a broker config      =VALUE if it is set, - if it was deleted
+///     -3             a group config       =VALUE; see broker/config/group_configs.h
 ///
 /// A node advertises its metadata version after each registration. The record counts only for that
 /// broker epoch, so a node that is restarted with an older binary falls back to version 1.
 ///
-/// Deleted configs leave a tombstone, because nodes apply the table on top of their own
+/// Deleted broker configs leave a tombstone, because nodes apply the table on top of their own
 /// `spool.configs`, which may hold values from before they went down or were upgraded.
 
 #include <cstdint>
@@ -26,10 +27,11 @@ namespace spool::cluster {
 
 /// Add a version for each feature that nodes must not use until their peers understand it.
 enum class MetadataVersion : std::int32_t {
-  kInitial = 1,        ///< advertises nothing
-  kBrokerConfigs = 2,  ///< applies the broker configs in the config table
-  kSecurity = 3,       ///< applies users, ACLs and quotas; see security_records.h
-  kLatest = kSecurity,
+  kInitial = 1,         ///< advertises nothing
+  kBrokerConfigs = 2,   ///< applies the broker configs in the config table
+  kSecurity = 3,        ///< applies users, ACLs and quotas; see security_records.h
+  kConsumerGroups = 4,  ///< reads KIP-848 group records and applies group configs
+  kLatest = kConsumerGroups,
 };
 
 [[nodiscard]] Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch);
@@ -56,7 +58,10 @@ struct Endpoint {
 /// Config values by name; nullopt deletes the config.
 using ConfigUpdates = std::map<std::string, std::optional<std::string>>;
 
-/// In both functions, `node` is kNobody for the cluster-wide defaults.
+/// Takes the place of a node id for the configs of groups.
+inline constexpr NodeId kGroupConfigs = -3;
+
+/// In both functions, `node` is a node id, kNobody for the cluster-wide defaults, or kGroupConfigs.
 [[nodiscard]] std::vector<Change::Config> broker_config_records(NodeId node,
                                                                 const ConfigUpdates& updates);
 [[nodiscard]] ConfigUpdates broker_configs(const Image& image, NodeId node);

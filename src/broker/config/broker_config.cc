@@ -9,6 +9,9 @@
 
 #include <fmt/format.h>
 
+#include "broker/config/address_limits.h"
+#include "security/config_defs.h"
+
 namespace spool::broker {
 
 namespace {
@@ -23,6 +26,7 @@ constexpr std::int64_t kCentury = kHour * 24 * 365 * 100;
 // otherwise.
 constexpr std::array kServerDefs = std::to_array<BrokerConfigDef>({
     {.name = "auto.create.topics.enable", .type = ConfigType::kBoolean, .preset = "true"},
+    {.name = "broker.rack"},
     {.name = "connections.max.idle.ms", .type = ConfigType::kLong, .preset = "600000", .min = 1},
     {.name = "default.replication.factor",
      .type = ConfigType::kInt,
@@ -34,6 +38,60 @@ constexpr std::array kServerDefs = std::to_array<BrokerConfigDef>({
      .preset = "57671680",
      .min = 1024,
      .max = kIntMax},
+    {.name = "follower.replication.throttled.rate",
+     .type = ConfigType::kLong,
+     .preset = "9223372036854775807",
+     .dynamic = true},
+    {.name = "group.consumer.assignors",
+     .type = ConfigType::kList,
+     .preset = "uniform,range",
+     .choices = "uniform, range"},
+    {.name = "group.consumer.heartbeat.interval.ms",
+     .type = ConfigType::kInt,
+     .preset = "5000",
+     .min = 1,
+     .max = kIntMax},
+    {.name = "group.consumer.max.heartbeat.interval.ms",
+     .type = ConfigType::kInt,
+     .preset = "15000",
+     .min = 1,
+     .max = kIntMax},
+    {.name = "group.consumer.max.session.timeout.ms",
+     .type = ConfigType::kInt,
+     .preset = "60000",
+     .min = 1,
+     .max = kIntMax},
+    {.name = "group.consumer.max.size",
+     .type = ConfigType::kInt,
+     .preset = "2147483647",
+     .min = 1,
+     .max = kIntMax},
+    {.name = "group.consumer.migration.policy",
+     .preset = "bidirectional",
+     .choices = "bidirectional, upgrade, downgrade, disabled"},
+    {.name = "group.consumer.min.heartbeat.interval.ms",
+     .type = ConfigType::kInt,
+     .preset = "5000",
+     .min = 1,
+     .max = kIntMax},
+    {.name = "group.consumer.min.session.timeout.ms",
+     .type = ConfigType::kInt,
+     .preset = "45000",
+     .min = 1,
+     .max = kIntMax},
+    {.name = "group.consumer.regex.refresh.interval.ms",
+     .type = ConfigType::kInt,
+     .preset = "600000",
+     .min = 10000,
+     .max = kIntMax},
+    {.name = "group.consumer.session.timeout.ms",
+     .type = ConfigType::kInt,
+     .preset = "45000",
+     .min = 1,
+     .max = kIntMax},
+    {.name = "group.coordinator.rebalance.protocols",
+     .type = ConfigType::kList,
+     .preset = "classic,consumer"},
     {.name = "group.initial.rebalance.delay.ms",
      .type = ConfigType::kInt,
      .preset = "0",
@@ -54,6 +112,15 @@ constexpr std::array kServerDefs = std::to_array<BrokerConfigDef>({
      .preset = "6000",
      .min = 1,
      .max = kIntMax},
+    {.name = "leader.replication.throttled.rate",
+     .type = ConfigType::kLong,
+     .preset = "9223372036854775807",
+     .dynamic = true},
+    {.name = "log.cleaner.backoff.ms",
+     .type = ConfigType::kLong,
+     .preset = "15000",
+     .dynamic = true,
+     .min = 0},
     {.name = "log.cleaner.dedupe.buffer.size",
      .type = ConfigType::kLong,
      .preset = "16777216",
@@ -76,6 +143,13 @@ constexpr std::array kServerDefs = std::to_array<BrokerConfigDef>({
      .dynamic = true,
      .min = 0,
      .max = kIntMax},
+    {.name = "max.connections.per.ip",
+     .type = ConfigType::kInt,
+     .preset = "2147483647",
+     .dynamic = true,
+     .min = 0,
+     .max = kIntMax},
+    {.name = "max.connections.per.ip.overrides", .preset = "", .dynamic = true},
     {.name = "num.partitions", .type = ConfigType::kInt, .preset = "1", .min = 1, .max = 100'000},
     {.name = "offset.metadata.max.bytes",
      .type = ConfigType::kInt,
@@ -193,7 +267,7 @@ std::vector<BrokerConfigDef> make_defs() {
 }
 
 /// Names, and beginnings that end with a dot.
-constexpr std::array<std::string_view, 56> kIdle{
+constexpr std::array kIdle = std::to_array<std::string_view>({
     "add.partitions.to.txn.",
     "alter.log.dirs.replication.quota.",
     "auto.leader.rebalance.enable",
@@ -205,15 +279,12 @@ constexpr std::array<std::string_view, 56> kIdle{
     "controller.",
     "delete.records.purgatory.purge.interval.requests",
     "fetch.purgatory.purge.interval.requests",
-    "follower.replication.throttled.rate",
     "group.coordinator.",
     "initial.broker.registration.timeout.ms",
     "inter.broker.listener.name",
     "inter.broker.protocol.version",
     "kafka.metrics.",
     "leader.imbalance.",
-    "leader.replication.throttled.rate",
-    "log.cleaner.backoff.ms",
     "log.cleaner.io.buffer.load.factor",
     "log.cleaner.io.buffer.size",
     "log.cleaner.threads",
@@ -250,7 +321,7 @@ constexpr std::array<std::string_view, 56> kIdle{
     "transaction.state.log.load.buffer.size",
     "transaction.state.log.segment.bytes",
     "zookeeper.",
-};
+});
 
 tl::unexpected<Error> refuse(const BrokerConfigDef& def, std::string_view value,
                              std::string_view reason) {
@@ -280,7 +351,31 @@ Result<void> validate_number(const BrokerConfigDef& def, std::string_view value)
   return refuse(def, value, fmt::format("is not between {} and {}", def.min, def.max));
 }
 
+Result<void> validate_text_config(const BrokerConfigDef& def, std::string_view value) {
+  if (def.name == "max.connections.per.ip.overrides" && !parse_address_limits(value))
+    return refuse(def, value, "is not a list of IP_ADDRESS:COUNT");
+  if (def.choices.empty()) return {};
+  const auto choices = config_entries(def.choices);
+  const auto entries = config_entries(value);
+  const bool list = def.type == ConfigType::kList;
+  const auto known = [&](const std::string& e) { return std::ranges::count(choices, e) > 0; };
+  if (!entries.empty() && (list || entries.size() == 1) && std::ranges::all_of(entries, known))
+    return {};
+  return refuse(def, value, fmt::format("is not {} of {}", list ? "a list" : "one", def.choices));
+}
+
 }  // namespace
+
+std::vector<std::string> config_entries(std::string_view value) {
+  std::vector<std::string> out;
+  for (std::string_view entry : security::split_config(value)) {
+    if (entry == "org.apache.kafka.coordinator.group.assignor.UniformAssignor") entry = "uniform";
+    if (entry == "org.apache.kafka.coordinator.group.assignor.RangeAssignor") entry = "range";
+    for (char& c : out.emplace_back(entry))
+      if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+  return out;
+}
 
 std::span<const BrokerConfigDef> broker_config_defs() {
   static const std::vector<BrokerConfigDef> defs = make_defs();
@@ -311,6 +406,8 @@ Result<void> validate_broker_config(const BrokerConfigDef& def, std::string_view
                   fmt::format("broker config '{}': {}", def.name, valid.error().message()));
     return {};
   }
+  if (def.type == ConfigType::kString || def.type == ConfigType::kList)
+    return validate_text_config(def, value);
   if (def.type != ConfigType::kBoolean) return validate_number(def, value);
   if (value == "true" || value == "false") return {};
   return refuse(def, value, "is neither true nor false");

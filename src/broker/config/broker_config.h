@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <limits>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -30,6 +31,7 @@ struct BrokerConfigDef {
   std::int64_t unit = 1;     ///< with kTopic: what a number is multiplied by, as hours are
   std::int64_t min = std::numeric_limits<std::int64_t>::min();
   std::int64_t max = std::numeric_limits<std::int64_t>::max();
+  std::string_view choices{};  ///< of a string or of list entries, separated by commas
 };
 
 /// By name.
@@ -38,7 +40,8 @@ struct BrokerConfigDef {
 [[nodiscard]] const BrokerConfigDef* find_broker_config(std::string_view name);
 
 /// Configs that tune what this broker does not have: thread pools, socket buffers, replication and
-/// the quorum of controllers. They may stand in a file, and do nothing.
+/// the quorum of controllers. They may stand in a file, and do nothing. A few of these names are
+/// defined too: they take effect at startup, and only a dynamic change does nothing.
 [[nodiscard]] bool is_idle_broker_config(std::string_view name);
 
 /// Errc::kUsage, naming the config.
@@ -50,5 +53,13 @@ struct BrokerConfigDef {
 
 /// What a config of a topic or a broker is for, in a sentence; empty for an unknown name.
 [[nodiscard]] std::string_view config_text(std::string_view name);
+/// Why a topic or broker config that is validated and stored has no effect; empty if it has one.
+[[nodiscard]] std::string_view no_effect_reason(std::string_view name);
+/// A warning for each config that is set in `config` and has no effect.
+[[nodiscard]] std::vector<std::string> no_effect_warnings(const TopicConfig& config);
+
+/// The entries of a comma-separated value, in lower case. Kafka's class names for the built-in
+/// assignors become "uniform" and "range".
+[[nodiscard]] std::vector<std::string> config_entries(std::string_view value);
 
 }  // namespace spool::broker

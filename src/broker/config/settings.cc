@@ -16,7 +16,8 @@ namespace {
 constexpr const char* kFile = "spool.configs";
 constexpr std::string_view kHead = "spool configs 1\n";
 constexpr std::string_view kAll = "all";
-constexpr std::size_t kBytesMax = 1 << 20;
+constexpr std::string_view kGroupScope = "group";
+constexpr std::size_t kBytesMax = 64 << 20;
 
 std::string_view word(std::string_view& line) {
   const std::size_t blank = std::min(line.find(' '), line.size());
@@ -81,6 +82,8 @@ Result<void> Settings::load(const LogEnv& env) {
     if (whose.empty() || name.empty()) return bad(line);
     if (whose == kAll) {
       all_.emplace(name, rest);
+    } else if (whose == kGroupScope) {
+      groups_.emplace(name, rest);
     } else if (whose == std::to_string(node_id_)) {
       mine_.emplace(name, rest);
     } else {
@@ -90,13 +93,15 @@ Result<void> Settings::load(const LogEnv& env) {
   return {};
 }
 
-Result<void> Settings::store(const LogEnv& env, const ConfigValues& mine,
-                             const ConfigValues& all) const {
+Result<void> Settings::store(const LogEnv& env, const ConfigValues& mine, const ConfigValues& all,
+                             const ConfigValues& groups) const {
   std::string text(kHead);
   for (const auto& [name, value] : all)
     text += fmt::format("{} {} {}\n", kAll, name, value);
   for (const auto& [name, value] : mine)
     text += fmt::format("{} {} {}\n", node_id_, name, value);
+  for (const auto& [key, value] : groups)
+    text += fmt::format("{} {} {}\n", kGroupScope, key, value);
   for (const std::string& line : others_)
     text += line + "\n";
   return replace_file(env.fs, join_path(env.root, kFile), with_checksum(std::move(text)),
@@ -149,6 +154,31 @@ bool Settings::flag(std::string_view name) const {
   return value(name) == "true";
 }
 
+std::vector<std::string> Settings::list(std::string_view name) const {
+  return config_entries(value(name));
+}
+
+std::optional<std::string> Settings::group_config(std::string_view key) const {
+  const std::lock_guard guard(mutex_);
+  const auto at = groups_.find(key);
+  if (at == groups_.end()) return std::nullopt;
+  return at->second;
+}
+
+ConfigValues Settings::group_configs() const {
+  const std::lock_guard guard(mutex_);
+  return groups_;
+}
+
+Result<void> Settings::change_groups(const LogEnv& env, const cluster::ConfigUpdates& updates) {
+  const std::lock_guard one(change_mutex_);
+  ConfigValues groups = with_updates(group_configs(), updates);
+  TRY(store(env, changed(false), changed(true), groups));
+  const std::lock_guard guard(mutex_);
+  groups_ = std::move(groups);
+  return {};
+}
+
 TopicConfig Settings::topic_defaults() const {
   TopicConfig out;
   const std::lock_guard guard(mutex_);
@@ -187,24 +217,27 @@ Result<void> Settings::change(const LogEnv& env, bool all_brokers, ConfigValues 
   const std::lock_guard one(change_mutex_);
   const ConfigValues mine = all_brokers ? changed(false) : values;
   const ConfigValues all = all_brokers ? values : changed(true);
-  TRY(store(env, mine, all));
+  TRY(store(env, mine, all, group_configs()));
   const std::lock_guard guard(mutex_);
   (all_brokers ? all_ : mine_) = std::move(values);
   return {};
 }
 
 Result<void> Settings::apply_replicated(const LogEnv& env, const cluster::ConfigUpdates& all,
-                                        const cluster::ConfigUpdates& mine) {
+                                        const cluster::ConfigUpdates& mine,
+                                        const cluster::ConfigUpdates& groups) {
   const std::lock_guard one(change_mutex_);
   const ConfigValues new_all = with_updates(changed(true), all);
   const ConfigValues new_mine = with_updates(changed(false), mine);
+  const ConfigValues new_groups = with_updates({}, groups);
   {
     const std::lock_guard guard(mutex_);
-    unsaved_ = unsaved_ || new_all != all_ || new_mine != mine_;
+    unsaved_ = unsaved_ || new_all != all_ || new_mine != mine_ || new_groups != groups_;
+    groups_ = new_groups;
     all_ = new_all;
     mine_ = new_mine;
   }
-  if (unsaved_) TRY(store(env, new_mine, new_all));
+  if (unsaved_) TRY(store(env, new_mine, new_all, new_groups));
   unsaved_ = false;
   return {};
 }

@@ -5,10 +5,11 @@
 ///   spool configs 1
 ///   all NAME VALUE
 ///   N NAME VALUE
+///   group KEY VALUE
 ///   xxh3 HEX
 ///
-/// for any broker, and for the one whose node id is N. In a cluster the file is this node's copy of
-/// the configs that the quorum replicates.
+/// for any broker, for the one whose node id is N, and for a group. In a cluster the file is this
+/// node's copy of the configs that the quorum replicates.
 
 #include <cstdint>
 #include <map>
@@ -32,6 +33,7 @@ enum class ConfigSource : std::int8_t {
   kAllBrokers = 3,
   kStart = 4,
   kDefault = 5,
+  kGroup = 8,
 };
 
 struct ConfigSynonym {
@@ -60,6 +62,9 @@ class Settings {
   [[nodiscard]] std::int64_t number(std::string_view name) const;
   [[nodiscard]] double real(std::string_view name) const;
   [[nodiscard]] bool flag(std::string_view name) const;
+  [[nodiscard]] std::string value(std::string_view name) const;
+  /// The entries of a comma-separated value, in lower case.
+  [[nodiscard]] std::vector<std::string> list(std::string_view name) const;
   /// What topics get that say nothing themselves, where it is not what they have anyway.
   [[nodiscard]] TopicConfig topic_defaults() const;
 
@@ -76,21 +81,29 @@ class Settings {
   /// Applies the configs that the quorum has committed. They take effect even if the file cannot
   /// be written; the next call tries to write it again.
   [[nodiscard]] Result<void> apply_replicated(const LogEnv& env, const cluster::ConfigUpdates& all,
-                                              const cluster::ConfigUpdates& mine);
+                                              const cluster::ConfigUpdates& mine,
+                                              const cluster::ConfigUpdates& groups = {});
+
+  // Group configs, by group_config_key().
+  [[nodiscard]] std::optional<std::string> group_config(std::string_view key) const;
+  [[nodiscard]] ConfigValues group_configs() const;
+  /// `updates` are validated. Durable on return.
+  [[nodiscard]] Result<void> change_groups(const LogEnv& env,
+                                           const cluster::ConfigUpdates& updates);
 
  private:
-  [[nodiscard]] std::string value(std::string_view name) const;
   [[nodiscard]] Result<void> store(const LogEnv& env, const ConfigValues& mine,
-                                   const ConfigValues& all) const;
+                                   const ConfigValues& all, const ConfigValues& groups) const;
 
   const std::int32_t node_id_;
   const ConfigValues at_start_;
   std::vector<std::string> others_;  ///< lines of the file that are for other node ids
   std::mutex change_mutex_;          ///< one change at a time
   bool unsaved_ = false;             ///< the file is out of date; guarded by change_mutex_
-  mutable std::mutex mutex_;         ///< guards both below
+  mutable std::mutex mutex_;         ///< guards all below
   ConfigValues mine_;
   ConfigValues all_;
+  ConfigValues groups_;
 };
 
 }  // namespace spool::broker

@@ -1,4 +1,4 @@
-// Configs of topics and of this broker: DescribeConfigs, AlterConfigs, IncrementalAlterConfigs,
+// Configs of topics, groups and brokers: DescribeConfigs, AlterConfigs, IncrementalAlterConfigs,
 // ListConfigResources.
 
 #include <algorithm>
@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/config/group_configs.h"
 #include "broker/config/security_configs.h"
 #include "broker/handlers/handlers.h"
 #include "broker/listeners.h"
@@ -123,6 +124,12 @@ void alter_topic(const Context& context, Resource& r, bool validate_only) {
       done = fail(tried.error());
   } else if (auto changed = context.broker.metadata().alter_topic(r.name, change, {}); !changed) {
     done = fail(changed.error());
+  } else {
+    TopicConfig set;
+    for (const auto& [name, value] : change.set)
+      set.keep(name, value);
+    for (const std::string& warning : no_effect_warnings(set))
+      context.broker.log(fmt::format("topic '{}': {}", r.name, warning));
   }
   if (done) return;
   const Errc code = done.error().code;
@@ -130,6 +137,25 @@ void alter_topic(const Context& context, Resource& r, bool validate_only) {
            : code == Errc::kConflict ? ErrorCode::kPolicyViolation
                                      : kafka::error_code_of(done.error()),
            done.error().message());
+}
+
+void alter_group(Broker& broker, Resource& r, bool validate_only) {
+  if (r.name.empty()) return r.refuse(ErrorCode::kInvalidRequest, "the group id is empty");
+  cluster::ConfigUpdates wanted;
+  if (r.whole)
+    for (const GroupConfigDef& def : kGroupConfigDefs)
+      wanted.emplace(def.name, std::nullopt);
+  for (const Op& op : r.ops) {
+    if (op.operation > Operation::kDelete)
+      return r.refuse(
+          ErrorCode::kInvalidConfig,
+          fmt::format("cannot append to or subtract from config '{}': it is not a list", op.name));
+    wanted[op.name] = op.operation == Operation::kSet ? op.value : std::nullopt;
+  }
+  const auto updates = group_config_updates(broker.settings(), r.name, wanted);
+  if (!updates) return r.refuse(ErrorCode::kInvalidConfig, updates.error().message());
+  static_cast<AdminStatus&>(r) =
+      broker.metadata().alter_broker_configs(cluster::kGroupConfigs, *updates, validate_only);
 }
 
 /// Which brokers a resource means: an empty name is all of them. Nothing: another one.
@@ -175,7 +201,7 @@ Result<cluster::ConfigUpdates> broker_updates(Broker& broker, NodeId node, const
       reloads.insert(listener);
       continue;
     }
-    if (def == nullptr && is_idle_broker_config(op.name)) continue;
+    if (is_idle_broker_config(op.name)) continue;
     std::string value = *op.value;
     if (op.operation != Operation::kSet) {
       if (def != nullptr && def->type != ConfigType::kList)
@@ -212,6 +238,14 @@ void alter_broker(const Context& context, Resource& r, bool validate_only) {
         return r.refuse(ErrorCode::kInvalidConfig, done.error().message());
   if (!reloads.empty() && updates->empty()) return;
   static_cast<AdminStatus&>(r) = metadata.alter_broker_configs(node, *updates, validate_only);
+  if (validate_only || r.error != ErrorCode::kNone) return;
+  for (const Op& op : r.ops) {
+    const std::string_view reason =
+        is_idle_broker_config(op.name) ? "the change is not stored" : no_effect_reason(op.name);
+    if (op.operation != Operation::kDelete && !reason.empty())
+      context.broker.log(
+          fmt::format("changing broker config '{}' has no effect in spool: {}", op.name, reason));
+  }
 }
 
 template <class Response>
@@ -223,8 +257,10 @@ void alter_all(const Context& context, std::vector<Resource> resources, bool val
       alter_topic(context, r, validate_only);
     } else if (r.error == ErrorCode::kNone && r.type == kafka::kBrokerResource) {
       alter_broker(context, r, validate_only);
+    } else if (r.error == ErrorCode::kNone && r.type == kafka::kGroupResource) {
+      alter_group(context.broker, r, validate_only);
     } else if (r.error == ErrorCode::kNone) {
-      r.refuse(ErrorCode::kInvalidRequest, "only topic and broker configs can be altered");
+      r.refuse(ErrorCode::kInvalidRequest, "only topic, group and broker configs can be altered");
     }
     typename Response::Resource row;
     row.error_code = r.error;
@@ -304,6 +340,19 @@ class Description {
           said.front().source == ConfigSource::kDefault)
         value = said.front().value;
       add(def.name, def.type, value, false, said, out);
+    }
+  }
+
+  void group(std::string_view id, const auto& wanted, std::vector<Described>& out) {
+    const ConsumerTimeouts now = consumer_timeouts(broker_.settings(), id);
+    for (const auto& [def, value] : {std::pair{kGroupHeartbeatInterval, now.heartbeat_ms},
+                                     std::pair{kGroupSessionTimeout, now.session_ms}}) {
+      if (!wanted(def.name)) continue;
+      auto said = synonyms(def.preset);
+      if (const auto own = broker_.settings().group_config(group_config_key(id, def.name)))
+        said.insert(said.begin(), {def.name, *own, ConfigSource::kGroup});
+      add(def.name, ConfigType::kInt, std::to_string(value), false, said, out);
+      if (texts_) out.back().documentation = config_text(def.preset);
     }
   }
 
@@ -411,14 +460,17 @@ void handle(const Context& context, const kafka::DescribeConfigsRequest& request
       } else {
         refuse(ErrorCode::kUnknownTopicOrPartition, "the topic does not exist");
       }
+    } else if (r.resource_type == kafka::kGroupResource && r.resource_name.empty()) {
+      refuse(ErrorCode::kInvalidRequest, "the group id is empty");
+    } else if (r.resource_type == kafka::kGroupResource) {
+      description.group(r.resource_name, wanted, row.configs);
     } else if (r.resource_type == kafka::kBrokerResource && all) {
       *all ? description.all_brokers(wanted, row.configs) : description.broker(wanted, row.configs);
     } else if (r.resource_type == kafka::kBrokerResource) {
       refuse(ErrorCode::kInvalidRequest,
              "a broker describes only its own configs; send the request to the broker it names");
     } else if (r.resource_type != kafka::kBrokerLoggerResource &&
-               r.resource_type != kafka::kClientMetricsResource &&
-               r.resource_type != kafka::kGroupResource) {
+               r.resource_type != kafka::kClientMetricsResource) {
       // Of these there are none, which is what the client is told.
       refuse(ErrorCode::kInvalidRequest, "unknown resource type");
     }
@@ -431,6 +483,7 @@ void handle(const Context& context, const kafka::ListConfigResourcesRequest& req
   kafka::ListConfigResourcesResponse out;
   const auto topics = context.broker.topics().all();
   const std::string node = std::to_string(context.broker.options().node_id);
+  const std::set<std::string> groups = configured_groups(context.broker.settings());
   const auto& types = request.resource_types;
   const auto wanted = [&](std::int8_t type) {
     return types.empty() || std::ranges::find(types, type) != types.end();
@@ -442,6 +495,9 @@ void handle(const Context& context, const kafka::ListConfigResourcesRequest& req
         out.config_resources.push_back({t->info.name, kafka::kTopicResource});
     if (wanted(kafka::kBrokerResource))
       out.config_resources.push_back({node, kafka::kBrokerResource});
+    if (wanted(kafka::kGroupResource))
+      for (const std::string& group : groups)
+        out.config_resources.push_back({group, kafka::kGroupResource});
     constexpr std::array kTypes{kafka::kTopicResource, kafka::kBrokerResource,
                                 kafka::kBrokerLoggerResource, kafka::kClientMetricsResource,
                                 kafka::kGroupResource};

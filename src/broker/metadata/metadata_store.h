@@ -46,7 +46,8 @@ class MetadataStore {
   /// `assignment` is for new partitions, and may be empty.
   virtual Result<TopicPtr> alter_topic(const std::string& name, const TopicChange& change,
                                        const ReplicaAssignment& assignment) = 0;
-  /// `updates` are validated. cluster::kNobody stands for all brokers.
+  /// `updates` are validated. cluster::kNobody stands for all brokers, and
+  /// cluster::kGroupConfigs for the configs of groups.
   virtual AdminStatus alter_broker_configs(NodeId node, const cluster::ConfigUpdates& updates,
                                            bool validate_only) = 0;
   virtual AdminStatus elect_leader(const std::string& name, std::int32_t partition,
@@ -57,6 +58,8 @@ class MetadataStore {
   virtual Result<std::int64_t> next_producer_id() = 0;
   /// The only id that a request may name, or nullopt if the controller validates broker ids.
   virtual std::optional<NodeId> sole_broker() const = 0;
+  /// Whether every node supports `version`. Does not block, and stays true once it was true.
+  virtual bool supports(cluster::MetadataVersion version) const = 0;
   /// The replicated metadata; empty on a standalone broker.
   virtual std::shared_ptr<const cluster::Image> image() const = 0;
   /// A broker config's default, if it depends on the size of the cluster.

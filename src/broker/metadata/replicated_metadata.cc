@@ -2,6 +2,7 @@
 
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
+#include "store/internal_topics.h"
 
 namespace spool::broker {
 
@@ -79,6 +80,17 @@ class ReplicatedMetadata final : public MetadataStore {
     request.id = Uuid::random();
     request.now_ms = broker_.store().env().clock.now().value();
     request.partitions = partitions;
+    const auto configured = [this](std::string_view key) {
+      if (!broker_.options().configs.contains(key)) return -1;
+      return static_cast<std::int32_t>(broker_.settings().number(key));
+    };
+    if (name == kOffsetsTopic)
+      request.replication_factor = configured("offsets.topic.replication.factor");
+    if (name == kTransactionTopic) {
+      request.replication_factor = configured("transaction.state.log.replication.factor");
+      if (const std::int32_t min_isr = configured("transaction.state.log.min.isr"); min_isr > 0)
+        request.configs["min.insync.replicas"] = std::to_string(min_isr);
+    }
     for (const auto& [key, value] : config.values())
       request.configs[key] = value;
     const auto answer = node_.agree(ControlOp::kCreateTopic, request);
@@ -127,6 +139,8 @@ class ReplicatedMetadata final : public MetadataStore {
                                    bool validate_only) override {
     return status(node_.alter_broker_configs(node, updates, validate_only));
   }
+
+  bool supports(cluster::MetadataVersion version) const override { return node_.supports(version); }
 
   AdminStatus elect_leader(const std::string& name, std::int32_t partition, bool unclean) override {
     const auto topic = image()->topic(name);

@@ -70,6 +70,12 @@ class StandaloneMetadata final : public MetadataStore {
   AdminStatus alter_broker_configs(NodeId node, const cluster::ConfigUpdates& updates,
                                    bool validate_only) override {
     Settings& settings = broker_.settings();
+    if (node == cluster::kGroupConfigs) {
+      if (validate_only) return {};
+      const auto stored = settings.change_groups(broker_.store().env(), updates);
+      if (stored) return {};
+      return {kafka::error_code_of(stored.error()), stored.error().message()};
+    }
     const bool all = node == cluster::kNobody;
     const auto done = settings.change(broker_.store().env(), all,
                                       with_updates(settings.changed(all), updates), validate_only);
@@ -80,6 +86,8 @@ class StandaloneMetadata final : public MetadataStore {
     if (!validate_only) broker_.topics().set_defaults(settings.topic_defaults());
     return {};
   }
+
+  bool supports(cluster::MetadataVersion) const override { return true; }
 
   AdminStatus elect_leader(const std::string& name, std::int32_t partition, bool) override {
     if (!exists(name, partition))

@@ -15,6 +15,8 @@ namespace spool::broker {
 using kafka::ErrorCode;
 
 constexpr std::int64_t kAppendErrorLogMs = 10'000;
+/// Keeps timers within the range of the clock; syncing earlier than flush.ms is harmless.
+constexpr std::int64_t kFlushDelayMsMax = 86'400'000;
 
 Partition::Partition(const LogEnv& env, PartitionPlace place, const TopicConfig& config,
                      net::Workers& workers, Descriptors& descriptors)
@@ -22,6 +24,8 @@ Partition::Partition(const LogEnv& env, PartitionPlace place, const TopicConfig&
       workers_(workers),
       descriptors_(descriptors),
       place_(std::move(place)),
+      flush_messages_(config.flush_messages()),
+      flush_ms_(config.flush_ms()),
       validator_(env.clock, config) {}
 
 /// One that another node leads is not opened for clients: they are told to go there.
@@ -326,6 +330,27 @@ void Partition::wait_for_disk(Offset upto, std::function<void(bool ok)> done) {
   workers_.run([this, keep = weak_from_this().lock()] { sync_all(); });
 }
 
+std::optional<std::int64_t> Partition::flush_delay_ms(Offset upto) {
+  const std::lock_guard guard(mutex_);
+  if (upto <= on_disk_) return std::nullopt;
+  if (flush_ms_ == 0 || upto - on_disk_ >= flush_messages_) return 0;
+  // In a cluster, every append starts a sync.
+  if (replicas_ || flush_ms_ == INT64_MAX || std::exchange(flush_scheduled_, true))
+    return std::nullopt;
+  return std::min(flush_ms_, kFlushDelayMsMax);
+}
+
+void Partition::flush() {
+  std::unique_lock guard(mutex_);
+  flush_scheduled_ = false;
+  if (!appender_) return;
+  const Offset end = end_.next_offset;
+  guard.unlock();
+  wait_for_disk(end, [&env = env_, name = place().name()](bool ok) {
+    if (!ok) env.notice(name + ": cannot sync the log for flush.ms or flush.messages");
+  });
+}
+
 /// Syncs as long as somebody waits for it: what comes during one sync shares the next.
 void Partition::sync_all() {
   for (;;) {
@@ -467,14 +492,19 @@ void Partition::look_again() {
 
 void Partition::configure(PartitionPlace place, const TopicConfig& config) {
   const std::lock_guard one(open_mutex_);
+  bool flush_changed = false;
   {
     const std::lock_guard guard(mutex_);
     place_ = std::move(place);
     place_.replicated = replicas_ != nullptr;
     validator_.configure(config);
+    flush_messages_ = config.flush_messages();
+    flush_changed = std::exchange(flush_ms_, config.flush_ms()) != config.flush_ms();
+    if (flush_changed) flush_scheduled_ = false;
     if (!appender_) return;
   }
   (void)open_now();  // else the one that was open goes on under the configs before
+  if (flush_changed && !replicas_) flush();
 }
 
 Result<void> Partition::close() {

@@ -94,6 +94,15 @@ class Partition : public std::enable_shared_from_this<Partition> {
   /// count.
   void when_on_disk(Offset upto, std::function<void(bool ok)> done, Epoch epoch = Epoch(-1));
 
+  /// Like when_on_disk(), but for this broker's disk only.
+  void wait_for_disk(Offset upto, std::function<void(bool ok)> done);
+  /// Applies flush.messages and flush.ms to an append that ends at `upto`. Returns 0 if it must be
+  /// synced before it is acknowledged, or the delay after which the caller must call flush(), or
+  /// nullopt if no sync is needed or one is already scheduled.
+  [[nodiscard]] std::optional<std::int64_t> flush_delay_ms(Offset upto);
+  /// Starts a sync of the whole log.
+  void flush();
+
   [[nodiscard]] Bounds bounds();
   /// Has looked at its log. One that follows, or waits for a leader, may be open without that.
   [[nodiscard]] bool knows_log() const {
@@ -219,7 +228,6 @@ class Partition : public std::enable_shared_from_this<Partition> {
   /// What clients see ends here.
   [[nodiscard]] const Appender::End& shown() const { return replicas_ ? replicas_->high() : end_; }
   [[nodiscard]] const Appender::End& stable() const { return producers_.last_stable(shown()); }
-  void wait_for_disk(Offset upto, std::function<void(bool ok)> done);
   void follow_on_disk(Offset upto, std::function<void(bool ok)> done);
   void sync_all();
 
@@ -253,6 +261,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   Offset on_disk_;
   bool syncing_ = false;
   bool sync_asked_ = false;  ///< the leader waits for its own sync
+  std::int64_t flush_messages_;
+  std::int64_t flush_ms_;
+  bool flush_scheduled_ = false;
   BatchValidator validator_;
   ProducerState producers_{env_, place_, log_start_, end_, slices_};
   PendingAcks acks_;  ///< wait for the local disk

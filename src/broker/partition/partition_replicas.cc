@@ -456,7 +456,7 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     if (r.leader()->fetched(follower, life, asked.offset, now_ms))
       raise_high(r.leader()->high(), later);
     out.high = r.leader()->high();
-    slice = slices_->find(asked.offset, bytes_max, true, end_);
+    if (bytes_max > 0) slice = slices_->find(asked.offset, bytes_max, true, end_);
     if (descriptors_.few()) slices_->forget();
   }
   run_all(later);

@@ -10,6 +10,26 @@
 
 namespace spool::broker {
 
+std::set<NodeId> ClusterNode::all_nodes(const cluster::Image& image) const {
+  std::set<NodeId> nodes{me_};
+  for (const quorum::Member& member : quorum_->members())
+    nodes.insert(member.id);
+  for (const auto& entry : image.nodes())
+    nodes.insert(entry.first);
+  return nodes;
+}
+
+/// The result is remembered, because a restarting node advertises no version for a moment.
+bool ClusterNode::supports(cluster::MetadataVersion needed) {
+  if (supported_.load() >= needed) return true;
+  if (!up_to_date()) return false;
+  const ImagePtr now = image();
+  for (const NodeId id : all_nodes(*now))
+    if (cluster::metadata_version(*now, id) < needed) return false;
+  supported_ = needed;
+  return true;
+}
+
 /// Checks that `node`, or every node for kNobody, supports `needed`. Waits briefly, because a node
 /// that has just started advertises its version a moment after it registers.
 ClusterNode::Answer ClusterNode::require_version(cluster::MetadataVersion needed, NodeId node,
@@ -17,11 +37,7 @@ ClusterNode::Answer ClusterNode::require_version(cluster::MetadataVersion needed
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(3);
   for (;;) {
     const ImagePtr now = image();
-    std::set<NodeId> nodes{me_};
-    for (const quorum::Member& member : quorum_->members())
-      nodes.insert(member.id);
-    for (const auto& entry : now->nodes())
-      nodes.insert(entry.first);
+    const std::set<NodeId> nodes = all_nodes(*now);
     const bool current = up_to_date();
     if (current && node != cluster::kNobody && !nodes.contains(node))
       return {kafka::ErrorCode::kInvalidRequest,
@@ -52,8 +68,11 @@ ClusterNode::Answer ClusterNode::require_version(cluster::MetadataVersion needed
 ClusterNode::Answer ClusterNode::alter_broker_configs(NodeId node,
                                                       const cluster::ConfigUpdates& updates,
                                                       bool validate_only) {
-  Answer supported =
-      require_version(cluster::MetadataVersion::kBrokerConfigs, node, "change broker configs");
+  Answer supported = node == cluster::kGroupConfigs
+                         ? require_version(cluster::MetadataVersion::kConsumerGroups,
+                                           cluster::kNobody, "change group configs")
+                         : require_version(cluster::MetadataVersion::kBrokerConfigs, node,
+                                           "change broker configs");
   if (supported.error != kafka::ErrorCode::kNone || validate_only) return supported;
   return agree(ControlOp::kSetConfigs, cluster::broker_config_records(node, updates));
 }
@@ -62,8 +81,9 @@ void ClusterNode::apply_broker_configs(const cluster::Image& image) {
   if (applied_configs_ == image.shared_configs()) return;
   Settings& settings = broker_.settings();
   const cluster::ConfigUpdates defaults = cluster::broker_configs(image, cluster::kNobody);
-  const auto stored = settings.apply_replicated(broker_.store().env(), defaults,
-                                                cluster::broker_configs(image, me_));
+  const auto stored = settings.apply_replicated(
+      broker_.store().env(), defaults, cluster::broker_configs(image, me_),
+      cluster::broker_configs(image, cluster::kGroupConfigs));
   broker_.topics().set_defaults(settings.topic_defaults());
   if (!stored) return failed(stored.error().message());
   // Such values are not promoted: nodes may disagree, and the wrong retention deletes records.

@@ -38,7 +38,9 @@ ClusterNode::ClusterNode(Broker& broker, ClusterOptions options)
       options_(std::move(options)),
       me_(broker.options().node_id),
       windows_(std::make_shared<cluster::ReplicationWindows>(options_.lag_ms, steady_ms)),
-      security_(std::make_unique<ReplicatedSecurity>(broker, *this, [this] { act_later(); })) {}
+      security_(std::make_unique<ReplicatedSecurity>(broker, *this, [this] { act_later(); })),
+      leader_throttle_(ReplicationThrottle::kLeader, broker.settings(), broker.topics(), me_),
+      follower_throttle_(ReplicationThrottle::kFollower, broker.settings(), broker.topics(), me_) {}
 
 ClusterNode::~ClusterNode() {
   stop();
@@ -119,8 +121,9 @@ cluster::ControllerConfig ClusterNode::rules() const {
 
 std::optional<std::string> ClusterNode::default_of(std::string_view config) const {
   const std::size_t known = image()->nodes().size();
-  if (config == "default.replication.factor") return std::to_string(rules().replicas_among(known));
-  if (config == "min.insync.replicas") return std::to_string(rules().min_isr_among(known));
+  if (config.ends_with(".replication.factor")) return std::to_string(rules().replicas_among(known));
+  if (config == "min.insync.replicas" || config == "transaction.state.log.min.isr")
+    return std::to_string(rules().min_isr_among(known));
   return std::nullopt;
 }
 
@@ -175,10 +178,11 @@ Result<void> ClusterNode::start(const net::Address& address) {
   hooks.log = [this](const std::string& text) { broker_.log(text, LogLevel::kInfo); };
   control_ = std::make_unique<Control>(control_options(address), *channel_, hooks);
   server_ = std::make_unique<ReplicaServer>(
-      broker_.topics(), replicas_, control_->loop(),
+      broker_.topics(), replicas_, control_->loop(), leader_throttle_,
       [this](const std::shared_ptr<Partition>& p) { look_at_isr(p); },
       [this](const std::string& text) { broker_.log(text); });
-  fetcher_ = std::make_unique<ReplicaFetcher>(*channel_, replicas_, makers_, control_->loop());
+  fetcher_ = std::make_unique<ReplicaFetcher>(*channel_, replicas_, makers_, control_->loop(),
+                                              follower_throttle_);
   channel_->serve(peer::Kind::kReplicaFetch,
                   [this](NodeId from, const std::string& request, peer::Channel::Reply reply) {
                     server_->serve(from, request, std::move(reply));
@@ -300,11 +304,15 @@ Result<std::optional<std::string>> ClusterNode::first_image() {
     }
   }
   const auto secured = security_->first_records();
-  if (all.topics.empty() && secured.empty()) return std::optional<std::string>();
+  const ConfigValues groups = broker_.settings().group_configs();
+  if (all.topics.empty() && secured.empty() && groups.empty()) return std::optional<std::string>();
   const ConfigValues defaults = broker_.settings().changed(true);
   all.configs =
       cluster::broker_config_records(cluster::kNobody, {defaults.begin(), defaults.end()});
   all.configs.insert(all.configs.end(), secured.begin(), secured.end());
+  for (auto& record :
+       cluster::broker_config_records(cluster::kGroupConfigs, {groups.begin(), groups.end()}))
+    all.configs.push_back(std::move(record));
   // Producers may go on whose ids a cluster before has given: these are above all of them.
   constexpr std::int64_t kIdsAMillisecond = 4096;
   cluster::Image image;

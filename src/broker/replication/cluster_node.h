@@ -89,6 +89,8 @@ class ClusterNode : private quorum::StateMachine {
                                             bool validate_only);
   [[nodiscard]] Answer require_version(cluster::MetadataVersion needed, NodeId node,
                                        std::string_view action);
+  /// See MetadataStore::supports().
+  [[nodiscard]] bool supports(cluster::MetadataVersion needed);
 
   [[nodiscard]] quorum::Quorum& metadata_quorum() { return *quorum_; }
   [[nodiscard]] ReplicatedSecurity& security() { return *security_; }
@@ -118,6 +120,7 @@ class ClusterNode : private quorum::StateMachine {
   void learn(std::shared_ptr<const cluster::Image> image);
   void wait_for_others(std::int64_t version);
   void tell_when_known(const std::string& request, peer::Channel::Reply reply);
+  [[nodiscard]] std::set<NodeId> all_nodes(const cluster::Image& image) const;
   void apply_broker_configs(const cluster::Image& image);
   void apply_security(const cluster::Image& image);
   void act_soon();
@@ -167,9 +170,12 @@ class ClusterNode : private quorum::StateMachine {
   net::Workers patient_{2};
   net::Workers duties_thread_{1};
   peer::Channel::Handler answers_;
+  ReplicationThrottle leader_throttle_;
+  ReplicationThrottle follower_throttle_;
   std::unique_ptr<ReplicaServer> server_;
   std::unique_ptr<ReplicaFetcher> fetcher_;
   std::atomic<std::int64_t> life_{-1};
+  std::atomic<cluster::MetadataVersion> supported_{cluster::MetadataVersion::kInitial};
   std::atomic<bool> sure_{false};
   std::atomic<bool> stop_{false};
   /// Held while partitions are told of `sure_`: what was told last is what holds.

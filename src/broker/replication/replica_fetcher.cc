@@ -15,6 +15,7 @@ constexpr std::int64_t kLateMs = 2000;
 /// After something went wrong: soon, since a new leader begins in a moment, then later and later.
 constexpr std::int64_t kFetchAgainMsMin = 20;
 constexpr std::int64_t kFetchAgainMsMax = 5000;
+constexpr std::int64_t kThrottledRetryMs = 100;
 /// An answer that takes longer is too long for the link, and one that takes less could be longer.
 constexpr std::int64_t kSlowMs = 1000;
 constexpr std::int64_t kFastMs = 250;
@@ -76,18 +77,37 @@ void ReplicaFetcher::look(NodeId leader) {
     }
   }
   std::vector<Asked> asked;
+  std::vector<Asked> throttled;
+  const bool throttling = throttle_.enabled();
   for (const auto& p : partitions) {
     const auto ask = p->ask([this, p, turn](bool soon) { ask_again(p.get(), turn, soon); });
     if (!ask) continue;
-    asked.push_back({p.get(), *ask});
-    fetch.parts.push_back(*ask);
+    (throttling && throttle_.applies(*ask, throttle_.node()) ? throttled : asked)
+        .push_back({p.get(), *ask});
   }
-  if (asked.empty()) return;
+  if (!asked.empty()) send(leader, turn, fetch, std::move(asked), false);
+  if (throttled.empty()) return;
+  // A separate request, so that its size limit does not slow the other partitions.
+  fetch.bytes_max = std::min(fetch.bytes_max, throttle_.available(steady_ms()));
+  if (fetch.bytes_max > 0) return send(leader, turn, fetch, std::move(throttled), true);
+  loop_.post([this, turn, throttled] {
+    loop_.after(kThrottledRetryMs, [this, turn, throttled] {
+      for (const Asked& a : throttled)
+        ask_now(a.partition, turn);
+    });
+  });
+}
+
+void ReplicaFetcher::send(NodeId leader, std::uint64_t turn, ReplicaFetch fetch,
+                          std::vector<Asked> asked, bool throttled) {
+  for (const Asked& a : asked)
+    fetch.parts.push_back(a.ask);
   fetch.wait_ms = kWaitMs;
   channel_.call(leader, peer::Kind::kReplicaFetch, cluster::pack(fetch), kWaitMs + kLateMs,
-                [this, leader, turn, sent = steady_ms(),
+                [this, leader, turn, throttled, sent = steady_ms(),
                  asked = std::move(asked)](Result<std::string> answer) {
                   if (answer) measure(leader, sent, answer->size());
+                  if (answer && throttled) throttle_.record(std::ssize(*answer));
                   workers_.run([this, turn, asked, answer = std::move(answer)] {
                     answered(turn, asked, answer);
                   });

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/partition/partition.h"
+#include "broker/replication/replication_throttle.h"
 #include "net/loop.h"
 #include "net/workers.h"
 #include "peer/channel.h"
@@ -25,8 +26,8 @@ class ReplicaFetcher {
   /// `makers` are for the first records of partitions, whose folders have to be made: it takes
   /// several syncs, and the other partitions go on meanwhile.
   ReplicaFetcher(peer::Channel& channel, net::Workers& workers, net::Workers& makers,
-                 net::Loop& loop)
-      : channel_(channel), workers_(workers), makers_(makers), loop_(loop) {}
+                 net::Loop& loop, ReplicationThrottle& throttle)
+      : channel_(channel), workers_(workers), makers_(makers), loop_(loop), throttle_(throttle) {}
 
   /// As which registration of this node the leaders hear of it.
   void set_life(std::int64_t life);
@@ -50,6 +51,8 @@ class ReplicaFetcher {
   };
   void look_soon(NodeId leader);
   void look(NodeId leader);
+  void send(NodeId leader, std::uint64_t turn, ReplicaFetch fetch, std::vector<Asked> asked,
+            bool throttled);
   void answered(std::uint64_t turn, const std::vector<Asked>& asked,
                 const Result<std::string>& answer);
   void measure(NodeId leader, std::int64_t sent_ms, std::size_t bytes);
@@ -61,7 +64,8 @@ class ReplicaFetcher {
   peer::Channel& channel_;
   net::Workers& workers_;
   net::Workers& makers_;
-  net::Loop& loop_;   ///< for who has to wait
+  net::Loop& loop_;  ///< for who has to wait
+  ReplicationThrottle& throttle_;
   std::mutex mutex_;  ///< guards all below
   std::int64_t life_ = -1;
   std::uint64_t turns_ = 0;

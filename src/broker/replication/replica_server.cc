@@ -42,6 +42,9 @@ class ReplicaServer::Waiting : public std::enable_shared_from_this<Waiting> {
     std::int64_t left = std::min(fetch_.bytes_max, kReplicaAnswerBytesMax);
     const std::int64_t now = steady_ms();
     const bool late = now >= until_ms_;
+    ReplicationThrottle& throttle = server_.throttle_;
+    const bool throttling = throttle.enabled();
+    paused_.assign(fetch_.parts.size(), false);
     for (std::size_t i = 0; i < fetch_.parts.size(); ++i) {
       const ReplicaAsk& ask = fetch_.parts[i];
       ReplicaNews news;
@@ -50,7 +53,12 @@ class ReplicaServer::Waiting : public std::enable_shared_from_this<Waiting> {
       news.asked = ask.offset;
       news.error = kafka::ErrorCode::kUnknownTopicOrPartition;
       if (partitions_[i]) {
-        news = partitions_[i]->tell(from_, fetch_.life, ask, std::min(left, kPartBytesMax), now);
+        const bool throttled = throttling && throttle.applies(ask, from_);
+        const std::int64_t allowed = throttled ? throttle.available(now) : left;
+        paused_[i] = allowed == 0;
+        news = partitions_[i]->tell(from_, fetch_.life, ask,
+                                    std::min({left, allowed, kPartBytesMax}), now);
+        if (throttled) throttle.record(std::ssize(news.records));
         if (news.error == kafka::ErrorCode::kNone) server_.fetched_(partitions_[i]);
       }
       refuse_too_long(i, news);
@@ -94,7 +102,9 @@ class ReplicaServer::Waiting : public std::enable_shared_from_this<Waiting> {
     // Who is told within the loop below must not take it away.
     const auto tell = tell_;
     for (std::size_t i = 0; i < fetch_.parts.size(); ++i)
-      if (partitions_[i]) partitions_[i]->when_longer(fetch_.parts[i].offset, tell);
+      if (partitions_[i])
+        partitions_[i]->when_longer(paused_[i] ? partitions_[i]->log_end() : fetch_.parts[i].offset,
+                                    tell);
   }
   void look_later() {
     server_.workers_.run([self = shared_from_this()] {
@@ -110,7 +120,8 @@ class ReplicaServer::Waiting : public std::enable_shared_from_this<Waiting> {
   const peer::Channel::Reply reply_;
   const std::int64_t until_ms_;
   std::vector<std::shared_ptr<Partition>> partitions_;
-  std::mutex mutex_;  ///< one look() at a time
+  std::vector<bool> paused_;  ///< by the throttle: their backlog must not end the wait
+  std::mutex mutex_;          ///< one look() at a time
   std::shared_ptr<std::function<void()>> tell_;
   bool timed_ = false;
   bool answered_ = false;

@@ -7,6 +7,7 @@
 
 #include "broker/metadata/topics.h"
 #include "broker/partition/replication.h"
+#include "broker/replication/replication_throttle.h"
 #include "net/loop.h"
 #include "net/workers.h"
 #include "peer/channel.h"
@@ -19,11 +20,13 @@ class ReplicaServer {
   /// Who waits long enough is answered by a timer of `loop`. `fetched` hears of each partition of
   /// which a follower has told how far it is.
   ReplicaServer(Topics& topics, net::Workers& workers, net::Loop& loop,
+                ReplicationThrottle& throttle,
                 std::function<void(const std::shared_ptr<Partition>&)> fetched,
                 std::function<void(const std::string&)> log)
       : topics_(topics),
         workers_(workers),
         loop_(loop),
+        throttle_(throttle),
         fetched_(std::move(fetched)),
         log_(std::move(log)) {}
 
@@ -34,6 +37,7 @@ class ReplicaServer {
   Topics& topics_;
   net::Workers& workers_;
   net::Loop& loop_;
+  ReplicationThrottle& throttle_;
   const std::function<void(const std::shared_ptr<Partition>&)> fetched_;
   const std::function<void(const std::string&)> log_;
 };
