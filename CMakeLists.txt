@@ -42,6 +42,7 @@ pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
+pkg_check_modules(RE2 REQUIRED re2)
 # Only its header: the library is opened by the commands that ask a cluster.
 pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
 # Only its headers: the library is opened by the first HTTP request.
@@ -213,6 +214,10 @@ file(GLOB_RECURSE SPOOL_BROKER_SOURCES CONFIGURE_DEPENDS src/broker/*.cc)
 add_library(spool_broker STATIC ${SPOOL_BROKER_SOURCES})
 target_link_libraries(spool_broker PUBLIC spool_net spool_cluster spool_quorum spool_security
   PRIVATE spool_flags fmt::fmt Threads::Threads)
+# Newer versions of RE2 list most of Abseil; every library that is loaded slows down each start.
+target_include_directories(spool_broker SYSTEM PRIVATE ${RE2_INCLUDE_DIRS})
+target_link_libraries(spool_broker PRIVATE ${RE2_LINK_LIBRARIES})
+target_link_options(spool_broker INTERFACE LINKER:--as-needed)
 spool_precompile(spool_broker <algorithm> <functional> <map> <optional> <string> <variant> <vector>
   <fmt/format.h> <tl/expected.hpp>)
 

@@ -14,7 +14,7 @@ esac
 packages='g++ cmake ninja-build pkg-config git libcli11-dev libfmt-dev libexpected-dev libsimdjson-dev
 	libhowardhinnant-date-dev libsnappy-dev zlib1g-dev libzstd-dev liblz4-dev libxxhash-dev
 	libisal-dev libuv1-dev libssl-dev librdkafka-dev libgtest-dev libgmock-dev
-	libavro-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev'
+	libavro-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libre2-dev'
 if [ "${1-}" = tests ]; then
 	# procps, util-linux, bsdutils, mount: ps, flock, setpriv, unshare, script. dpkg-dev, file: cpack's package.
 	packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc jq python3 ccache procps

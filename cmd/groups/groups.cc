@@ -157,7 +157,7 @@ Table states_table(const std::vector<GroupView>& groups, TableFormat format) {
     for (const LiveMember& m : g.members)
       if (!m.record.topic.empty()) topics.insert(m.record.topic);
     table.rows.push_back({g.name, g.state(), cell(g.member_count()),
-                          std::int64_t{g.record.generation()},
+                          std::int64_t{g.record.consumer_epoch.value_or(g.record.generation())},
                           static_cast<std::int64_t>(topics.size())});
   }
   return table;
@@ -344,8 +344,8 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
     if (!g.member_count() && args.has("members") && !args.has("quiet") && before == nullptr &&
         !waits)
       say(
-          fmt::format("group '{}' is {}, but its members are not shown: this librdkafka cannot "
-                      "describe its group protocol",
+          fmt::format("group '{}' is {}, but its members are not shown: that needs the native "
+                      "client and permission to describe its topics",
                       g.name, g.state()));
     if (!shows_offsets && !checks_lag) continue;
     TRY_ASSIGN(const auto rows, offset_rows(ends, g, command.topics));

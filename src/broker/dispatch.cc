@@ -113,6 +113,7 @@ constexpr std::array kRows = {
         policy::Needs<kafka::AlterUserScramCredentialsResponse, right::kAlterCluster>>(),
     row<kafka::ConsumerGroupHeartbeatRequest,
         policy::Needs<kafka::ConsumerGroupHeartbeatResponse, right::kReadGroup>>(),
+    row<kafka::ConsumerGroupDescribeRequest, policy::PerResource>(),
     row<kafka::ShareGroupHeartbeatRequest,
         policy::Needs<kafka::ShareGroupHeartbeatResponse, right::kReadGroup>>(),
 };

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "kafka/messages/consumer_groups.h"
 #include "kafka/messages/coordinator.h"
 #include "kafka/messages/group_admin.h"
 #include "kafka/messages/groups.h"
@@ -21,6 +22,19 @@ namespace {
 /// The last version of OffsetCommit that names topics.
 constexpr std::int16_t kCommitByName = 9;
 constexpr std::chrono::milliseconds kElsewherePause{20};
+
+/// DescribeGroups reports a group of the consumer protocol as Dead.
+Result<void> add_consumer_groups(Connection& server, std::vector<ToldGroup>& groups) {
+  std::vector<std::string> names;
+  for (const ToldGroup& group : groups)
+    if (group.state == "Dead") names.push_back(group.name);
+  TRY_ASSIGN(const auto described, describe_consumer_groups(server, names));
+  for (const ToldGroup& group : described)
+    if (const auto dead = std::ranges::find(groups, group.name, &ToldGroup::name);
+        dead != groups.end())
+      *dead = group;
+  return {};
+}
 
 }  // namespace
 
@@ -136,6 +150,36 @@ Result<std::vector<ToldGroup>> describe_groups(Connection& server,
       if (const auto topics = decode_subscription(as_text(m.member_metadata)))
         for (const std::string& topic : *topics)
           member.share[topic];
+    }
+  }
+  TRY(add_consumer_groups(server, out));
+  return out;
+}
+
+Result<std::vector<ToldGroup>> describe_consumer_groups(Connection& server,
+                                                        const std::vector<std::string>& names) {
+  std::vector<ToldGroup> out;
+  if (names.empty() || server.version_of(kafka::ApiKey::kConsumerGroupDescribe) < 0) return out;
+  kafka::ConsumerGroupDescribeRequest request;
+  request.group_ids.assign(names.begin(), names.end());
+  TRY_ASSIGN(const auto reply, server.call<kafka::ConsumerGroupDescribeResponse>(request));
+  for (const auto& g : reply.groups) {
+    if (g.error_code == ErrorCode::kGroupIdNotFound ||
+        g.error_code == ErrorCode::kUnsupportedVersion)
+      continue;
+    if (g.error_code != ErrorCode::kNone)
+      return fail(kafka::error_of(g.error_code, fmt::format("group '{}'", g.group_id),
+                                  g.error_message.value_or("")));
+    out.push_back({std::string(g.group_id), std::string(g.group_state), {}});
+    for (const auto& m : g.members) {
+      ToldMember& member = out.back().members.emplace_back();
+      member.member_id = m.member_id;
+      member.client_id = m.client_id;
+      member.host = m.client_host;
+      for (const std::string_view topic : m.subscribed_topic_names)
+        member.share[std::string(topic)];
+      for (const auto& topic : m.assignment.topic_partitions)
+        member.share[std::string(topic.topic_name)] = topic.partitions;
     }
   }
   return out;

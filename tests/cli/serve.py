@@ -432,13 +432,9 @@ def test_versions(root):
     # A version that nobody has is answered in version 0.
     reply = c.ask(18, 99, who)
     equal(struct.unpack(">hi", reply[:6]), (35, 1))
-    # ConsumerGroupHeartbeat and ShareGroupHeartbeat are offered and refused: some clients look for
-    # another node for ever where they are not offered.
-    equal((told[68], told[76]), ((0, 1), (1, 1)))
-    reply = c.ask(68, 0, b"\0\2g\2m" + struct.pack(">i", 0) + b"\0\0" + struct.pack(">i", -1) +
-                  b"\2\2t\0\1\0")
-    equal(struct.unpack(">bih", reply[:7]), (0, 0, 35))
-    assert b"group.protocol=classic" in reply, reply
+    # ShareGroupHeartbeat is offered and refused: some clients look for another node for ever where
+    # it is not offered.
+    equal((told[68], told[69], told[76]), ((0, 1), (0, 1), (1, 1)))
     reply = c.ask(76, 1, b"\0\2g\2m" + struct.pack(">i", 0) + b"\0\2\2t\0")
     equal(struct.unpack(">bih", reply[:7]), (0, 0, 35))
     # Who wants to log in is told that nobody can: SaslHandshake, ILLEGAL_SASL_STATE.

@@ -243,7 +243,12 @@ class ApiCases {
           r.members.emplace_back().member_id = r.member_id;
         });
     add<kafka::ConsumerGroupHeartbeatRequest, kafka::ConsumerGroupHeartbeatResponse>(
-        "", {group(Op::kRead)}, as_member);
+        "", {group(Op::kRead), topic(Op::kDescribe)}, [this, as_member](auto& r) {
+          as_member(r);
+          r.subscribed_topic_names.emplace().push_back(t_.topic);
+        });
+    add<kafka::ConsumerGroupDescribeRequest, kafka::ConsumerGroupDescribeResponse>(
+        "", {group(Op::kDescribe)}, [this](auto& r) { r.group_ids = {t_.group}; });
     add<kafka::ShareGroupHeartbeatRequest, kafka::ShareGroupHeartbeatResponse>(
         "", {group(Op::kRead)}, as_member);
     add<kafka::DescribeGroupsRequest, kafka::DescribeGroupsResponse>(

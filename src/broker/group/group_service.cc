@@ -7,14 +7,15 @@
 #include <fmt/format.h>
 
 #include "base/uuid.h"
+#include "broker/config/group_configs.h"
+#include "broker/group/consumer_records.h"
+#include "cluster/config_records.h"
+#include "kafka/messages/consumer_groups.h"
 #include "kafka/messages/groups.h"
 
 namespace spool::broker {
 
 using kafka::ErrorCode;
-
-GroupService::GroupService(Broker& broker, const GroupConfig& config)
-    : broker_(broker), groups_(config, [] { return Uuid::random().text(); }) {}
 
 GroupTime GroupService::now() const {
   return std::chrono::duration_cast<GroupTime>(std::chrono::steady_clock::now().time_since_epoch());
@@ -39,15 +40,70 @@ LeaveEvent without_those_here(const std::string& name, GroupValue& group) {
   return gone;
 }
 
-void load(Groups& groups, const std::string& name, std::optional<GroupValue> value, GroupTime now,
-          GroupActions& out) {
-  if (!value) return groups.load(name, nullptr, now, out);
-  const LeaveEvent gone = without_those_here(name, *value);
-  groups.load(name, &*value, now, out);
-  if (!gone.members.empty()) (void)groups.leave(gone, now, out);
+GroupLookups group_lookups(Broker& broker) {
+  GroupLookups out;
+  out.topic = [&broker](std::string_view name) -> std::optional<GroupTopic> {
+    const TopicPtr topic = broker.topics().find(name);
+    if (!topic || !topic->info.id) return std::nullopt;
+    return GroupTopic{*topic->info.id, static_cast<std::int32_t>(topic->partitions.size())};
+  };
+  out.config = [&broker](std::string_view group) {
+    const Settings& settings = broker.settings();
+    const ConsumerTimeouts timeouts = consumer_timeouts(settings, group);
+    const std::string migration = settings.list("group.consumer.migration.policy").front();
+    ConsumerGroupConfig config;
+    config.session_timeout = GroupTime(timeouts.session_ms);
+    config.heartbeat_interval = GroupTime(timeouts.heartbeat_ms);
+    config.max_size = static_cast<std::size_t>(settings.number("group.consumer.max.size"));
+    config.assignors = settings.list("group.consumer.assignors");
+    config.upgrade = migration == "bidirectional" || migration == "upgrade";
+    config.downgrade = migration == "bidirectional" || migration == "downgrade";
+    return config;
+  };
+  return out;
+}
+
+Result<void> write_group_state(OffsetStore& offsets, const StoreGroup& action) {
+  return offsets.put_group(action.group_id, action.value);
+}
+
+/// Compares with the log rather than with the last action, whose write may have failed.
+Result<void> write_group_state(OffsetStore& offsets, const StoreConsumerGroup& action) {
+  TRY_ASSIGN(auto stored, offsets.group(action.group_id));
+  if (!stored) stored.emplace();
+  TRY_ASSIGN(const auto records, consumer_group_changes(action.group_id, *stored, *action.value));
+  return offsets.put_records(action.group_id, records);
 }
 
 }  // namespace
+
+std::string member_host(const net::Connection& connection) {
+  const std::string& peer = connection.peer();
+  return "/" + peer.substr(0, peer.rfind(':'));
+}
+
+GroupService::GroupService(Broker& broker, const GroupConfig& config)
+    : broker_(broker),
+      groups_(config, [] { return Uuid::random().text(); }, group_lookups(broker)) {}
+
+void GroupService::load(const std::string& name, const GroupRecord& record, GroupTime at,
+                        GroupActions& out) {
+  const auto consumer = read_consumer_group(record);
+  if (!consumer)
+    broker_.log(fmt::format("cannot load the members of group '{}', which must rejoin: {}", name,
+                            consumer.error().message()));
+  LeaveEvent gone{name, {}};
+  if (consumer && *consumer) {
+    for (const auto& [id, member] : (*consumer)->members)
+      if (member.metadata.client_host == kHere) gone.members.push_back({id, std::nullopt});
+    groups_.load_consumer(name, **consumer, at, out);
+  } else {
+    std::optional<GroupValue> classic = record.classic;
+    if (classic) gone = without_those_here(name, *classic);
+    groups_.load(name, classic ? &*classic : nullptr, at, out);
+  }
+  if (!gone.members.empty()) (void)groups_.leave(gone, at, out);
+}
 
 Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_here) {
   loop_ = &loop;
@@ -55,7 +111,7 @@ Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_her
   TRY_ASSIGN(auto stored, broker_.offsets().groups());
   GroupActions actions;
   for (auto& [name, record] : stored)
-    load(groups_, name, record.classic, now(), actions);
+    load(name, record, now(), actions);
   act(actions);
   arm();
   return {};
@@ -83,7 +139,7 @@ bool GroupService::serve(bool here) {
   }
   run([this, stored = std::move(*stored)](Groups& groups, GroupTime at, GroupActions& out) {
     for (const auto& [name, record] : stored)
-      load(groups, name, record.classic, at, out);
+      load(name, record, at, out);
     groups.serve();
     here_ = ErrorCode::kNone;
   });
@@ -117,6 +173,10 @@ void GroupService::act(GroupActions& actions) {
       reply(*join);
     } else if (const auto* sync = std::get_if<SyncReply>(&action)) {
       reply(*sync);
+    } else if (const auto* heartbeat = std::get_if<ConsumerHeartbeatReply>(&action)) {
+      reply(*heartbeat);
+    } else if (const auto* consumer = std::get_if<StoreConsumerGroup>(&action)) {
+      store(*consumer);
     } else {
       store(std::get<StoreGroup>(action));
     }
@@ -134,9 +194,10 @@ void GroupService::arm() {
   });
 }
 
-void GroupService::store(const StoreGroup& action) {
+template <class Action>
+void GroupService::store(const Action& action) {
   writer_.run([this, action] {
-    const auto stored = broker_.offsets().put_group(action.group_id, action.value);
+    const auto stored = write_group_state(broker_.offsets(), action);
     if (!stored)
       broker_.log(fmt::format("cannot store the metadata of group '{}': {}", action.group_id,
                               stored.error().message()));
@@ -152,8 +213,44 @@ void GroupService::take_up(const std::string& name) {
   auto stored = broker_.offsets().group(name);
   run([name, stored = std::move(stored)](Groups& groups, GroupTime at, GroupActions& out) {
     if (stored && !*stored) return groups.drop_stored(name);
+    if (stored)
+      if (const auto consumer = read_consumer_group(**stored); consumer && *consumer)
+        return groups.load_consumer(name, **consumer, at, out);
     const bool has_value = stored && (*stored)->classic;
     groups.load(name, has_value ? &*(*stored)->classic : nullptr, at, out);
+  });
+}
+
+/// An older node could not take over a consumer group. Clients treat UNSUPPORTED_VERSION as fatal,
+/// so a node that has just started first gets time to announce its version.
+ErrorCode GroupService::check_upgraded(const std::string& group, GroupTime at) {
+  constexpr GroupTime kAnnounceTime{5000};
+  if (broker_.metadata().supports(cluster::MetadataVersion::kConsumerGroups) ||
+      groups_.describe_consumer(group))
+    return ErrorCode::kNone;
+  if (!not_upgraded_since_) not_upgraded_since_ = at;
+  return at - *not_upgraded_since_ < kAnnounceTime ? ErrorCode::kCoordinatorLoadInProgress
+                                                   : ErrorCode::kUnsupportedVersion;
+}
+
+void GroupService::consumer_heartbeat(const Context& context, ConsumerHeartbeatEvent event) {
+  event.token = park(context);
+  run([this, context, event = std::move(event)](Groups& groups, GroupTime at,
+                                                GroupActions& out) mutable {
+    if (const ErrorCode error = check_upgraded(event.group_id, at); error != ErrorCode::kNone) {
+      ConsumerHeartbeatReply refusal;
+      refusal.token = event.token;
+      refusal.error = error;
+      refusal.message =
+          "the consumer protocol needs every node of the cluster to be upgraded; "
+          "until then set group.protocol=classic";
+      return reply(refusal);
+    }
+    if (event.regex) regex_topics_.invalidate(event.group_id, *event.regex);
+    event.resolve_regex = [&](const std::string& regex) {
+      return regex_topics_.resolve(context, event.group_id, regex, at);
+    };
+    groups.consumer_heartbeat(event, at, out);
   });
 }
 
@@ -232,6 +329,23 @@ void GroupService::reply(const SyncReply& r) {
   out.protocol_name = r.protocol;
   out.assignment = as_bytes(r.assignment);
   context->reply(out);
+}
+
+void GroupService::reply(const ConsumerHeartbeatReply& r) {
+  const auto parked = take(r.token);
+  if (!parked) return;
+  kafka::ConsumerGroupHeartbeatResponse out;
+  out.error_code = r.error;
+  out.error_message = r.message;
+  out.member_id = r.member_id;
+  out.member_epoch = r.member_epoch;
+  out.heartbeat_interval_ms = r.heartbeat_interval_ms;
+  if (r.assignment) {
+    auto& topics = out.assignment.emplace().topic_partitions;
+    for (const auto& [id, partitions] : *r.assignment)
+      topics.push_back({id, {partitions.begin(), partitions.end()}});
+  }
+  parked->context.reply(out);
 }
 
 }  // namespace spool::broker

@@ -13,10 +13,14 @@
 
 #include "broker/context.h"
 #include "broker/group/groups.h"
+#include "broker/group/regex_topics.h"
 #include "net/loop.h"
 #include "net/workers.h"
 
 namespace spool::broker {
+
+/// The client host of a member: "/HOST", as Kafka writes it.
+[[nodiscard]] std::string member_host(const net::Connection& connection);
 
 /// Thread-safe, but for begin() and stop().
 class GroupService {
@@ -47,6 +51,9 @@ class GroupService {
   /// something of it is stored still, and else forgets it, unless members have come.
   void take_up(const std::string& name);
 
+  /// Handles an authorized ConsumerGroupHeartbeat and answers it.
+  void consumer_heartbeat(const Context& context, ConsumerHeartbeatEvent event);
+
   /// A request that join or sync will answer by this token. `joins`: the group of a join.
   [[nodiscard]] GroupToken park(const Context& context, std::string joins = {});
   /// A process of this host that joined by the connection is gone with it.
@@ -62,7 +69,11 @@ class GroupService {
   void act(GroupActions& actions);
   void reply(const JoinReply& reply);
   void reply(const SyncReply& reply);
-  void store(const StoreGroup& action);
+  void reply(const ConsumerHeartbeatReply& reply);
+  template <class Action>
+  void store(const Action& action);
+  void load(const std::string& name, const GroupRecord& record, GroupTime at, GroupActions& out);
+  [[nodiscard]] kafka::ErrorCode check_upgraded(const std::string& group, GroupTime at);
   void arm();
   [[nodiscard]] GroupTime now() const;
   struct Parked {
@@ -73,7 +84,9 @@ class GroupService {
   [[nodiscard]] std::optional<Parked> take(GroupToken token);
 
   Broker& broker_;
-  Groups groups_;  ///< in the loop's thread, as `timer_`
+  Groups groups_;                                ///< in the loop's thread, as `timer_`
+  RegexTopics regex_topics_;                     ///< in the loop's thread
+  std::optional<GroupTime> not_upgraded_since_;  ///< in the loop's thread
   net::Loop* loop_ = nullptr;
   std::optional<net::Loop::TimerId> timer_;
   std::atomic<bool> ends_{false};

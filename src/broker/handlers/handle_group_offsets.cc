@@ -138,6 +138,8 @@ struct WantedGroup {
   std::string name;
   std::optional<std::vector<WantedTopic>> topics;  ///< none: all
   bool denied = false;
+  std::optional<GroupCaller> member = {};  ///< of the consumer protocol
+  ErrorCode member_error = ErrorCode::kNone;
 };
 
 /// All that a group has committed, as if it had been asked for.
@@ -190,6 +192,7 @@ void answer(const Context& context, std::vector<WantedGroup> groups, bool stable
     // Looked at last: what was read of a log that has another leader now may have been nothing.
     ErrorCode error =
         g.denied ? ErrorCode::kGroupAuthorizationFailed : context.broker.groups().here();
+    if (error == ErrorCode::kNone) error = g.member_error;
     if (error == ErrorCode::kNone && !found) {
       context.broker.log(found.error().message());
       error = found.error().code == Errc::kUsage ? ErrorCode::kInvalidGroupId
@@ -241,6 +244,7 @@ struct Deletion {
 /// Whether a group that has members reads the topic. While it is being shared out anew nobody
 /// knows, and it counts as read.
 bool reads(const GroupDescription& group, std::string_view topic) {
+  if (group.consumer_topics) return group.consumer_topics->contains(topic);
   if (group.state != GroupState::kStable) return true;
   for (const auto& m : group.members) {
     const auto subscription = kafka::read_subscription(as_bytes(m.metadata));
@@ -393,6 +397,8 @@ void handle(const Context& context, const kafka::OffsetFetchRequest& request) {
   }
   for (const auto& asked : request.groups) {
     WantedGroup g{std::string(asked.group_id), std::nullopt};
+    if (asked.member_id || asked.member_epoch >= 0)
+      g.member = {g.name, std::string(asked.member_id.value_or("")), {}, asked.member_epoch};
     if (asked.topics) {
       g.topics.emplace();
       for (const auto& t : *asked.topics)
@@ -400,9 +406,16 @@ void handle(const Context& context, const kafka::OffsetFetchRequest& request) {
     }
     groups.push_back(std::move(g));
   }
-  context.broker.groups().write(
-      [context, groups = std::move(groups), stable = request.require_stable]() mutable {
-        answer(context, std::move(groups), stable);
+  context.broker.groups().run(
+      [context, groups = std::move(groups), stable = request.require_stable](
+          Groups& all, GroupTime, GroupActions&) mutable {
+        for (WantedGroup& g : groups) {
+          if (g.member) g.member_error = all.admit_fetch(*g.member);
+          if (g.member_error != ErrorCode::kNone) g.topics.emplace();
+        }
+        context.broker.groups().write([context, wanted = std::move(groups), stable]() mutable {
+          answer(context, std::move(wanted), stable);
+        });
       });
 }
 

@@ -22,12 +22,6 @@ std::string copy(Bytes bytes) {
   return std::string(as_text(bytes));
 }
 
-/// The host of a peer, "/HOST" as a broker writes it.
-std::string host_of(const net::Connection& connection) {
-  const std::string& peer = connection.peer();
-  return "/" + peer.substr(0, peer.rfind(':'));
-}
-
 /// Removes what is stored of groups that the coordinator has just forgotten; in the thread that
 /// writes.
 void remove(const Context& context, std::vector<std::pair<std::string, ErrorCode>> rows) {
@@ -58,7 +52,7 @@ void handle(const Context& context, const kafka::JoinGroupRequest& request) {
   event.member_id = request.member_id;
   event.instance_id = copy(request.group_instance_id);
   event.client_id = *context.client_id;
-  event.client_host = host_of(*context.connection);
+  event.client_host = member_host(*context.connection);
   event.protocol_type = request.protocol_type;
   for (const auto& p : request.protocols)
     event.protocols.push_back({std::string(p.name), copy(p.metadata)});
@@ -137,11 +131,14 @@ void handle(const Context& context, const kafka::DescribeGroupsRequest& request)
           row.group_id = name;
           row.error_code = denial(context, right::kDescribeGroup, name);
           if (row.error_code != ErrorCode::kNone) continue;
-          const auto& found = keep.emplace_back(groups.describe(name));
+          auto& found = keep.emplace_back(groups.describe(name));
+          const bool is_consumer = found && found->consumer_topics;
+          if (is_consumer) found.reset();
           row.group_state = group_state_name(found ? found->state : GroupState::kDead);
           if (!found && context.header.api_version >= 6) {
             row.error_code = ErrorCode::kGroupIdNotFound;
-            row.error_message = "the group does not exist";
+            row.error_message =
+                is_consumer ? "the group is not a classic group" : "the group does not exist";
           }
           if (found) {
             row.protocol_type = found->protocol_type;
@@ -167,7 +164,7 @@ void handle(const Context& context, const kafka::ListGroupsRequest& request) {
     const bool all = has_right(context, right::kDescribeCluster);
     for (const GroupListing& g : found)
       if (all || has_right(context, right::kDescribeGroup, g.group_id))
-        out.groups.push_back({g.group_id, g.protocol_type, group_state_name(g.state), "classic"});
+        out.groups.push_back({g.group_id, g.protocol_type, group_state_name(g.state), g.type});
     context.reply(out);
   });
 }

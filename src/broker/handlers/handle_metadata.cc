@@ -7,6 +7,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
 #include "broker/security/access.h"
+#include "cluster/config_records.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
@@ -21,7 +22,8 @@ kafka::ApiVersionsResponse api_versions(std::int16_t version) {
     out.api_keys.push_back({static_cast<std::int16_t>(s.key), s.told.first, s.told.last});
   // 2: the epoch of a producer rises with each transaction (KIP-890). Older clients are served too.
   // Java's clients before 3.8 fail at one that begins with 0; they ask in version 3.
-  if (version > 3) out.supported_features.push_back({"transaction.version", 0, 2});
+  if (version > 3)
+    out.supported_features = {{"group.version", 0, 1}, {"transaction.version", 0, 2}};
   out.finalized_features.push_back({"transaction.version", 2, 2});
   out.finalized_features_epoch = 0;
   return out;
@@ -119,7 +121,10 @@ void answer(const Context& context, const std::optional<std::vector<MetadataTopi
 }  // namespace
 
 void handle(const Context& context, const kafka::ApiVersionsRequest&) {
-  context.reply(api_versions(context.header.api_version));
+  kafka::ApiVersionsResponse offered = api_versions(context.header.api_version);
+  if (context.broker.metadata().supports(cluster::MetadataVersion::kConsumerGroups))
+    offered.finalized_features.push_back({"group.version", 1, 1});
+  context.reply(offered);
 }
 
 void answer_unknown_api_versions(const Context& context) {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <memory>
-#include <regex.h>
 
 #include "broker/handlers/handlers.h"
+#include "broker/name_pattern.h"
 #include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
 
@@ -19,28 +19,6 @@ constexpr std::array kStates{TxnState::kEmpty,          TxnState::kOngoing,
                              TxnState::kPrepareCommit,  TxnState::kPrepareAbort,
                              TxnState::kCompleteCommit, TxnState::kCompleteAbort,
                              TxnState::kDead,           TxnState::kPrepareEpochFence};
-
-/// A POSIX extended regular expression that has to fit a whole text.
-class Pattern {
- public:
-  explicit Pattern(std::string_view text) {
-    const std::string whole = "^(" + std::string(text) + ")$";
-    ok_ = ::regcomp(&compiled_, whole.c_str(), REG_EXTENDED | REG_NOSUB) == 0;
-  }
-  ~Pattern() {
-    if (ok_) ::regfree(&compiled_);
-  }
-  Pattern(const Pattern&) = delete;
-  Pattern& operator=(const Pattern&) = delete;
-  [[nodiscard]] bool ok() const { return ok_; }
-  [[nodiscard]] bool fits(const std::string& text) const {
-    return ::regexec(&compiled_, text.c_str(), 0, nullptr, 0) == 0;
-  }
-
- private:
-  regex_t compiled_{};
-  bool ok_ = false;
-};
 
 template <class T>
 bool asked_for(const std::vector<T>& filter, const T& value) {
@@ -89,12 +67,12 @@ void handle(const Context& context, const kafka::ListTransactionsRequest& reques
   for (const std::string_view name : request.state_filters)
     if (std::ranges::none_of(kStates, [&](TxnState s) { return txn_state_name(s) == name; }))
       out.unknown_state_filters.push_back(name);
-  std::unique_ptr<Pattern> pattern;
+  NamePattern pattern;
   if (request.transactional_id_pattern && !request.transactional_id_pattern->empty()) {
-    // Compiling can be very expensive, which a client without rights must not be able to exploit.
+    // Compiling can be expensive, which a client without rights must not be able to exploit.
     if (acls_apply(context) && !sees_a_transaction(context)) return context.reply(out);
-    pattern = std::make_unique<Pattern>(*request.transactional_id_pattern);
-    if (!pattern->ok()) {
+    pattern = compile_name_pattern(*request.transactional_id_pattern).value_or(nullptr);
+    if (!pattern) {
       out.error_code = ErrorCode::kInvalidRegularExpression;
       return context.reply(out);
     }
@@ -109,7 +87,7 @@ void handle(const Context& context, const kafka::ListTransactionsRequest& reques
           (!r.started || (now - *r.started).count() <= request.duration_filter))
         return;
       if (!has_right(context, right::kDescribeTxn, id)) return;
-      if (pattern && !pattern->fits(id)) return;
+      if (pattern && !pattern(id)) return;
       out.transaction_states.push_back({scratch.keep(id), r.producer.id, state});
     });
   });
