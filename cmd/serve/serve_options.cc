@@ -10,6 +10,7 @@
 
 #include "base/nearest.h"
 #include "base/properties.h"
+#include "broker/config/group_configs.h"
 #include "io/posix_fs.h"
 #include "security/config_defs.h"
 #include "security/server_properties.h"
@@ -120,6 +121,7 @@ class Reader {
     TRY(check_peer_security(server, out_));
     out_.broker.listeners = std::move(server.listeners);
     out_.broker.security = std::move(server.config);
+    TRY(check_groups());
     idle_.insert(idle_.end(), server.unused.begin(), server.unused.end());
     if (idle_.empty()) return {};
     std::string names;
@@ -130,6 +132,32 @@ class Reader {
   }
 
  private:
+  [[nodiscard]] Result<void> check_groups() {
+    constexpr std::string_view kName = "group.coordinator.rebalance.protocols";
+    const broker::Settings settings(out_.broker.configs, out_.broker.node_id);
+    const auto protocols = settings.list(kName);
+    for (const std::string& protocol : protocols)
+      if (protocol != "classic" && protocol != "consumer")
+        out_.notes.push_back(
+            fmt::format("{}: '{}' is not supported and has no effect", kName, protocol));
+    if (std::ranges::count(protocols, "classic") == 0)
+      out_.notes.push_back(fmt::format("{}: 'classic' is always enabled", kName));
+    return broker::validate_group_defaults(settings);
+  }
+
+  /// Kafka's sample server.properties sets these to 1, which must not cost a cluster its offsets.
+  [[nodiscard]] Result<void> take_internal_replicas(const Said& s) {
+    TRY_ASSIGN(const auto count, parse_number<std::int32_t>(s.name, s.value, 1, 100));
+    out_.broker.configs.erase(s.name);
+    std::erase(idle_, s.name + "=1");
+    if (count == 1) {
+      idle_.push_back(s.name + "=1");
+    } else {
+      out_.broker.configs.emplace(s.name, s.value);
+    }
+    return {};
+  }
+
   [[nodiscard]] Result<void> take(const Said& s) {
     if (security::parse_config_name(s.name).def != nullptr) {
       security_.push_back(s);
@@ -156,12 +184,17 @@ class Reader {
       TRY_ASSIGN(out_.cluster->lag_ms, parse_number<std::int64_t>(s.name, s.value, 100, INT32_MAX));
       return {};
     }
+    if (out_.cluster && (s.name == "offsets.topic.replication.factor" ||
+                         s.name == "transaction.state.log.replication.factor" ||
+                         s.name == "transaction.state.log.min.isr"))
+      return take_internal_replicas(s);
     if (const broker::BrokerConfigDef* def = broker::find_broker_config(s.name)) {
       std::string value = s.value;
       for (const char* const boolean : {"true", "false"})
         if (::strcasecmp(value.c_str(), boolean) == 0) value = boolean;
       TRY(broker::validate_broker_config(*def, value));
       out_.broker.configs.insert_or_assign(s.name, value);
+      if (!broker::no_effect_reason(s.name).empty()) idle_.push_back(s.name);
       return {};
     }
     if (!broker::is_idle_broker_config(s.name)) return unknown_broker_config(s.name);

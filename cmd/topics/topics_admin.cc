@@ -28,6 +28,11 @@ Result<TopicChange> read_change(const TopicsCall& call) {
     if (!call.endpoint.cluster) TRY(validate_topic_config(name, value));
     if (std::ranges::count(change.erase, name) > 0)
       return fail(Errc::kUsage, fmt::format("config {} is both set and deleted", in_quotes(name)));
+    const TopicConfigDef* const def = find_topic_config(name);
+    if (def != nullptr && (def->use == ConfigUse::kNone || def->use == ConfigUse::kTiered) &&
+        !call.common.quiet)
+      say(fmt::format("config '{}' has no effect {}", name,
+                      call.endpoint.cluster ? "if the broker is spool" : "in spool"));
     std::erase_if(change.set, [&](const auto& earlier) { return earlier.first == name; });
     change.set.emplace_back(name, std::move(value));
   }

@@ -281,6 +281,12 @@ void Broker::accept(int fd, const std::string& peer, std::size_t listener) {
 }
 
 void Broker::adopt(Reactor& reactor, int fd, const std::string& peer, std::size_t listener) {
+  if (!address_limits_.acquire(settings_, peer)) {
+    --connections_;
+    ::close(fd);
+    log("refused " + peer + ": too many connections from its address (max.connections.per.ip)");
+    return;
+  }
   const bool local = listeners_->is_local(listener);
   const auto session = std::make_shared<Session>(*this, listeners_->config(listener), local);
   net::Connection::Handlers handlers;
@@ -291,7 +297,10 @@ void Broker::adopt(Reactor& reactor, int fd, const std::string& peer, std::size_
   handlers.on_close = [this, &reactor, session](const std::shared_ptr<net::Connection>& c) {
     session->end();
     if (!c->nonsense().empty()) log_closed(*c, c->nonsense());
-    if (reactor.connections.erase(c) > 0) --connections_;
+    if (reactor.connections.erase(c) > 0) {
+      address_limits_.release(c->peer());
+      --connections_;
+    }
     groups_->forget(c.get());
     fetch_sessions_->end(c.get());
   };
@@ -300,6 +309,7 @@ void Broker::adopt(Reactor& reactor, int fd, const std::string& peer, std::size_
   auto connection = net::Connection::begin(reactor.loop, fd, std::move(handlers), limits, peer,
                                            listener, listeners_->tls(listener));
   if (!connection) {
+    address_limits_.release(peer);
     ::close(fd);
     --connections_;
     return;

@@ -526,7 +526,7 @@ void Batcher::appended(Batch batch) {
     if (options_.report_contents) batch.kept += batch.bytes;
     kept_bytes_ += batch.kept;
   }
-  if (options_.report || options_.fsync == Fsync::kBatch) {
+  if (options_.report || options_.fsync == Fsync::kBatch || batch.lane->topic->options.flush) {
     to_sync_.push_back(std::move(batch));
   } else {
     batch.lane->topic->acknowledged += batch.count;  // nothing to sync and nobody to tell
@@ -612,6 +612,7 @@ void Batcher::append_loop() {
 bool Batcher::sync_wanted() const {
   if (to_sync_.empty()) return false;
   return sync_now_ || options_.report || options_.fsync != Fsync::kBatch || append_done_ ||
+         to_sync_.back().lane->topic->options.flush ||
          unsynced_bytes_ > unsynced_bytes_max(lanes_used_) ||
          (hurry_ && !appending_ && to_append_.empty());
 }
@@ -623,7 +624,8 @@ std::optional<Error> Batcher::sync_all(std::vector<Batch>& batches) {
   for (const Batch& b : batches)
     appenders.emplace(b.appender, true);
   std::optional<Error> first;
-  if (options_.fsync == Fsync::kBatch) {
+  if (options_.fsync == Fsync::kBatch ||
+      std::ranges::any_of(batches, [](const Batch& b) { return b.lane->topic->options.flush; })) {
     std::vector<AppenderCache::Writer> writers;
     writers.reserve(appenders.size());
     for (const auto& entry : appenders)

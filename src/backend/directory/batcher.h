@@ -45,6 +45,7 @@ class Batcher {
     Codec codec = Codec::kNone;
     std::optional<int> level;
     std::size_t batch_bytes_max = SIZE_MAX;  ///< no batch has more, but for a single record
+    bool flush = false;                      ///< sync promptly, even with Fsync::kNever
   };
   static constexpr std::size_t kBatchBytesDefault = std::size_t{512} << 10;
 

@@ -135,6 +135,8 @@ class DirectoryProducer final : public Producer {
     if (!o.level && o.codec != Codec::kNone) o.level = topic.config.compression_level(o.codec);
     if (const auto limit = topic.config.max_message_bytes())
       o.batch_bytes_max = static_cast<std::size_t>(*limit);
+    o.flush = !options_.transactional && options_.fsync != Fsync::kRecord &&
+              (topic.config.flush_messages() != INT64_MAX || topic.config.flush_ms() != INT64_MAX);
     Batcher::Topic& batches = batcher_.add_topic(topic, o);
     // Report an unwritable partition now rather than after a minute of typing.
     if (!options_.commits_offsets && (options_.partition || topic.partitions.size() == 1))

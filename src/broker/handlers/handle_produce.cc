@@ -27,6 +27,7 @@ struct ProduceRow {
   Appended appended;
   std::uint64_t question = 0;  ///< by which the partition knows what the coordinator is asked
   ReplicationWindows::Reservation reservation;  ///< until the batch is appended or refused
+  bool flush = false;                           ///< acks=1 waits for the local disk
 };
 struct TopicRows {
   Uuid id;
@@ -121,6 +122,29 @@ void time_out_rows(const Context& context, const std::shared_ptr<Pending>& pendi
   }
 }
 
+/// Marks the rows that flush.messages or flush.ms want synced before an acks=1 response, and
+/// schedules the syncs that no response waits for. Returns whether any row is marked.
+bool apply_flush_configs(const Context& context, std::int16_t acks,
+                         std::vector<TopicRows>& topics) {
+  bool any = false;
+  for (TopicRows& t : topics)
+    for (ProduceRow& r : t.rows) {
+      if (r.appended.error != ErrorCode::kNone) continue;
+      const auto delay_ms = r.partition->flush_delay_ms(r.appended.upto);
+      if (!delay_ms) continue;
+      if (*delay_ms > 0) {
+        context.connection->loop().after(*delay_ms, [weak = std::weak_ptr(r.partition)] {
+          if (const auto partition = weak.lock()) partition->flush();
+        });
+      } else if (acks == 0) {
+        r.partition->wait_for_disk(r.appended.upto, [](bool) {});
+      } else {
+        any = r.flush = true;
+      }
+    }
+  return any;
+}
+
 /// Answers when all that was stored is on disk; what cannot be told so is told as failed.
 void answer_from_disk(const Context& context, const kafka::ProduceRequest& request,
                       std::vector<TopicRows> topics) {
@@ -129,7 +153,8 @@ void answer_from_disk(const Context& context, const kafka::ProduceRequest& reque
   std::vector<ProduceRow*>& stored = pending->stored;
   for (TopicRows& t : pending->topics)
     for (ProduceRow& r : t.rows)
-      if (r.appended.error == ErrorCode::kNone) stored.push_back(&r);
+      if (r.appended.error == ErrorCode::kNone && (request.acks == -1 || r.flush))
+        stored.push_back(&r);
   if (stored.empty()) return answer(context, pending->topics);
   pending->left = stored.size();
   if (can_time_out(context, request)) {
@@ -143,7 +168,7 @@ void answer_from_disk(const Context& context, const kafka::ProduceRequest& reque
       if (pending->timer && pending->decided[i].exchange(true)) return;
       if (!ok) {
         const bool moved = row->partition->standing() == Partition::Standing::kElsewhere;
-        const bool few = !moved && !row->partition->enough_in_sync();
+        const bool few = !moved && !row->flush && !row->partition->enough_in_sync();
         row->appended.error = moved ? ErrorCode::kNotLeaderOrFollower
                               : few ? ErrorCode::kNotEnoughReplicasAfterAppend
                                     : ErrorCode::kKafkaStorageError;
@@ -157,6 +182,10 @@ void answer_from_disk(const Context& context, const kafka::ProduceRequest& reque
       }
       row_decided(context, pending);
     };
+    if (row->flush) {
+      row->partition->wait_for_disk(row->appended.upto, done);
+      continue;
+    }
     row->partition->when_on_disk(row->appended.upto, done,
                                  row->appended.base < Offset(0) ? Epoch(-1) : row->appended.epoch);
   }
@@ -238,8 +267,9 @@ void answer_nothing(const Context& context, const std::vector<TopicRows>& topics
 void finish(const Context& context, const kafka::ProduceRequest& request,
             std::vector<TopicRows> topics) {
   if (!topics.empty() && topics.front().answered) return;
+  if (request.acks == -1 || apply_flush_configs(context, request.acks, topics))
+    return answer_from_disk(context, request, std::move(topics));
   if (request.acks == 0) return answer_nothing(context, topics);
-  if (request.acks == -1) return answer_from_disk(context, request, std::move(topics));
   answer(context, topics);
 }
 

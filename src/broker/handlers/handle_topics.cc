@@ -189,6 +189,10 @@ void handle(const Context& context, const kafka::CreateTopicsRequest& request) {
       [context, topics = std::move(topics), only = request.validate_only]() mutable {
         const bool local = context.broker.is_local(*context.connection);
         context.broker.metadata().create_topics(topics, only, local);
+        for (const NewTopic& t : topics)
+          if (!only && t.error == ErrorCode::kNone)
+            for (const std::string& warning : no_effect_warnings(t.config))
+              context.broker.log(fmt::format("topic '{}': {}", t.name, warning));
         answer_created(context, topics);
       });
 }

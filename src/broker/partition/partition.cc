@@ -347,7 +347,7 @@ void Partition::flush() {
   const Offset end = end_.next_offset;
   guard.unlock();
   wait_for_disk(end, [&env = env_, name = place().name()](bool ok) {
-    if (!ok) env.notice(name + ": cannot sync the log for flush.ms or flush.messages");
+    if (!ok) env.notice(name + ": cannot sync the log for flush.ms");
   });
 }
 
