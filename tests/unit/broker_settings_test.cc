@@ -1,6 +1,9 @@
 #include <gtest/gtest.h>
 
+#include "broker/config/group_configs.h"
 #include "broker/config/settings.h"
+#include "broker/replication/replication_throttle.h"
+#include "io/atomic_file.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {
@@ -17,12 +20,16 @@ TEST(BrokerConfig, EachHasAValidDefaultAndAText) {
     before = def.name;
     EXPECT_EQ(broker::find_broker_config(def.name), &def);
     EXPECT_FALSE(broker::config_text(def.name).empty()) << def.name;
-    EXPECT_FALSE(broker::is_idle_broker_config(def.name)) << def.name;
+    EXPECT_FALSE(def.dynamic && broker::is_idle_broker_config(def.name)) << def.name;
     if (def.preset.data() == nullptr) continue;
     EXPECT_TRUE(broker::validate_broker_config(def, def.preset)) << def.name;
   }
-  for (const TopicConfigDef& def : topic_config_defs())
+  for (const TopicConfigDef& def : topic_config_defs()) {
     EXPECT_FALSE(broker::config_text(def.name).empty()) << def.name;
+    EXPECT_EQ(broker::no_effect_reason(def.name).empty(),
+              def.use == ConfigUse::kLog || def.use == ConfigUse::kReplicas)
+        << def.name;
+  }
 }
 
 TEST(BrokerConfig, RefusesWhatCannotBe) {
@@ -91,6 +98,47 @@ TEST_F(BrokerSettingsKept, WhatClientsChangeWinsAndStays) {
   must(again.load(env()));
   EXPECT_EQ(again.synonyms("message.max.bytes").front().value, "30");
   EXPECT_TRUE(again.changed(true).empty());
+}
+
+/// These bytes are on users' disks: add a fixture for a new format instead of editing this one.
+TEST_F(BrokerSettingsKept, GroupConfigFixture) {
+  Settings first({}, 1);
+  const auto updates =
+      must(broker::group_config_updates(first, "g 1", {{"consumer.session.timeout.ms", "50000"}}));
+  must(first.change_groups(env(), updates));
+  must(first.change(env(), true, {{"max.connections", "9"}}, false));
+  EXPECT_EQ(must(read_file(env().fs, join_path(env().root, "spool.configs"), 1000)),
+            with_checksum("spool configs 1\nall max.connections 9\n"
+                          "group consumer.session.timeout.ms/672031 50000\n"));
+  const auto record = cluster::broker_config_records(cluster::kGroupConfigs, updates).at(0);
+  EXPECT_EQ(record.node, -3);
+  EXPECT_EQ(record.name, "consumer.session.timeout.ms/672031");
+  EXPECT_EQ(record.value, "=50000");
+
+  Settings again({}, 1);
+  must(again.load(env()));
+  EXPECT_EQ(broker::consumer_timeouts(again, "g 1").session_ms, 50'000);
+  EXPECT_EQ(broker::consumer_timeouts(again, "g").session_ms, 45'000);
+}
+
+TEST_F(BrokerSettingsKept, ReplicationThrottleRepaysExcessAndSavesOneSecond) {
+  const Settings settings({{"leader.replication.throttled.rate", "1000"}}, 1);
+  net::Workers workers(1);
+  const broker::Topics topics(*p->store, workers);
+  broker::ReplicationThrottle throttle(broker::ReplicationThrottle::kLeader, settings, topics, 1);
+  EXPECT_EQ(throttle.available(10'000), 1000);
+  throttle.record(3000);
+  EXPECT_EQ(throttle.available(12'000), 0);
+  EXPECT_EQ(throttle.available(12'500), 500);
+  EXPECT_EQ(throttle.available(12'400), 500);  // another thread read the clock earlier
+  EXPECT_EQ(throttle.available(99'000), 1000);
+}
+
+TEST(BrokerConfig, ThrottledReplicaLists) {
+  EXPECT_TRUE(broker::lists_replica(" * ", 1, 2));
+  EXPECT_TRUE(broker::lists_replica("99999999999:2,, 1:2", 1, 2));
+  for (const char* const list : {"", ",", "2:1", "11:2,1:22", "0:1,2:0"})
+    EXPECT_FALSE(broker::lists_replica(list, 1, 2)) << list;
 }
 
 }  // namespace

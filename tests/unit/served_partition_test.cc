@@ -76,6 +76,21 @@ TEST_F(ServedPartitionThreads, ParkedOneIsReadAndOpensForTheNextAppend) {
   EXPECT_EQ(must(partition->trim(Offset(2))), Offset(2));
 }
 
+TEST_F(ServedPartitionThreads, FlushConfigsCountFromTheLastSync) {
+  EXPECT_EQ(partition->flush_delay_ms(append("a").upto), std::nullopt);
+  TopicConfig config;
+  must(config.set("flush.messages", "3"));
+  must(config.set("flush.ms", "70"));
+  partition->configure(p->place("t"), config);
+  std::promise<bool> synced;
+  partition->wait_for_disk(Offset(1), [&](bool ok) { synced.set_value(ok); });
+  ASSERT_TRUE(synced.get_future().get());
+  EXPECT_EQ(partition->flush_delay_ms(append("b").upto), 70);
+  EXPECT_EQ(partition->flush_delay_ms(append("c").upto), std::nullopt);  // already scheduled
+  EXPECT_EQ(partition->flush_delay_ms(append("d").upto), 0);
+  workers.stop();
+}
+
 TEST_F(ServedPartitionThreads, MissingSegmentFailsConsumersButNotFollowers) {
   for (const char* value : {"a", "b", "c", "d"}) {
     append(value);
