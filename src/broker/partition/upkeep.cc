@@ -23,6 +23,15 @@ namespace {
 using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
+constexpr milliseconds kCleanerRetry{100};
+constexpr milliseconds kCleanerBackoffMax = std::chrono::hours(24 * 365);
+
+/// A node that was down or is cut off may have missed a change of retention or cleanup policy.
+bool has_current_configs(const Broker& broker) {
+  const ClusterNode* const node = broker.cluster();
+  return node == nullptr || (node->up_to_date() && node->sure());
+}
+
 /// Of all that wait for the disk this thread is the last.
 void yield_the_disk() {
   constexpr int kThisThread = 1;
@@ -88,16 +97,31 @@ void Upkeep::run() {
   const milliseconds forget_every(broker_.settings().number("offsets.retention.check.interval.ms"));
   auto look_at = Clock::now() + look_every;
   auto forget_at = Clock::now() + forget_every;
+  const auto backoff = [this] {
+    return std::clamp(milliseconds(broker_.settings().number("log.cleaner.backoff.ms")),
+                      kCleanerRetry, kCleanerBackoffMax);
+  };
+  auto clean_at = Clock::now() + backoff();
+  auto retry_at = Clock::now();
   for (;;) {
     std::pair<std::string, std::int32_t> next;
     {
       std::unique_lock guard(mutex_);
-      changed_.wait_until(guard, std::min(look_at, forget_at),
-                          [&] { return stop_ || !due_.empty(); });
+      changed_.wait_until(
+          guard, std::min({look_at, forget_at, clean_at, deferred_.empty() ? clean_at : retry_at}),
+          [&] { return stop_ || !due_.empty(); });
       if (stop_) return;
+      if (due_.empty() && Clock::now() >= retry_at) {
+        due_.swap(deferred_);
+        retry_at = Clock::now() + kCleanerRetry;
+      }
       if (!due_.empty()) next = std::move(due_.extract(due_.begin()).value());
     }
     if (!next.first.empty()) compact(next.first, next.second);
+    if (next.first.empty() && Clock::now() >= clean_at) {
+      queue_compactions();
+      clean_at = Clock::now() + backoff();
+    }
     if (Clock::now() >= look_at) {
       look_at_all();
       look_at = Clock::now() + look_every;
@@ -106,6 +130,21 @@ void Upkeep::run() {
       forget_offsets();
       forget_at = Clock::now() + forget_every;
     }
+  }
+}
+
+/// A compaction can also become due without a roll: a transaction ends, min.compaction.lag.ms
+/// passes, or a config changes.
+void Upkeep::queue_compactions() {
+  deferred_.clear();
+  if (!has_current_configs(broker_)) return;
+  for (const TopicPtr& topic : broker_.topics().all()) {
+    if (!topic->info.config_known || !broker_.topics().effective(topic->info).config.compacts())
+      continue;
+    for (const PartitionId p : topic->info.partitions)
+      if (const auto partition = topic->partition(p.value());
+          partition && partition->may_be_cleaned())
+        compact_soon(topic->info.name, p.value());
   }
 }
 
@@ -118,9 +157,7 @@ void Upkeep::look_at_all() {
 }
 
 void Upkeep::look_at(const Topic& topic, std::int32_t number) {
-  // A node that was down or is cut off may have missed a change that extends retention.
-  const ClusterNode* const node = broker_.cluster();
-  if (node != nullptr && !(node->up_to_date() && node->sure())) return;
+  if (!has_current_configs(broker_)) return;
   const auto partition = topic.partition(number);
   const TopicInfo kept = broker_.topics().effective(topic.info);
   if (!partition || !kept.config_known || !partition->may_be_cleaned()) return;
@@ -172,9 +209,13 @@ void Upkeep::compact(const std::string& name, std::int32_t number) {
     topic = broker_.topics().find(name);
   }
   const auto partition = topic ? topic->partition(number) : nullptr;
-  if (!partition || !partition->may_be_cleaned()) return;
+  if (!partition || !broker_.topics().effective(topic->info).config.compacts()) return;
+  if (!partition->may_be_cleaned()) {
+    deferred_.emplace(name, number);
+    return;
+  }
   const auto done = compact(*topic, *partition, PartitionId(number));
-  if (!done && done.error().code != Errc::kCancelled)
+  if (!done && done.error().code != Errc::kCancelled && done.error().code != Errc::kDeleted)
     broker_.log(fmt::format("cannot compact {}-{}: {}", name, number, done.error().message()));
 }
 
