@@ -252,7 +252,7 @@ Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& a
   if (peers && join) return fail(Errc::kUsage, "--peers and --join cannot be used together");
   if (!peers && !join) {
     for (const char* name : {"peer-listen", "peer-cert", "peer-key", "peer-ca", "peer-plaintext",
-                             "new-cluster", "rack", "remove-node", "transfer-leader"})
+                             "new-cluster", "remove-node", "transfer-leader"})
       if (args.has(name)) return fail(Errc::kUsage, fmt::format("--{} needs --peers", name));
     return std::optional<broker::ClusterOptions>();
   }
@@ -281,7 +281,6 @@ Result<std::optional<broker::ClusterOptions>> read_cluster_options(const Args& a
     out.certificates = peer::Certificates{*certificate, *key, *authority};
   }
   out.plaintext = args.has("peer-plaintext");
-  out.rack = args.value("rack").value_or("");
   out.new_cluster = args.has("new-cluster");
   if (out.new_cluster && out.peers.size() != 1)
     return fail(
@@ -299,6 +298,17 @@ Result<void> read_orders(const Args& args, ServeOptions& out) {
   }
   if (out.remove_node && out.transfer_leader)
     return fail(Errc::kUsage, "--remove-node and --transfer-leader cannot be used together");
+  return {};
+}
+
+/// --rack overrides broker.rack.
+Result<void> read_rack(const Args& args, ServeOptions& out) {
+  if (const auto flag = args.value("rack")) out.broker.configs["broker.rack"] = *flag;
+  const auto rack = out.broker.configs.find("broker.rack");
+  if (rack == out.broker.configs.end()) return {};
+  if (rack->second.size() > INT16_MAX)
+    return fail(Errc::kUsage, "the rack name is longer than 32767 bytes");
+  if (out.cluster) out.cluster->rack = rack->second;
   return {};
 }
 
@@ -324,6 +334,7 @@ Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir
   TRY(read_orders(args, out));
   if (out.remove_node || out.transfer_leader) return out;
   TRY(read_configs(args, dir, out));
+  TRY(read_rack(args, out));
   if (const auto text = args.value("node-id")) {
     TRY_ASSIGN(out.broker.node_id, parse_number<std::int32_t>("--node-id", *text, 0, INT32_MAX));
   }

@@ -16,6 +16,7 @@
 #include "broker/group/group_service.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/listeners.h"
+#include "broker/metadata/cluster_id.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/security/logins.h"
 #include "broker/security/security_service.h"
@@ -101,9 +102,11 @@ Result<void> Broker::start() {
   TRY(security_->load());
   topics_.set_defaults(settings_.topic_defaults());
   TRY(topics_.load());
-  if (cluster_) cluster_->prepare();
-  TRY_ASSIGN(const FileStat root, store_.env().fs.stat(store_.root()));
-  cluster_id_ = fmt::format("spool-{:x}-{:x}", root.device, root.inode);
+  if (cluster_) {
+    cluster_->prepare();
+  } else {
+    TRY_ASSIGN(cluster_id_, standalone_cluster_id(store_.env()));
+  }
   const std::size_t loops = loop_count(options_.loops);
   for (std::size_t i = 0; i < loops; ++i)
     reactors_.push_back(std::make_unique<Reactor>());

@@ -60,6 +60,8 @@ constexpr std::array kRows = {
     row<kafka::OffsetForLeaderEpochRequest, policy::PerResource>(),
     row<kafka::DescribeConfigsRequest, policy::PerResource>(),
     row<kafka::DescribeClusterRequest, policy::Open>(),
+    row<kafka::DescribeQuorumRequest,
+        policy::Needs<kafka::DescribeQuorumResponse, right::kDescribeCluster>>(),
     row<kafka::OffsetCommitRequest,
         policy::Needs<kafka::OffsetCommitResponse, right::kReadGroup>>(),
     row<kafka::OffsetFetchRequest, policy::PerResource>(),

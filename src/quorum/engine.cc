@@ -253,6 +253,11 @@ void Engine::receive(NodeId from, std::string bytes) {
     return;
   }
   if (message->envelope.to != self()) return;  // meant for a former life of this node
+  if (const consensus_message& m = message->message; m.type == CONSENSUS_APPENDED && m.other == 0) {
+    Progress& follower = progress_[message->envelope.from];
+    follower = {m.term, m.index, loop_->now_ms(), follower.caught_up_ms};
+    if (m.index >= status().last) follower.caught_up_ms = follower.contact_ms;
+  }
   auto received = CONSENSUS_TAKEN;
   step([&](consensus* c) {
     received = consensus_receive(c, message->envelope.from, std::to_string(from).c_str(),

@@ -143,7 +143,13 @@ class ApiCases {
   }
 
   void add_metadata() {
-    add<kafka::ApiVersionsRequest, kafka::ApiVersionsResponse>("", {});
+    add<kafka::ApiVersionsRequest, kafka::ApiVersionsResponse>("", {},
+                                                               [](auto& r) { r = {"test", "1"}; });
+    add<kafka::DescribeQuorumRequest, kafka::DescribeQuorumResponse>(
+        "", {cluster(Op::kDescribe)}, [](auto& r) {
+          r.topics.push_back({"__cluster_metadata", {}});
+          r.topics[0].partitions.emplace_back();
+        });
     add<kafka::DescribeClusterRequest, kafka::DescribeClusterResponse>(
         "", {}, [](auto& r) { r.include_cluster_authorized_operations = true; });
     add<kafka::MetadataRequest, kafka::MetadataResponse>(

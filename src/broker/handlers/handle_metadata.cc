@@ -29,6 +29,16 @@ kafka::ApiVersionsResponse api_versions(std::int16_t version) {
   return out;
 }
 
+/// KIP-511: letters and digits, with dots and hyphens between them.
+bool is_software_label(std::string_view text) {
+  const auto separator = [](char c) { return c == '.' || c == '-'; };
+  return !text.empty() && !separator(text.front()) && !separator(text.back()) &&
+         std::ranges::all_of(text, [&](char c) {
+           return separator(c) || (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
+                  (c >= 'A' && c <= 'Z');
+         });
+}
+
 kafka::MetadataResponse::Topic describe(const Whereabouts& where, const Topic& topic) {
   kafka::MetadataResponse::Topic out;
   out.name = topic.info.name;
@@ -120,7 +130,13 @@ void answer(const Context& context, const std::optional<std::vector<MetadataTopi
 
 }  // namespace
 
-void handle(const Context& context, const kafka::ApiVersionsRequest&) {
+void handle(const Context& context, const kafka::ApiVersionsRequest& request) {
+  if (context.header.api_version >= 3 && (!is_software_label(request.client_software_name) ||
+                                          !is_software_label(request.client_software_version))) {
+    kafka::ApiVersionsResponse out;
+    out.error_code = ErrorCode::kInvalidRequest;
+    return context.reply(out);
+  }
   kafka::ApiVersionsResponse offered = api_versions(context.header.api_version);
   if (context.broker.metadata().supports(cluster::MetadataVersion::kConsumerGroups))
     offered.finalized_features.push_back({"group.version", 1, 1});

@@ -47,6 +47,10 @@ Whereabouts::Whereabouts(const Context& context)
     cluster_id_ = broker_.cluster_id();
     controller_ = broker_.options().node_id;
     nodes_.push_back({controller_, address_.host, address_.port, std::nullopt});
+    const ConfigValues& configs = broker_.options().configs;
+    if (const auto rack = configs.find("broker.rack");
+        rack != configs.end() && !rack->second.empty())
+      nodes_.back().rack = rack->second;
     return;
   }
   cluster_id_ = broker_.cluster()->cluster_id();
