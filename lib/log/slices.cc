@@ -129,7 +129,15 @@ Result<Slices::Open*> Slices::segment(Offset base) {
   return &open_.emplace(base, std::move(o)).first->second;
 }
 
-Result<std::int64_t> Slices::hint(Offset base, File& log, Offset offset) {
+Result<std::int64_t> Slices::hint(Offset base, const Open& open, Offset offset) {
+  File& log = *open.file;
+  std::array<std::byte, kBatchHeaderBytes> raw{};
+  if (const auto known = std::ranges::find(open.ends, offset, &Appender::End::next_offset);
+      known != open.ends.end()) {
+    TRY_ASSIGN(const std::size_t got, log.read_at(raw, known->position));
+    const BatchHeader h = BatchHeader::decode(raw.data());
+    if (got == raw.size() && h.plausible() && h.base_offset == offset) return known->position;
+  }
   const auto index =
       OffsetIndex::open_read(env_.fs, segment_path(place_.dir, base, kIndexSuffix), base);
   if (!index) return 0;  // a hint; without it the segment is read from its start
@@ -138,7 +146,6 @@ Result<std::int64_t> Slices::hint(Offset base, File& log, Offset offset) {
   for (std::int64_t back = 1; back <= std::min<std::int64_t>(count, 2); ++back) {
     TRY_ASSIGN(const OffsetEntry entry, index->at(count - back));
     // Only the header is compared: verifying the CRC would read the batch again on every fetch.
-    std::array<std::byte, kBatchHeaderBytes> raw{};
     if (entry.position < 0) return 0;
     TRY_ASSIGN(const std::size_t got, log.read_at(raw, entry.position));
     if (got < raw.size()) return 0;
@@ -176,7 +183,7 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
                               offset.value(), at->value() - 1, damage_advice(env_, place_)));
     TRY_ASSIGN(Open * open, segment(*at));
     const std::int64_t limit = *at == end.segment ? end.position : open->size;
-    TRY_ASSIGN(std::int64_t position, hint(*at, *open->file, offset));
+    TRY_ASSIGN(std::int64_t position, hint(*at, *open, offset));
     const bool unbounded = swapping_ || *at == end.segment || at + 1 == bases_.end();
     const SegmentLimits limits{limit, unbounded ? end.next_offset : at[1],
                                place_.dense && !gaps_allowed_};
@@ -202,6 +209,11 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
       }
       if (header->size() > bytes_max && !whole_first) return Slice{};
       const std::int64_t bytes = std::max(bytes_max, header->size());
+      if (auto& ends = open->ends; *at == end.segment && bytes >= limit - position &&
+                                   ends.front().next_offset != end.next_offset) {
+        std::shift_right(ends.begin(), ends.end(), 1);
+        ends.front() = end;
+      }
       return Slice{open->file,     position, std::min(bytes, limit - position), *at, limits,
                    header->size(), expected};
     }

@@ -2,6 +2,7 @@
 /// Where batches lie in the files of a partition, for whoever sends them as they are, or reads only
 /// their headers. Nothing is decoded.
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -61,13 +62,16 @@ class Slices {
     std::shared_ptr<File> file;
     std::int64_t size = 0;  ///< of a segment that takes no more
     std::uint64_t used = 0;
+    /// Where the latest reads up to the log end stopped, newest first. Followers and tailing
+    /// consumers continue there, which saves a search of the index.
+    std::array<Appender::End, 4> ends = {};
   };
   [[nodiscard]] Result<Slice> search(Offset offset, std::int64_t bytes_max, bool whole_first,
                                      const Appender::End& end, bool strict);
   [[nodiscard]] Result<void> list(const Appender::End& end);
   [[nodiscard]] Result<Open*> segment(Offset base);
-  /// A position where a batch begins that is not behind `offset`, by the offset index.
-  [[nodiscard]] Result<std::int64_t> hint(Offset base, File& log, Offset offset);
+  /// A position where a batch begins that is not after `offset`.
+  [[nodiscard]] Result<std::int64_t> hint(Offset base, const Open& open, Offset offset);
 
   const LogEnv& env_;
   const PartitionPlace& place_;
