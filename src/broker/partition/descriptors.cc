@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <limits>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <system_error>
 #include <utility>
 
@@ -36,10 +37,13 @@ bool Descriptors::few() {
 /// Also those of others than partitions.
 bool Descriptors::count() {
   std::error_code error;
-  int open = 0;
-  for (auto at = std::filesystem::directory_iterator("/proc/self/fd", error);
-       !error && at != std::filesystem::directory_iterator(); at.increment(error))
-    ++open;
+  // Since Linux 6.2 the size is the count. Listing thousands of descriptors takes milliseconds.
+  struct stat listing{};
+  int open = ::stat("/proc/self/fd", &listing) == 0 ? static_cast<int>(listing.st_size) : 0;
+  if (open == 0)
+    for (auto at = std::filesystem::directory_iterator("/proc/self/fd", error);
+         !error && at != std::filesystem::directory_iterator(); at.increment(error))
+      ++open;
   const int left = error == std::errc::too_many_files_open ? 0 : max_ - open;
   const bool few = left < kept_;
   few_ = few;

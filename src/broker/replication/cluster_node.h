@@ -166,7 +166,7 @@ class ClusterNode : private quorum::StateMachine {
   std::unique_ptr<quorum::Quorum> quorum_;
   net::Workers roles_{1};
   net::Workers replicas_{3};
-  net::Workers makers_{2};
+  net::Workers makers_{6};
   net::Workers patient_{2};
   net::Workers duties_thread_{1};
   peer::Channel::Handler answers_;
