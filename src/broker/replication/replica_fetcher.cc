@@ -1,6 +1,7 @@
 #include "broker/replication/replica_fetcher.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/clock.h"
 #include "cluster/pack.h"
@@ -12,6 +13,8 @@ namespace {
 /// How long a leader may keep a question where there is nothing new, and an answer be late.
 constexpr std::int32_t kWaitMs = 500;
 constexpr std::int64_t kLateMs = 2000;
+/// How long a synced partition waits for others that are still syncing, to share their request.
+constexpr std::int64_t kFetchLingerMs = 2;
 /// After something went wrong: soon, since a new leader begins in a moment, then later and later.
 constexpr std::int64_t kFetchAgainMsMin = 20;
 constexpr std::int64_t kFetchAgainMsMax = 5000;
@@ -55,7 +58,7 @@ void ReplicaFetcher::stop() {
 void ReplicaFetcher::look_soon(NodeId leader) {
   {
     const std::lock_guard guard(mutex_);
-    if (stop_ || std::exchange(due_[leader], true)) return;
+    if (stop_ || std::exchange(leaders_[leader].due, true)) return;
   }
   workers_.run([this, leader] { look(leader); });
 }
@@ -66,7 +69,7 @@ void ReplicaFetcher::look(NodeId leader) {
   std::uint64_t turn = 0;
   {
     const std::lock_guard guard(mutex_);
-    due_[leader] = false;
+    leaders_[leader].due = false;
     turn = ++turns_;
     fetch.life = life_;
     fetch.bytes_max = bytes_max_.try_emplace(leader, kFetchBytesFirst).first->second;
@@ -108,8 +111,8 @@ void ReplicaFetcher::send(NodeId leader, std::uint64_t turn, ReplicaFetch fetch,
                  asked = std::move(asked)](Result<std::string> answer) {
                   if (answer) measure(leader, sent, answer->size());
                   if (answer && throttled) throttle_.record(std::ssize(*answer));
-                  workers_.run([this, turn, asked, answer = std::move(answer)] {
-                    answered(turn, asked, answer);
+                  workers_.run([this, leader, turn, asked, answer = std::move(answer)] {
+                    answered(leader, turn, asked, answer);
                   });
                 });
 }
@@ -125,39 +128,54 @@ void ReplicaFetcher::measure(NodeId leader, std::int64_t sent_ms, std::size_t by
   }
 }
 
-void ReplicaFetcher::answered(std::uint64_t turn, const std::vector<Asked>& asked,
+void ReplicaFetcher::answered(NodeId leader, std::uint64_t turn, const std::vector<Asked>& asked,
                               const Result<std::string>& answer) {
   auto told = answer ? cluster::unpack<ReplicaFetched>(*answer) : std::nullopt;
+  if (!told) {
+    for (const Asked& a : asked)
+      ask_again(a.partition, turn, false);
+    return;
+  }
   std::map<std::pair<Uuid, std::int32_t>, ReplicaNews*> news;
-  if (told)
-    for (ReplicaNews& n : told->parts)
-      news[{n.topic, n.number}] = &n;
-  for (const Asked& a : asked) {
-    std::shared_ptr<Partition> partition;
-    {
-      const std::lock_guard guard(mutex_);
+  for (ReplicaNews& n : told->parts)
+    news[{n.topic, n.number}] = &n;
+  std::vector<std::tuple<std::shared_ptr<Partition>, ReplicaAsk, ReplicaNews*>> changed;
+  bool any_idle = false;
+  {
+    // Under one lock, so that the idle partitions stay together in one request.
+    const std::lock_guard guard(mutex_);
+    for (const Asked& a : asked) {
       const auto at = all_.find(a.partition);
       if (at == all_.end() || at->second.turn != turn) continue;
-      partition = at->second.partition;
+      if (const auto n = news.find({a.ask.topic, a.ask.number}); n != news.end()) {
+        changed.emplace_back(at->second.partition, a.ask, n->second);
+      } else {
+        at->second.turn = 0;
+        at->second.failing_ms = 0;
+        any_idle = true;
+      }
     }
-    const auto at = news.find({a.ask.topic, a.ask.number});
-    if (at == news.end()) {
-      ask_again(a.partition, turn, told.has_value());
+    leaders_[leader].storing += static_cast<int>(changed.size());
+  }
+  if (any_idle) look_soon(leader);
+  for (const auto& [partition, ask, part] : changed) {
+    if (part->records.empty() || partition->has_log()) {
+      take(leader, partition, ask, *part, turn);
       continue;
     }
-    if (at->second->records.empty() || partition->has_log()) {
-      take(partition, a.ask, *at->second, turn);
-      continue;
-    }
-    makers_.run([this, partition, ask = a.ask, turn, n = std::move(*at->second)] {
-      take(partition, ask, n, turn);
+    makers_.run([this, leader, p = partition, a = ask, turn, n = std::move(*part)] {
+      take(leader, p, a, n, turn);
     });
   }
 }
 
-void ReplicaFetcher::take(const std::shared_ptr<Partition>& partition, const ReplicaAsk& ask,
-                          const ReplicaNews& news, std::uint64_t turn) {
-  partition->take(ask, news, [this, partition, start = news.log_start, turn](bool soon) {
+void ReplicaFetcher::take(NodeId leader, const std::shared_ptr<Partition>& partition,
+                          const ReplicaAsk& ask, const ReplicaNews& news, std::uint64_t turn) {
+  partition->take(ask, news, [this, leader, partition, start = news.log_start, turn](bool soon) {
+    {
+      const std::lock_guard guard(mutex_);
+      --leaders_[leader].storing;
+    }
     // What was deleted on purpose must not come back with another leader.
     const Bounds here = partition->bounds();
     const bool fits = start <= here.start || (start <= here.end && partition->trim(start));
@@ -188,14 +206,27 @@ void ReplicaFetcher::ask_again(const Partition* partition, std::uint64_t turn, b
 
 void ReplicaFetcher::ask_now(const Partition* partition, std::uint64_t turn) {
   NodeId leader = cluster::kNobody;
+  bool linger = false;
   {
     const std::lock_guard guard(mutex_);
     const auto at = all_.find(partition);
     if (at == all_.end() || at->second.turn != turn) return;
     at->second.turn = 0;
     leader = at->second.leader;
+    Leader& state = leaders_[leader];
+    linger = state.storing > 0;
+    if (linger && std::exchange(state.lingering, true)) return;
   }
-  look_soon(leader);
+  if (!linger) return look_soon(leader);
+  loop_.post([this, leader] {
+    loop_.after(kFetchLingerMs, [this, leader] {
+      {
+        const std::lock_guard guard(mutex_);
+        leaders_[leader].lingering = false;
+      }
+      look_soon(leader);
+    });
+  });
 }
 
 }  // namespace spool::broker

@@ -49,14 +49,19 @@ class ReplicaFetcher {
     const Partition* partition = nullptr;
     ReplicaAsk ask;
   };
+  struct Leader {
+    bool due = false;        ///< a look() is under way
+    bool lingering = false;  ///< a timer will start one
+    int storing = 0;         ///< partitions whose records are being written and synced
+  };
   void look_soon(NodeId leader);
   void look(NodeId leader);
   void send(NodeId leader, std::uint64_t turn, ReplicaFetch fetch, std::vector<Asked> asked,
             bool throttled);
-  void answered(std::uint64_t turn, const std::vector<Asked>& asked,
+  void answered(NodeId leader, std::uint64_t turn, const std::vector<Asked>& asked,
                 const Result<std::string>& answer);
   void measure(NodeId leader, std::int64_t sent_ms, std::size_t bytes);
-  void take(const std::shared_ptr<Partition>& partition, const ReplicaAsk& ask,
+  void take(NodeId leader, const std::shared_ptr<Partition>& partition, const ReplicaAsk& ask,
             const ReplicaNews& news, std::uint64_t turn);
   void ask_again(const Partition* partition, std::uint64_t turn, bool soon);
   void ask_now(const Partition* partition, std::uint64_t turn);
@@ -70,7 +75,7 @@ class ReplicaFetcher {
   std::int64_t life_ = -1;
   std::uint64_t turns_ = 0;
   std::map<const Partition*, Followed> all_;
-  std::map<NodeId, bool> due_;                ///< a look() is under way
+  std::map<NodeId, Leader> leaders_;
   std::map<NodeId, std::int64_t> bytes_max_;  ///< of records that are asked for at a time
   bool stop_ = false;
 };

@@ -107,6 +107,7 @@ class ReplicaServer::Waiting : public std::enable_shared_from_this<Waiting> {
                                     tell);
   }
   void look_later() {
+    if (answered_) return;
     server_.workers_.run([self = shared_from_this()] {
       const std::lock_guard one(self->mutex_);
       self->look();
@@ -124,7 +125,7 @@ class ReplicaServer::Waiting : public std::enable_shared_from_this<Waiting> {
   std::mutex mutex_;          ///< one look() at a time
   std::shared_ptr<std::function<void()>> tell_;
   bool timed_ = false;
-  bool answered_ = false;
+  std::atomic<bool> answered_ = false;
 };
 
 void ReplicaServer::serve(NodeId from, const std::string& request, peer::Channel::Reply reply) {
