@@ -2,6 +2,7 @@
 
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
+#include "kafka/txn_record.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
