@@ -16,11 +16,13 @@ namespace {
 constexpr int kReplyMs = 30'000;
 constexpr int kTickMs = 100;
 
-/// A coordinator that is being elected is a reason to retry, not a conflict.
+/// A coordinator, controller or leader that is being elected is a reason to retry, not a conflict.
 Error admin_error(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
                   std::string_view message = {}) {
   Error error = error_of(rd, code, subject, message);
-  if (code == RD_KAFKA_RESP_ERR_NOT_COORDINATOR) error.code = Errc::kUnreachable;
+  if (code == RD_KAFKA_RESP_ERR_NOT_COORDINATOR || code == RD_KAFKA_RESP_ERR_NOT_CONTROLLER ||
+      code == RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION)
+    error.code = Errc::kUnreachable;
   return error;
 }
 

@@ -6,8 +6,6 @@
 
 #include "kafka/errors.h"
 #include "kafka/messages/configs.h"
-#include "remote/retry.h"
-#include "remote/servers.h"
 
 namespace spool::remote {
 
@@ -18,11 +16,9 @@ constexpr std::int8_t kDelete = 1;
 
 }  // namespace
 
-Result<void> alter_topic_configs(const Client::Options& options, const std::string& topic,
+Result<void> alter_topic_configs(AdminChannel& channel, const std::string& topic,
                                  const std::vector<std::pair<std::string, std::string>>& set,
                                  const std::vector<std::string>& erase, bool try_only) {
-  TRY_ASSIGN(const auto ours, own_connections(options, "configs of topics are changed"));
-  TRY_ASSIGN(auto server, connect_any(options.settings, ours));
   kafka::IncrementalAlterConfigsRequest request;
   request.validate_only = try_only;
   auto& resource = request.resources.emplace_back();
@@ -32,21 +28,20 @@ Result<void> alter_topic_configs(const Client::Options& options, const std::stri
     resource.configs.push_back({name, kSet, value});
   for (const std::string& name : erase)
     resource.configs.push_back({name, kDelete, std::nullopt});
-  return with_retries(options, [&]() -> Result<void> {
-    if (!server) {
-      TRY_ASSIGN(server, connect_any(options.settings, ours));
-    }
-    const auto connection = std::exchange(server, nullptr);
-    TRY_ASSIGN(const auto reply, connection->call<kafka::IncrementalAlterConfigsResponse>(request));
+  const auto check = [&](const kafka::IncrementalAlterConfigsResponse& reply) -> Result<void> {
     for (const auto& r : reply.responses) {
       if (r.error_code == kafka::ErrorCode::kNone) continue;
       if (r.error_code == kafka::ErrorCode::kUnknownTopicOrPartition)
         return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
+      if (r.error_code == kafka::ErrorCode::kNotController)
+        return fail(Errc::kUnreachable, "the cluster has no controller");
       return fail(kafka::error_of(r.error_code, fmt::format("topic '{}'", topic),
                                   r.error_message.value_or(std::string_view())));
     }
     return {};
-  });
+  };
+  TRY(channel.call<kafka::IncrementalAlterConfigsResponse>(request, check));
+  return {};
 }
 
 }  // namespace spool::remote

@@ -6,14 +6,14 @@
 #include <utility>
 #include <vector>
 
-#include "remote/client.h"
+#include "remote/admin_channel.h"
 
 namespace spool::remote {
 
 /// Sets and resets configs of a topic, and leaves the others. `try_only`: the cluster says whether
 /// it would. Errc::kUnsupported on a cluster with TLS or logins.
 [[nodiscard]] Result<void> alter_topic_configs(
-    const Client::Options& options, const std::string& topic,
+    AdminChannel& channel, const std::string& topic,
     const std::vector<std::pair<std::string, std::string>>& set,
     const std::vector<std::string>& erase, bool try_only);
 

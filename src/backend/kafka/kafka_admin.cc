@@ -38,11 +38,13 @@ class KafkaAdmin final : public Admin {
   Result<TopicInfo> find_topic(const std::string& name) override {
     TRY(check_topic_name(name));
     TRY_ASSIGN(const auto metadata, client_.metadata(name));
+    nodes_ = metadata.nodes;
     return topic_info(metadata.topics.front());
   }
 
   Result<std::vector<TopicInfo>> list_topics() override {
     TRY_ASSIGN(const auto metadata, client_.metadata(std::nullopt));
+    nodes_ = metadata.nodes;
     std::vector<TopicInfo> out;
     for (const remote::TopicMeta& topic : metadata.topics)
       out.push_back(topic_info(topic));
@@ -52,7 +54,7 @@ class KafkaAdmin final : public Admin {
   void load_ids_and_replicas(std::vector<TopicInfo>& topics) override {
     if (topics.empty() || !backend_.native_or_warn("topic ids are not available")) return;
     const auto& options = backend_.options();
-    const auto done = remote::with_retries(options, [&] { return load_ids(topics); });
+    const auto done = load_ids(topics);
     if (!done && options.tell)
       options.tell("topic ids are not available: " + done.error().message());
   }
@@ -117,7 +119,9 @@ class KafkaAdmin final : public Admin {
     std::vector<TopicPartition> wanted;
     for (const PartitionId p : partitions)
       wanted.push_back({topic.name, p});
-    return backend_.list_offsets(wanted, std::max<std::int64_t>(time.value(), 0), false);
+    return remote::with_retries(backend_.options(), [&] {
+      return backend_.list_offsets(wanted, std::max<std::int64_t>(time.value(), 0), false);
+    });
   }
 
   Result<PerPartition<TrimResult>> delete_records(const TopicInfo& topic,
@@ -240,15 +244,20 @@ class KafkaAdmin final : public Admin {
     return result;
   }
 
+  Result<remote::AdminChannel> open_channel(std::optional<std::int64_t> timeout_ms = {}) {
+    TRY_ASSIGN(auto channel, remote::AdminChannel::to_cluster(backend_.options(), timeout_ms));
+    channel.add_brokers(nodes_);
+    return channel;
+  }
+
   Result<void> load_ids(std::vector<TopicInfo>& topics) {
-    TRY_ASSIGN(auto options, remote::own_connections(backend_.options(), "topic ids are read"));
-    options.timeout_ms = backend_.options().reach_ms;
-    TRY_ASSIGN(const auto broker, remote::connect_any(backend_.options().settings, options));
+    TRY_ASSIGN(auto channel, open_channel(backend_.options().reach_ms));
     kafka::MetadataRequest request;
     request.allow_auto_topic_creation = false;
     for (const TopicInfo& topic : topics)
       request.topics->push_back({Uuid(), topic.name});
-    TRY_ASSIGN(const auto reply, broker->call<kafka::MetadataResponse>(request));
+    TRY_ASSIGN(const auto reply, channel.call<kafka::MetadataResponse>(
+                                     request, [](const auto&) { return Result<void>(); }));
     std::map<std::string_view, std::optional<Uuid>> ids;
     for (const auto& topic : reply.topics)
       if (topic.name && topic.topic_id != Uuid()) ids[*topic.name] = topic.topic_id;
@@ -260,7 +269,8 @@ class KafkaAdmin final : public Admin {
   Result<void> send_change(const TopicInfo& topic, const TopicChange& change, bool validate_only) {
     if (!change.set.empty() || !change.erase.empty()) {
       TRY(backend_.require_native("changing topic configs"));
-      TRY(remote::alter_topic_configs(backend_.options(), topic.name, change.set, change.erase,
+      TRY_ASSIGN(auto channel, open_channel());
+      TRY(remote::alter_topic_configs(channel, topic.name, change.set, change.erase,
                                       validate_only));
     }
     if (!change.partitions || *change.partitions == std::ssize(topic.partitions)) return {};
@@ -276,8 +286,8 @@ class KafkaAdmin final : public Admin {
       if (topic.replicas.at(p).leader >= 0)
         wanted.emplace_back(TopicPartition{topic.name, p}, when);
     TRY_ASSIGN(remote::Client* const client, backend_.client(stable));
-    TRY(client->reach());
-    return client->list_offsets(wanted);
+    TRY(remote::with_retries(backend_.options(), [&] { return client->reach(); }));
+    return remote::with_retries(backend_.options(), [&] { return client->list_offsets(wanted); });
   }
 
   Result<std::vector<OpenTransaction>> describe_producers(
@@ -328,6 +338,7 @@ class KafkaAdmin final : public Admin {
   KafkaBackend& backend_;
   remote::Client& client_;
   remote::Admin requests_;
+  std::vector<remote::Node> nodes_;  ///< as of the last topic lookup
   std::unique_ptr<remote::Reader> reader_;
 };
 

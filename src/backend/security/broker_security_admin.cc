@@ -11,8 +11,6 @@
 #include "kafka/messages/acls.h"
 #include "kafka/messages/quotas.h"
 #include "kafka/messages/sasl.h"
-#include "remote/retry.h"
-#include "remote/servers.h"
 #include "security/scram.h"
 
 namespace spool {
@@ -20,9 +18,6 @@ namespace {
 
 /// Kafka's controller limits the number of records that one request may write.
 constexpr std::size_t kAclsPerRequest = 1000;
-constexpr std::int64_t kSecurityRetryMs = 100;
-/// Few, because a broker also disconnects a client that has not logged in.
-constexpr int kSecurityDisconnectsMax = 5;
 
 /// What a request is for, and the operation on the cluster that it requires.
 struct AdminTask {
@@ -69,8 +64,7 @@ std::vector<Entry> acl_entries(const SecurityAdmin::Acls& acls, std::size_t from
 
 class BrokerSecurityAdmin final : public SecurityAdmin {
  public:
-  BrokerSecurityAdmin(BrokerConnector connect, remote::Client::Options options)
-      : connect_(std::move(connect)), options_(std::move(options)) {}
+  explicit BrokerSecurityAdmin(remote::AdminChannel channel) : channel_(std::move(channel)) {}
 
   Result<Users> users() override {
     const AdminTask task{"list users", "DESCRIBE"};
@@ -126,7 +120,7 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
       const auto check = [&](const auto& r) {
         return task.check_each(r.results, request.creations.size());
       };
-      TRY(call<kafka::CreateAclsResponse>(request, check));
+      TRY(channel_.call<kafka::CreateAclsResponse>(request, check));
     }
     return {};
   }
@@ -142,7 +136,7 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
             TRY(task.check(acl));
         return task.check_each(r.filter_results, request.filters.size());
       };
-      TRY(call<kafka::DeleteAclsResponse>(request, check));
+      TRY(channel_.call<kafka::DeleteAclsResponse>(request, check));
     }
     return {};
   }
@@ -162,8 +156,9 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
       for (const auto& quota : entry.values)
         out[entity][std::string(quota.key)] = quota.value;
     }
-    if (out.erase(security::QuotaEntity{}) > 0 && options_.tell)
-      options_.tell("the cluster also has quotas by IP address, which spool does not show");
+    if (out.erase(security::QuotaEntity{}) > 0 && channel_.options().tell)
+      channel_.options().tell(
+          "the cluster also has quotas by IP address, which spool does not show");
     return out;
   }
 
@@ -181,7 +176,7 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
       entry.ops.push_back({change.key, change.value.value_or(0), !change.value});
     const AdminTask task{"alter quotas", "ALTER_CONFIGS"};
     const auto check = [&](const auto& r) { return task.check_each(r.entries, 1); };
-    TRY(call<kafka::AlterClientQuotasResponse>(request, check));
+    TRY(channel_.call<kafka::AlterClientQuotasResponse>(request, check));
     return {};
   }
 
@@ -208,48 +203,23 @@ class BrokerSecurityAdmin final : public SecurityAdmin {
         return {};
       return task.check_each(r.results, 1);
     };
-    TRY(call<kafka::AlterUserScramCredentialsResponse>(request, check));
+    TRY(channel_.call<kafka::AlterUserScramCredentialsResponse>(request, check));
     return {};
   }
 
   template <class Response>
   Result<Response> describe(const auto& request, const AdminTask& task) {
-    return call<Response>(request, [&](const Response& reply) { return task.check(reply); });
+    return channel_.call<Response>(request,
+                                   [&](const Response& reply) { return task.check(reply); });
   }
 
-  /// The response is valid until the next call.
-  template <class Response>
-  Result<Response> call(const auto& request, const auto& check) {
-    int disconnects = 0;
-    for (const std::int64_t deadline = steady_ms() + options_.reach_ms;;) {
-      if (!connection_) {
-        TRY_ASSIGN(connection_, connect_());
-      }
-      auto reply = connection_->call<Response>(request);
-      const Result<void> checked = reply ? check(*reply) : Result<void>(fail(reply.error()));
-      if (checked) return reply;
-      const Errc code = checked.error().code;
-      if (!reply) connection_.reset();
-      if (!reply && remote::is_disconnect(reply.error().message()) &&
-          ++disconnects == kSecurityDisconnectsMax)
-        return fail(code,
-                    reply.error().message() + "; if it requires SASL, check security.protocol");
-      if ((code != Errc::kUnreachable && code != Errc::kTimeout) || steady_ms() > deadline)
-        return fail(checked.error());
-      TRY(remote::back_off(kSecurityRetryMs, options_.give_up));
-    }
-  }
-
-  const BrokerConnector connect_;
-  const remote::Client::Options options_;
-  std::unique_ptr<client::Connection> connection_;
+  remote::AdminChannel channel_;
 };
 
 }  // namespace
 
-std::unique_ptr<SecurityAdmin> broker_security_admin(BrokerConnector connect,
-                                                     remote::Client::Options options) {
-  return std::make_unique<BrokerSecurityAdmin>(std::move(connect), std::move(options));
+std::unique_ptr<SecurityAdmin> broker_security_admin(remote::AdminChannel channel) {
+  return std::make_unique<BrokerSecurityAdmin>(std::move(channel));
 }
 
 }  // namespace spool

@@ -13,7 +13,7 @@
 #include "client/local_server.h"
 #include "kafka/messages/configs.h"
 #include "kafka/messages/metadata.h"
-#include "remote/servers.h"
+#include "quorum/vote_file.h"
 #include "security/scram.h"
 #include "security/state_file.h"
 #include "store/store.h"
@@ -42,7 +42,7 @@ Result<bool> lacks_authorizer(client::Connection& broker) {
 class DirectorySecurityAdmin final : public SecurityAdmin {
  public:
   explicit DirectorySecurityAdmin(const LogEnv& env)
-      : env_(env), broker_(broker_security_admin([this] { return connect(); }, {})) {}
+      : env_(env), broker_(broker_security_admin({[this] { return connect(); }, {}})) {}
 
   Result<Users> users() override {
     const auto offline = [&]() -> Result<Users> {
@@ -123,8 +123,10 @@ class DirectorySecurityAdmin final : public SecurityAdmin {
  private:
   Result<std::unique_ptr<client::Connection>> connect() {
     auto connection = client::connect_local(env_.fs, env_.root, server_options());
-    if (connection && !*connection) return fail(Errc::kServed, "the broker has stopped");
-    return connection;
+    if (!connection || *connection) return connection;
+    // The files of a cluster node cannot stand in for its broker, so wait for a restart.
+    TRY_ASSIGN(const auto member, quorum::read_promise(env_.fs, env_.root));
+    return fail(member ? Errc::kUnreachable : Errc::kServed, "the broker has stopped");
   }
 
   /// Over spool.sock, the ACL APIs work even without an authorizer.
@@ -162,11 +164,9 @@ Result<std::unique_ptr<SecurityAdmin>> open_security_admin(Backend& backend) {
     return std::make_unique<DirectorySecurityAdmin>(store->env());
   const auto& cluster = dynamic_cast<const KafkaBackend&>(backend);
   TRY(cluster.require_native("managing users, ACLs and quotas"));
-  TRY_ASSIGN(auto options, remote::own_connections(cluster.options(), "security is managed"));
-  options.timeout_ms = cluster.idle_timeout_ms().value_or(options.timeout_ms);
-  return broker_security_admin(
-      [&cluster, options] { return remote::connect_any(cluster.options().settings, options); },
-      cluster.options());
+  TRY_ASSIGN(auto channel,
+             remote::AdminChannel::to_cluster(cluster.options(), cluster.idle_timeout_ms()));
+  return broker_security_admin(std::move(channel));
 }
 
 }  // namespace spool
