@@ -27,6 +27,7 @@ constexpr auto kTopicsActions = std::to_array<TopicsAction>({
     {"list", topics_list},
     {"create", topics_create},
     {"alter", topics_alter},
+    {"reassign", topics_reassign},
     {"describe", topics_describe},
     {"delete", topics_delete},
     {"trim", topics_trim},

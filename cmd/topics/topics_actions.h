@@ -39,6 +39,7 @@ struct TopicsCall {
 [[nodiscard]] Result<int> topics_describe_cluster(TopicsCall& call);
 [[nodiscard]] Result<int> topics_histogram(TopicsCall& call);
 [[nodiscard]] Result<int> topics_alter(TopicsCall& call);
+[[nodiscard]] Result<int> topics_reassign(TopicsCall& call);
 [[nodiscard]] Result<int> topics_delete(TopicsCall& call);
 [[nodiscard]] Result<int> topics_trim(TopicsCall& call);
 [[nodiscard]] Result<int> topics_offsets(TopicsCall& call);

@@ -8,6 +8,7 @@
 #include "cli/confirm.h"
 #include "format/escapes.h"
 #include "produce/produce_options.h"
+#include "topics/reassignment.h"
 #include "topics/topics_actions.h"
 
 namespace spool {
@@ -64,6 +65,26 @@ std::string delete_question(Admin& admin, const std::vector<TopicInfo>& topics) 
                      admin.features().segment_files ? fmt::format(", {} bytes", bytes) : "");
 }
 
+/// Checks -r before anything is altered. False if there is no cluster and nothing to do.
+Result<bool> plan_resize(reassign::Reassignment& moves, const std::vector<TopicInfo>& topics,
+                         const TopicChange& change) {
+  if (!moves.goal().replication_factor) return false;
+  TRY_ASSIGN(const bool clustered, moves.connect());
+  if (!clustered && moves.goal().replication_factor == 1U) return false;
+  if (!clustered) return fail(moves.needs_cluster());
+  TRY(moves.select(topics));
+  TRY(moves.plan_goal());
+  TRY(moves.check_min_isr(change));
+  return true;
+}
+
+/// Plans again, with the new partitions and without the topics that could not be altered.
+Result<void> apply_resize(reassign::Reassignment& moves, const std::vector<TopicInfo>& altered) {
+  TRY(moves.select(altered));
+  TRY(moves.plan_goal());
+  return moves.execute();
+}
+
 }  // namespace
 
 Result<int> topics_create(TopicsCall& call) {
@@ -107,25 +128,43 @@ Result<int> topics_create(TopicsCall& call) {
 Result<int> topics_alter(TopicsCall& call) {
   if (call.words.empty()) return fail(Errc::kUsage, "no topic to alter");
   TRY_ASSIGN(const TopicChange change, read_change(call));
-  if (change.set.empty() && change.erase.empty() && !change.partitions)
-    return fail(Errc::kUsage, "nothing to alter: use --config, --delete-config or --partitions");
+  reassign::Reassignment moves(call);
+  TRY(moves.read_options());
+  const bool alters = !change.set.empty() || !change.erase.empty() || change.partitions;
+  if (!moves.goal().replication_factor) {
+    if (call.args.has("throttle"))
+      return fail(Errc::kUsage, "--throttle needs --replication-factor");
+    if (!alters)
+      return fail(
+          Errc::kUsage,
+          "nothing to alter: use --config, --delete-config, --partitions or --replication-factor");
+  }
   TRY(call.open(Intent::kWrite));
   TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
   const bool dry_run = call.args.has("dry-run");
+  TRY_ASSIGN(const bool resizes, plan_resize(moves, topics, change));
+  std::vector<TopicInfo> altered;
   std::string text;
   Table table{{"topic", "partitions", "configs"}, {}};
   for (const TopicInfo& topic : topics) {
-    const auto after = call.admin->alter_topic(topic, change, dry_run);
+    const auto after =
+        alters ? call.admin->alter_topic(topic, change, dry_run) : Result<TopicInfo>(topic);
     if (!after) {
       call.failed(after.error());
       continue;
     }
+    altered.push_back(*after);
     table.rows.push_back({topic.name, std::ssize(after->partitions), config_text(*after)});
     text += fmt::format("TOPIC: {}  PARTITIONS: {}  CONFIGS: {}\n", topic.name,
                         after->partitions.size(), config_text(*after));
   }
   // A config that no topic accepts is a usage error, however many topics there are.
   if (text.empty() && !change.set.empty() && call.result == status::kUsage) return call.result;
+  if (resizes) {
+    text = (alters ? text : "") + moves.text();
+    table = moves.table();
+    if (!dry_run) TRY(apply_resize(moves, altered));
+  }
   return std::max(call.status_after(topics.size()),
                   dry_run ? call.print(text, table) : status::kOk);
 }

@@ -38,6 +38,14 @@ def run_example(example, fixture):
     with tempfile.TemporaryDirectory(dir=fixture.parent) as name:
         cwd = Path(name)
         subprocess.run(["cp", "-a", f"{fixture}/.", name], check=True)
+        if " -b 127.0.0.1:9092" in example:
+            with shell("exec spool serve -q --listen 127.0.0.1:0 --print-address", cwd) as broker:
+                try:
+                    address = broker.stdout.readline().strip().removeprefix("BROKERS=")
+                    output(example.replace("127.0.0.1:9092", address), cwd)
+                finally:
+                    broker.terminate()
+            return
         if example.startswith("spool serve -"):
             assert "--listen 127.0.0.1:9092" in example, example
             example = example.replace(":9092", ":0") + " --print-address"
