@@ -87,7 +87,7 @@ class ReplicatedMetadata final : public MetadataStore {
     };
     if (name == kOffsetsTopic)
       request.replication_factor = configured("offsets.topic.replication.factor");
-    if (name == kTransactionTopic) {
+    if (name == kafka::kTransactionTopic) {
       request.replication_factor = configured("transaction.state.log.replication.factor");
       if (const std::int32_t min_isr = configured("transaction.state.log.min.isr"); min_isr > 0)
         request.configs["min.insync.replicas"] = std::to_string(min_isr);
