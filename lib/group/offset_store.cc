@@ -29,9 +29,16 @@ std::int32_t generation_of(GroupEntries& entries, const std::string& name) {
   const GroupEntries::Group* group = entries.find(name);
   if (group == nullptr) return -1;
   const auto found = group->entries.find(encode_group_key(name));
-  if (found == group->entries.end()) return -1;
-  const auto value = decode_group_value(found->second.value);
-  return value ? value->generation : -1;
+  if (found != group->entries.end()) {
+    const auto value = decode_group_value(found->second.value);
+    return value ? value->generation : -1;
+  }
+  // The epoch of a consumer group fences local members as a generation does. Its key sorts next.
+  const auto next = group->entries.upper_bound(encode_group_key(name));
+  if (next == group->entries.end()) return -1;
+  const auto key = decode_offsets_key(next->first);
+  if (!key || key->kind != OffsetsKeyKind::kConsumerGroup) return -1;
+  return decode_consumer_group_epoch(next->second.value).value_or(-1);
 }
 
 GroupRecord record_of(const GroupEntries::Group& group) {

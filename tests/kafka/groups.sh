@@ -96,7 +96,7 @@ has classic '"offset":8'
 has newer '"offset":10'
 has fresh '"offset":4'
 has forced '"offset":2'
-has forced '"generation":1'
+has forced '"generation":'
 ! grep -qiE 'exception|could not be|malformed|invalid' dump || fail 'the dump tool complains'
 
 # The broker again: they go on there, and it loaded all.

@@ -257,6 +257,7 @@ TEST_F(OffsetStoreTest, AGroupOfANewerProtocolGoesInTheOrderThatABrokerLoads) {
         p->appender(std::string(kOffsetsTopic))->append(must(builder.seal(Codec::kNone, nullptr))));
   }
   EXPECT_EQ(must(store.group("reset"))->consumer_epoch, 7);
+  EXPECT_EQ(must(store.generation("reset")), 7);
   /// Key types of the last batch, tombstones with a minus.
   const auto last_batch = [&] {
     const auto q = new_process();
@@ -277,11 +278,11 @@ TEST_F(OffsetStoreTest, AGroupOfANewerProtocolGoesInTheOrderThatABrokerLoads) {
   EXPECT_EQ(last_batch(), "-16 -10 -8 -7 -6 -5 -1 -11 -3 ");
   EXPECT_EQ(fresh("gone"), "none");
   // What is left is a classic group with the next generation.
-  EXPECT_EQ(must(store.change("reset", {at(0, 2)}, true)), 1);
+  EXPECT_EQ(must(store.change("reset", {at(0, 2)}, true)), 8);
   EXPECT_EQ(last_batch(), "1 -16 -10 -8 -7 -6 -5 -11 -3 2 ");
   EXPECT_EQ(fresh("reset"), "t-0=2");
   EXPECT_FALSE(must(store.group("reset"))->consumer_epoch);
-  EXPECT_EQ(must(store.generation("reset")), 1);
+  EXPECT_EQ(must(store.generation("reset")), 8);
   must(store.remove("reset"));
   EXPECT_EQ(last_batch(), "-2 -1 ");
 }

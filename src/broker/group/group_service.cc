@@ -40,6 +40,17 @@ LeaveEvent without_those_here(const std::string& name, GroupValue& group) {
   return gone;
 }
 
+LeaveEvent without_those_here(const std::string& name, ConsumerGroupValue& group) {
+  LeaveEvent gone{name, {}};
+  for (const auto& [id, member] : group.members)
+    if (member.metadata.client_host == kHere) gone.members.push_back({id, std::nullopt});
+  if (gone.members.size() < group.members.size()) return gone;
+  // Leaving would advance the epoch, and make them give up their positions.
+  group.members.clear();
+  group.regexes.clear();
+  return {};
+}
+
 GroupLookups group_lookups(Broker& broker) {
   GroupLookups out;
   out.topic = [&broker](std::string_view name) -> std::optional<GroupTopic> {
@@ -88,14 +99,13 @@ GroupService::GroupService(Broker& broker, const GroupConfig& config)
 
 void GroupService::load(const std::string& name, const GroupRecord& record, GroupTime at,
                         GroupActions& out) {
-  const auto consumer = read_consumer_group(record);
+  auto consumer = read_consumer_group(record);
   if (!consumer)
     broker_.log(fmt::format("cannot load the members of group '{}', which must rejoin: {}", name,
                             consumer.error().message()));
   LeaveEvent gone{name, {}};
   if (consumer && *consumer) {
-    for (const auto& [id, member] : (*consumer)->members)
-      if (member.metadata.client_host == kHere) gone.members.push_back({id, std::nullopt});
+    gone = without_those_here(name, **consumer);
     groups_.load_consumer(name, **consumer, at, out);
   } else {
     std::optional<GroupValue> classic = record.classic;
