@@ -8,6 +8,7 @@
 #include "backend/kafka/kafka_backend.h"
 #include "remote/admin.h"
 #include "remote/alter_configs.h"
+#include "remote/consumer_groups.h"
 #include "remote/open_transactions.h"
 #include "remote/reader.h"
 #include "remote/retry.h"
@@ -330,9 +331,27 @@ class KafkaAdmin final : public Admin {
     if (!listed_state)
       if (const auto listed = requests_.list_groups(); listed && listed->contains(name))
         listed_state = listed->at(name);
-    if (listed_state && listed_state != "Empty" && listed_state != "Dead")
+    if (listed_state && listed_state != "Empty" && listed_state != "Dead") {
       out.broker_state = *listed_state;
+      TRY(add_consumer_members(out));
+    }
     return out.active() || has_begun(out.record) ? std::optional(out) : std::nullopt;
+  }
+
+  /// Leaves the members unknown if the native client cannot be used or ACLs hide them.
+  Result<void> add_consumer_members(GroupView& group) {
+    if (!backend_.capabilities().native()) return {};
+    const auto described = remote::describe_consumer_group(backend_.options(), group.name);
+    if (!described && described.error().code != Errc::kDenied) return fail(described.error());
+    if (!described || !*described) return {};
+    group.broker_state = (*described)->members.empty() ? "" : (*described)->state;
+    for (const client::ToldMember& member : (*described)->members) {
+      std::map<std::string, std::set<std::int32_t>> assignment;
+      for (const auto& [topic, partitions] : member.share)
+        assignment[topic] = {partitions.begin(), partitions.end()};
+      group.add_member(member.member_id, member.client_id, member.host, assignment);
+    }
+    return {};
   }
 
   KafkaBackend& backend_;
