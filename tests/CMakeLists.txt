@@ -201,7 +201,7 @@ endif()
 
 # The house style as tests; once is enough, so not in the sanitizer builds.
 if(NOT SPOOL_SANITIZE)
-  foreach(name format tidy includes headers text shell python man options completions)
+  foreach(name format tidy includes headers text shell python man options completions configs)
     add_test(NAME lint.${name} COMMAND sh tests/lint/${name}.sh)
     set_tests_properties(lint.${name} PROPERTIES
       LABELS lint
