@@ -2,6 +2,7 @@
 
 #include <array>
 #include <random>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -92,6 +93,22 @@ TEST_F(SlicesTest, NothingBehindTheEndThatIsToldIsGiven) {
   must(appender->append(must(builder.seal(Codec::kNone, nullptr))));
   EXPECT_EQ(must(slices.find(Offset(0), 1 << 20, true, end)).bytes, end.position);
   EXPECT_EQ(must(slices.find(end.next_offset, 1 << 20, true, end)).bytes, 0);
+}
+
+TEST_F(SlicesTest, TailingReadersContinueWhereTheLogEnded) {
+  fill(1);
+  Slices slices(p->store->env(), place);
+  std::vector<Offset> starts;
+  for (int b = 0; b < 100; ++b) {
+    BatchBuilder builder;
+    builder.add(kStart, std::nullopt, std::string(100, 'v'));
+    starts.push_back(must(appender->append(must(builder.seal(Codec::kNone, nullptr)))).base);
+    for (std::size_t lag = 1; lag <= 6 && lag <= starts.size(); ++lag) {
+      const Offset at = starts[starts.size() - lag];
+      ASSERT_EQ(header(must(slices.find(at, 1 << 20, true, appender->end()))).base_offset, at);
+    }
+  }
+  EXPECT_GT(appender->end().segment, Offset(0));
 }
 
 TEST_F(SlicesTest, IndexesMayBeMissingOrLie) {
