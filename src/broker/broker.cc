@@ -31,7 +31,8 @@ namespace spool::broker {
 
 namespace {
 
-constexpr std::size_t kWorkers = 4;
+/// Each partition needs its own sync, and concurrent syncs share journal commits and cache flushes.
+constexpr std::size_t kWorkers = 16;
 constexpr std::size_t kLoopsMax = 8;
 constexpr std::chrono::seconds kTakeOver{10};
 constexpr std::int64_t kSweepMs = 5000;

@@ -20,9 +20,9 @@ namespace {
 
 using kafka::ApiKey;
 
-/// Disks sync two folders that are made in hardly more time than one; the other workers are for
-/// others.
-constexpr std::size_t kOpenAtOnce = 2;
+/// Creating a partition mostly waits for syncs, which overlap well. Half of the workers stay free.
+constexpr std::size_t kOpenAtOnce = 8;
+constexpr int kDescriptorsPerOpener = 128;
 constexpr std::int64_t kShownMs = 500;
 
 template <class Request, class Policy>
@@ -192,7 +192,10 @@ void when_open(const Context& context, Use use, std::vector<std::shared_ptr<Part
   opening->use = use;
   opening->partitions = std::move(partitions);
   opening->then = std::move(then);
-  const std::size_t threads = std::min(kOpenAtOnce, opening->partitions.size());
+  // A partition that is being opened cannot give its descriptors back.
+  const auto affordable = static_cast<std::size_t>(
+      std::max(broker.topics().descriptors().end_of_clients() / kDescriptorsPerOpener, 2));
+  const std::size_t threads = std::min({kOpenAtOnce, affordable, opening->partitions.size()});
   opening->left = threads;
   for (std::size_t i = 0; i < threads; ++i)
     broker.workers().run([&broker, connection, opening] {
