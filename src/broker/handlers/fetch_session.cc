@@ -74,6 +74,18 @@ std::shared_ptr<FetchSession> FetchSessions::find(const net::Connection* connect
 void FetchSessions::end(const net::Connection* connection) {
   const std::lock_guard guard(mutex_);
   sessions_.erase(connection);
+  backlogs_.erase(connection);
+}
+
+void FetchSessions::add_backlog(const net::Connection* connection, std::int64_t bytes) {
+  const std::lock_guard guard(mutex_);
+  backlogs_[connection] += bytes;
+}
+
+std::int64_t FetchSessions::take_backlog(const net::Connection* connection) {
+  const std::lock_guard guard(mutex_);
+  const auto entry = backlogs_.extract(connection);
+  return entry ? entry.mapped() : 0;
 }
 
 }  // namespace spool::broker

@@ -91,9 +91,15 @@ class FetchSessions {
                                                    std::int32_t id);
   void end(const net::Connection* connection);
 
+  /// Counts records that the connection got without waiting, with or without a session.
+  void add_backlog(const net::Connection* connection, std::int64_t bytes);
+  /// Returns that count and resets it.
+  [[nodiscard]] std::int64_t take_backlog(const net::Connection* connection);
+
  private:
-  std::mutex mutex_;  ///< guards both below
+  std::mutex mutex_;  ///< guards all below
   std::map<const net::Connection*, std::shared_ptr<FetchSession>> sessions_;
+  std::map<const net::Connection*, std::int64_t> backlogs_;
   std::int32_t last_id_ = 0;
 };
 

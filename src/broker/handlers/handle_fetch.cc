@@ -19,6 +19,7 @@ namespace {
 using kafka::ErrorCode;
 
 constexpr std::int64_t kSliceMax = std::int64_t{1} << 30;
+constexpr std::int64_t kBacklogBytesMin = std::int64_t{4} << 20;
 
 /// Of a log that does not read.
 ErrorCode code_for_reader(Errc code) {
@@ -51,6 +52,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   [[nodiscard]] Row read(FetchPart& part, std::int64_t& budget, std::vector<Slice>& slices);
   [[nodiscard]] bool is_news(const FetchPart& part, const Row& row) const;
   static void add(Found& found, FetchPart& part, Row row);
+  [[nodiscard]] bool ends_backlog(std::int64_t bytes);
   void look_and_answer();
   void wait();
   static void validate(Found& found);
@@ -231,11 +233,22 @@ Fetch::Found Fetch::look() {
   return found;
 }
 
+/// Counts the `bytes` found, and tells whether the consumer has just caught up after a backlog.
+/// librdkafka reports the end of a partition only on an empty response, so that one is not delayed.
+bool Fetch::ends_backlog(std::int64_t bytes) {
+  if (timer_ || min_bytes_ > 1) return false;
+  FetchSessions& sessions = context_.broker.fetch_sessions();
+  if (bytes == 0) return sessions.take_backlog(context_.connection.get()) >= kBacklogBytesMin;
+  sessions.add_backlog(context_.connection.get(), bytes);
+  return false;
+}
+
 void Fetch::look_and_answer() {
   if (answered_ || context_.connection->closed()) return;
   Found found = look();
   net::Loop& loop = context_.connection->loop();
-  if (found.bytes >= min_bytes_ || found.failed || session_->parts().empty() ||
+  const bool caught_up = ends_backlog(found.bytes);
+  if (found.bytes >= min_bytes_ || caught_up || found.failed || session_->parts().empty() ||
       loop.now_ms() >= until_ms_ || context_.broker.ends())
     return answer(std::move(found));
   if (!timer_)
