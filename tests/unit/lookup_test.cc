@@ -14,8 +14,9 @@ namespace {
 class Lookup : public LogTest {
  protected:
   /// Batches of one to four records at times that wander, in small segments.
-  void fill(std::int32_t partitions, int batches, unsigned seed) {
-    small_segments(6000, 300);
+  void fill(std::int32_t partitions, int batches, unsigned seed,
+            std::int32_t segment_bytes = 6000) {
+    small_segments(segment_bytes, 300);
     p = new_process();
     (void)p->create("t", partitions);
     std::mt19937 random(seed);
@@ -133,6 +134,25 @@ TEST_F(Lookup, NewestAreFoundThoughTheEndOfTheTimeIndexIsLost) {
   for (const std::string& f : files(".timeindex"))
     cut_file(f, std::min<std::size_t>(slurp(f).size(), 24));
   check_newest(3);
+}
+
+TEST_F(Lookup, OldSegmentsAreRuledOutByAConfirmedMaxTimestamp) {
+  fill(1, 1200, 7, 20000);
+  check_newest(1);
+  const auto ruled_out = [&] {
+    const PartitionView v = view();
+    NewestRecords newest(1);
+    must(find_newest(p->store->env(), p->place("t"), v, v.log_end, true, newest));
+    return v.max_timestamps.size();
+  };
+  EXPECT_GT(ruled_out(), view().files.segments.size() / 2);
+  for (const std::string& f : files(".timeindex"))
+    cut_file(f, std::min<std::size_t>(slurp(f).size(), 12));
+  check_newest(1);
+  for (const std::string& f : files(".timeindex"))
+    spew(f, slurp(f).replace(0, 4, 4, '\0'));
+  EXPECT_EQ(ruled_out(), 0U);
+  check_newest(1);
 }
 
 TEST_F(Lookup, WrongTimesInTheIndexAreNotBelieved) {
