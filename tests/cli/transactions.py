@@ -316,6 +316,12 @@ def test_killed(root):
     assert b"damage" not in spool(log, "topics", "verify")
 
 
+def aborted_from(client, offset):
+    """Collects the aborted transactions of topic t; each fetch lists only those that it returns."""
+    end = client.latest("t", False)
+    return sorted({entry for at in range(offset, end) for entry in client.committed("t", at)[2]})
+
+
 def test_many_segments(root):
     """What was aborted in segments that ended is known after a restart, and to whoever checks."""
     log = os.path.join(root, "log")
@@ -332,8 +338,8 @@ def test_many_segments(root):
     files = os.listdir(os.path.join(log, "t-0"))
     assert sum(name.endswith(".snapshot") for name in files) > 3, files
     for how in (signal.SIGTERM, signal.SIGKILL):
-        equal(p.committed("t", 0)[2], aborted)
-        equal(p.committed("t", 20)[2], [a for a in aborted if a[1] >= 19])
+        equal(aborted_from(p, 0), aborted)
+        equal(aborted_from(p, 20), [a for a in aborted if a[1] >= 19])
         server.end(how)
         assert b"damage" not in spool(log, "topics", "verify")
         server = Server(log)
@@ -345,7 +351,7 @@ def test_many_segments(root):
             os.unlink(os.path.join(log, "t-0", name))
     server.end(signal.SIGKILL)
     server = Server(log)
-    equal(Producer(server).committed("t", 0)[2], aborted)
+    equal(aborted_from(Producer(server), 0), aborted)
     equal(server.end()[0], 0)
 
 
