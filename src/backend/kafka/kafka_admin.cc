@@ -313,8 +313,8 @@ class KafkaAdmin final : public Admin {
     return describe_producers(topic, unstable, backend_.options().reach_ms);
   }
 
-  /// DescribeGroups reports a group of the consumer protocol (KIP-848) as Dead. ListGroups has its
-  /// real state.
+  /// DescribeGroups reports a group of the consumer protocol (KIP-848) as Dead. If its members
+  /// cannot be described, ListGroups has its real state.
   Result<std::optional<GroupView>> describe(const std::string& name,
                                             std::optional<std::string> listed_state) {
     TRY_ASSIGN(const auto described, requests_.describe_group(name));
@@ -328,22 +328,21 @@ class KafkaAdmin final : public Admin {
       out.broker_state = described.state;
     }
     if (described.state != "Dead") return std::optional(out);
-    if (!listed_state)
-      if (const auto listed = requests_.list_groups(); listed && listed->contains(name))
-        listed_state = listed->at(name);
-    if (listed_state && listed_state != "Empty" && listed_state != "Dead") {
-      out.broker_state = *listed_state;
-      TRY(add_consumer_members(out));
+    if (listed_state != "Empty" && !add_consumer_members(out)) {
+      if (!listed_state)
+        if (const auto listed = requests_.list_groups(); listed && listed->contains(name))
+          listed_state = listed->at(name);
+      if (listed_state && listed_state != "Empty" && listed_state != "Dead")
+        out.broker_state = *listed_state;
     }
     return out.active() || has_begun(out.record) ? std::optional(out) : std::nullopt;
   }
 
-  /// Leaves the members unknown if the native client cannot be used or ACLs hide them.
-  Result<void> add_consumer_members(GroupView& group) {
-    if (!backend_.capabilities().native()) return {};
+  /// False if the native client cannot ask, for example because ACLs hide the group's topics.
+  bool add_consumer_members(GroupView& group) {
+    if (!backend_.capabilities().native()) return false;
     const auto described = remote::describe_consumer_group(backend_.options(), group.name);
-    if (!described && described.error().code != Errc::kDenied) return fail(described.error());
-    if (!described || !*described) return {};
+    if (!described || !*described) return described.has_value();
     group.broker_state = (*described)->members.empty() ? "" : (*described)->state;
     for (const client::ToldMember& member : (*described)->members) {
       std::map<std::string, std::set<std::int32_t>> assignment;
@@ -351,7 +350,7 @@ class KafkaAdmin final : public Admin {
         assignment[topic] = {partitions.begin(), partitions.end()};
       group.add_member(member.member_id, member.client_id, member.host, assignment);
     }
-    return {};
+    return true;
   }
 
   KafkaBackend& backend_;
