@@ -22,7 +22,9 @@ from confluent_kafka.admin import AdminClient  # noqa: E402
 from ports import free_ports  # noqa: E402
 from secure_broker import SPOOL, TIMEOUT, Broker, until  # noqa: E402
 
-FAST = ("-c", "group.consumer.min.heartbeat.interval.ms=100", "-c", "group.consumer.heartbeat.interval.ms=100")
+HEARTBEAT_MS = 500 if os.environ.get("SPOOL_SANITIZE") else 200  # also librdkafka's timeout for a heartbeat
+FAST = ("-c", f"group.consumer.min.heartbeat.interval.ms={HEARTBEAT_MS}",
+        "-c", f"group.consumer.heartbeat.interval.ms={HEARTBEAT_MS}")
 
 
 def spool(*args, status=0, stdin=""):
@@ -127,7 +129,7 @@ def transactions(address, local):
 def regex(address, local):
     for topic in "log-1", "log-1x":
         spool("topics", "create", topic, *local)
-    a, bad = Member(address, "regex", [r"^log-\d+"]), Member(address, "bad", ["^log-("])
+    a, bad = Member(address, "regex", [r"^log-\d+"]), Member(address, "bad", [r"^(log)\1"])
     assert balanced([a], 1) == [{("log-1", 0)}]
     spool("topics", "create", "log-22", *local)
     assert balanced([a], 2) == [{("log-1", 0), ("log-22", 0)}]

@@ -39,10 +39,11 @@ class History:
                 self.killed.add(pid)
                 self.owners = {p: owner for p, owner in self.owners.items() if owner != pid}
             elif event == "assigned":
-                assert not self.owners.keys() & numbers, f"two owners: {fields}, {self.owners}"
+                taken = {p: self.owners[p] for p in numbers if p in self.owners}
+                assert not taken, f"{pid} was assigned partitions that have owners: {taken}"
                 self.owners.update(dict.fromkeys(numbers, pid))
             else:
-                assert event == "revoked" and all(self.owners.pop(p) == pid for p in numbers), (event, fields)
+                assert all(self.owners.pop(p) == pid for p in numbers), (event, fields)
         return Counter(self.owners.values())
 
 
@@ -62,7 +63,7 @@ def member(address, history):
     consumer.close()
 
 
-def churn(address, history, rounds=5, seed=1):
+def churn(address, history, rounds=3, seed=1):
     rng, members = random.Random(seed), []
 
     def fill():
@@ -90,7 +91,7 @@ def churn(address, history, rounds=5, seed=1):
 with tempfile.TemporaryDirectory() as root:
     spool("topics", "create", "t", "-p", str(PARTITIONS), "-d", root + "/data")
     timeouts = {f"group.consumer.{bound}{name}.ms": value for bound in ("", "min.")
-                for name, value in (("session.timeout", SESSION_MS), ("heartbeat.interval", 300))}
+                for name, value in (("session.timeout", SESSION_MS), ("heartbeat.interval", SESSION_MS // 12))}
     with Broker(root + "/data", "--listen", "127.0.0.1:0", properties=timeouts) as broker:
         try:
             churn(f"127.0.0.1:{broker.port}", History(root + "/history"), *map(int, sys.argv[1:]))

@@ -91,6 +91,27 @@ TEST_F(ConsumerGroupTest, RevokesBeforeItAssigns) {
   EXPECT_EQ(beat("a", 3).error, ErrorCode::kFencedMemberEpoch);
 }
 
+TEST_F(ConsumerGroupTest, AReportFromBeforeTheAssignmentIsNoRelease) {
+  send(joining("a"));
+  send(joining("b"));
+  EXPECT_EQ(beat("a", 1, PartitionsById()).member_epoch, 1);
+  EXPECT_EQ(beat("a", 1, PartitionsById()).member_epoch, 1);
+  EXPECT_EQ(beat("a", 1, of({0, 1})).member_epoch, 1);
+  advance(5000);
+  EXPECT_EQ(beat("a", 1).member_epoch, 1);
+  EXPECT_FALSE(beat("b", 2).assignment);
+  EXPECT_EQ(beat("a", 1, of({0})).member_epoch, 2);
+}
+
+TEST_F(ConsumerGroupTest, AMemberThatSkipsAnAssignmentNeedNotReportAgain) {
+  send(joining("a"));
+  send(joining("b"));
+  EXPECT_EQ(beat("a", 1, of({0})).member_epoch, 1);
+  advance(5000);
+  EXPECT_EQ(beat("a", 1).member_epoch, 2);
+  EXPECT_EQ(beat("b", 2).assignment, of({1}));
+}
+
 TEST_F(ConsumerGroupTest, ValidatesRequests) {
   std::vector<ConsumerHeartbeatEvent> bad(9, joining("a"));
   bad[0].member_id.clear();
@@ -154,10 +175,12 @@ TEST_F(ConsumerGroupTest, FollowsTopics) {
   topics["t"].partitions = 3;
   fail_over();
   EXPECT_EQ(beat("a", 1).assignment, of({0, 1, 2}));
+  beat("a", 2, of({0, 1, 2}));
   create("t", 1);
   advance(1000);
   EXPECT_EQ(beat("a", 2).assignment, PartitionsById());
   EXPECT_EQ(beat("a", 2, PartitionsById()).assignment, of({0}));
+  beat("a", 3, of({0}));
   topics.erase("t");
   const Uuid x = create("x1", 1);
   advance(1000);

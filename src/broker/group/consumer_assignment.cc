@@ -99,6 +99,38 @@ bool ConsumerGroup::compute_target(const TopicMap& topics) {
   return changed;
 }
 
+/// A client that is still applying an assignment reports its previous one. So a report without a
+/// partition that the member never acknowledged does not prove its release. The client may also
+/// have skipped that assignment and never report again, so the report counts after a delay.
+std::optional<PartitionsById> ConsumerGroup::trusted_report(const GroupTurn& turn, Member& member,
+                                                            const ConsumerHeartbeatEvent& event) {
+  constexpr std::int32_t kDelayMs = 5000;
+  if (const auto& owned = event.owned) {
+    const ConsumerMemberAssignment& current = member.current;
+    const auto unacknowledged = [&](const Uuid& topic, std::int32_t partition) {
+      return !includes_partition(*owned, topic, partition) &&
+             !includes_partition(member.reported, topic, partition);
+    };
+    const auto leaves_unacknowledged = [&](const Uuid& topic, std::int32_t partition) {
+      return !includes_partition(member.target, topic, partition) &&
+             unacknowledged(topic, partition);
+    };
+    const bool up_to_date =
+        event.member_epoch == 0 || (!owned->empty() && *owned == current.assigned);
+    if (up_to_date || !(any_partition(current.revoking, unacknowledged) ||
+                        any_partition(current.assigned, leaves_unacknowledged))) {
+      member.trust_report_at = turn.now;
+    } else if (!member.trust_report_at) {
+      member.trust_report_at =
+          turn.now + GroupTime(std::min(kDelayMs, member.metadata.rebalance_timeout_ms / 4));
+    }
+    member.reported = *owned;
+  }
+  if (!member.trust_report_at || turn.now < *member.trust_report_at) return std::nullopt;
+  member.trust_report_at.reset();
+  return member.reported;
+}
+
 void ConsumerGroup::reconcile(const GroupTurn& turn, Member& member, std::int32_t known_epoch,
                               const std::optional<PartitionsById>& owned) {
   if (reconciled(member) || may_own_any(owned, member.current.revoking)) return;

@@ -78,6 +78,9 @@ class ConsumerGroup {
     /// The member has lost no partition since this epoch, so commits from it on are still valid.
     std::int32_t commit_epoch = 0;
     bool resend_assignment = true;
+    PartitionsById reported;  ///< the partitions that the member last said it owns
+    /// Set while that report may be out of date; see trusted_report().
+    std::optional<GroupTime> trust_report_at;
   };
   using Members = std::map<std::string, Member, std::less<>>;
   struct Regex {
@@ -114,6 +117,9 @@ class ConsumerGroup {
   [[nodiscard]] bool reconciled(const Member& member) const {
     return member.current.epoch == epoch_ && member.current.state == ConsumerMemberState::kStable;
   }
+  /// The owned partitions to reconcile with; nullopt if they are not known.
+  [[nodiscard]] static std::optional<PartitionsById> trusted_report(
+      const GroupTurn& turn, Member& member, const ConsumerHeartbeatEvent& event);
   /// Takes one step toward the target. `known_epoch` is the last epoch that the member has seen.
   void reconcile(const GroupTurn& turn, Member& member, std::int32_t known_epoch,
                  const std::optional<PartitionsById>& owned);

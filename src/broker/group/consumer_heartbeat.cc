@@ -175,7 +175,7 @@ void ConsumerGroup::consumer_heartbeat(GroupTurn& turn, const ConsumerHeartbeatE
   // Clients send every field after an error or a timeout.
   const bool full = event.rebalance_timeout_ms >= 0 && (event.topics || event.regex) && event.owned;
   if (full || event.member_epoch != member.current.epoch) member.resend_assignment = true;
-  reconcile(turn, member, event.member_epoch, event.owned);
+  reconcile(turn, member, event.member_epoch, trusted_report(turn, member, event));
   arm_session(turn, member);
   reply.member_epoch = member.current.epoch;
   reply.heartbeat_interval_ms = static_cast<std::int32_t>(config_.heartbeat_interval.count());
