@@ -61,6 +61,14 @@ TEST_F(ConsumerRecords, FixtureInKafkasSchemas) {
   EXPECT_EQ(stored_.other_records, fixture);
 }
 
+TEST_F(ConsumerRecords, ReadsTheExplicitNullThatKafkaWrites) {
+  using namespace std::string_literals;
+  store();
+  std::string& member = stored_.other_records.at("\0\5\0\1g\0\1a"s);
+  member.replace(member.size() - 1, 1, "\1\0\1\0"s);
+  EXPECT_EQ(must(broker::read_consumer_group(stored_)), group_);
+}
+
 TEST_F(ConsumerRecords, OnlyChangesAreWritten) {
   EXPECT_EQ(store(), "3g 5a 5b 6g 7a 7b 8a 8b");
   EXPECT_EQ(store(), "3g");

@@ -193,6 +193,18 @@ ConsumerMemberMetadata from_value(const MemberValue& value) {
   return out;
 }
 
+/// Kafka writes a null `classic` as a tagged field of one zero byte, which is not a struct to the
+/// wire reader. It means the same as no tagged fields.
+Result<ConsumerMemberMetadata> parse_member(std::string_view raw) {
+  constexpr std::string_view kNullClassic("\1\0\1\0", 4);
+  const auto value = parse<MemberValue>(raw);
+  if (value) return from_value(*value);
+  if (!raw.ends_with(kNullClassic)) return fail(value.error());
+  const std::string untagged = std::string(raw.substr(0, raw.size() - kNullClassic.size())) + '\0';
+  TRY_ASSIGN(const auto without, parse<MemberValue>(untagged));
+  return from_value(without);
+}
+
 CurrentValue to_value(const ConsumerMemberAssignment& current) {
   return {current.epoch, current.previous_epoch, current.state, to_rows(current.assigned),
           to_rows(current.revoking)};
@@ -206,8 +218,7 @@ Result<void> replay(const Key& key, std::string_view raw, ConsumerGroupValue& gr
     TRY_ASSIGN(const auto value, parse<EpochValue>(raw));
     (key.type == Type::kGroupEpoch ? group.epoch : group.assignment_epoch) = value.epoch;
   } else if (key.type == Type::kMember) {
-    TRY_ASSIGN(const auto value, parse<MemberValue>(raw));
-    group.members[std::string(key.name)].metadata = from_value(value);
+    TRY_ASSIGN(group.members[std::string(key.name)].metadata, parse_member(raw));
   } else if (key.type == Type::kTarget && member != group.members.end()) {
     TRY_ASSIGN(const auto value, parse<TargetValue>(raw));
     member->second.target = from_rows(value.topics);
