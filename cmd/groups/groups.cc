@@ -344,7 +344,8 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
     if (!g.member_count() && args.has("members") && !args.has("quiet") && before == nullptr &&
         !waits)
       say(
-          fmt::format("group '{}' is {}, but its members are not shown: that needs the native "
+          fmt::format("group '{}' is {}, but its members are not shown: that needs a consumer "
+                      "group, the native "
                       "client and permission to describe its topics",
                       g.name, g.state()));
     if (!shows_offsets && !checks_lag) continue;

@@ -338,11 +338,11 @@ class KafkaAdmin final : public Admin {
     return out.active() || has_begun(out.record) ? std::optional(out) : std::nullopt;
   }
 
-  /// False if the native client cannot ask, for example because ACLs hide the group's topics.
+  /// False for another type of group, without the native client, or if ACLs hide its topics.
   bool add_consumer_members(GroupView& group) {
     if (!backend_.capabilities().native()) return false;
     const auto described = remote::describe_consumer_group(backend_.options(), group.name);
-    if (!described || !*described) return described.has_value();
+    if (!described || !*described) return false;
     group.broker_state = (*described)->members.empty() ? "" : (*described)->state;
     for (const client::ToldMember& member : (*described)->members) {
       std::map<std::string, std::set<std::int32_t>> assignment;
