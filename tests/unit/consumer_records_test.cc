@@ -61,12 +61,10 @@ TEST_F(ConsumerRecords, FixtureInKafkasSchemas) {
   EXPECT_EQ(stored_.other_records, fixture);
 }
 
-TEST_F(ConsumerRecords, ReadsTheExplicitNullThatKafkaWrites) {
+TEST_F(ConsumerRecords, NullClassicMetadataIsExplicitAsInKafka) {
   using namespace std::string_literals;
   store();
-  std::string& member = stored_.other_records.at("\0\5\0\1g\0\1a"s);
-  member.replace(member.size() - 1, 1, "\1\0\1\0"s);
-  EXPECT_EQ(must(broker::read_consumer_group(stored_)), group_);
+  EXPECT_TRUE(stored_.other_records.at("\0\5\0\1g\0\1a"s).ends_with("\1\0\1\0"s));
 }
 
 TEST_F(ConsumerRecords, OnlyChangesAreWritten) {

@@ -193,10 +193,11 @@ ConsumerMemberMetadata from_value(const MemberValue& value) {
   return out;
 }
 
-/// Kafka writes a null `classic` as a tagged field of one zero byte, which is not a struct to the
-/// wire reader. It means the same as no tagged fields.
+/// Kafka writes a null `classic` as a tagged field of one zero byte, which the wire codec cannot
+/// express. These bytes replace the empty list of tagged fields.
+constexpr std::string_view kNullClassic("\1\0\1\0", 4);
+
 Result<ConsumerMemberMetadata> parse_member(std::string_view raw) {
-  constexpr std::string_view kNullClassic("\1\0\1\0", 4);
   const auto value = parse<MemberValue>(raw);
   if (value) return from_value(*value);
   if (!raw.ends_with(kNullClassic)) return fail(value.error());
@@ -240,7 +241,10 @@ using Encoded = std::map<std::string, std::string>;
 template <class Value>
 Result<void> put(Encoded& out, const Key& key, const Value& value) {
   TRY_ASSIGN(const std::string raw_key, serialize(key));
-  TRY_ASSIGN(const std::string raw_value, serialize(value));
+  TRY_ASSIGN(std::string raw_value, serialize(value));
+  if constexpr (requires { value.classic; }) {
+    if (!value.classic) raw_value.replace(raw_value.size() - 1, 1, kNullClassic);
+  }
   out[raw_key] = std::string(2, '\0') + raw_value;
   return {};
 }
