@@ -2,8 +2,8 @@
 # ctest: threads
 """SASL logins, re-authentication, the limits before login, and the SCRAM admin APIs."""
 
-import hashlib
 import contextlib
+import hashlib
 import os
 import struct
 import subprocess
