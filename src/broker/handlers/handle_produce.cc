@@ -159,8 +159,10 @@ void answer_from_disk(const Context& context, const kafka::ProduceRequest& reque
   pending->left = stored.size();
   if (can_time_out(context, request)) {
     pending->decided = std::vector<std::atomic<bool>>(stored.size());
-    pending->timer = context.connection->loop().after(
-        request.timeout_ms, [context, pending] { time_out_rows(context, pending); });
+    const std::int64_t waited_ms = (RequestTimes::now_us() - context.began_us) / 1000;
+    pending->timer =
+        context.connection->loop().after(std::max<std::int64_t>(request.timeout_ms - waited_ms, 0),
+                                         [context, pending] { time_out_rows(context, pending); });
   }
   for (std::size_t i = 0; i < stored.size(); ++i) {
     ProduceRow* const row = stored[i];

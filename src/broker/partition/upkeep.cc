@@ -210,7 +210,7 @@ void Upkeep::compact(const std::string& name, std::int32_t number) {
   }
   const auto partition = topic ? topic->partition(number) : nullptr;
   if (!partition || !broker_.topics().effective(topic->info).config.compacts()) return;
-  if (!partition->may_be_cleaned()) {
+  if (!partition->may_be_cleaned() || !has_current_configs(broker_)) {
     deferred_.emplace(name, number);
     return;
   }
