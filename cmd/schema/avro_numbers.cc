@@ -12,11 +12,20 @@
 namespace spool::schema::avro {
 namespace {
 
-#define SPOOL_AVRO_FUNCTIONS(X)                                                                    \
-  X(avro_generic_double_new)                                                                       \
-  X(avro_generic_float_new) X(avro_generic_long_new) X(avro_reader_free) X(avro_reader_memory)     \
-      X(avro_reader_memory_set_source) X(avro_value_decref) X(avro_value_read) X(avro_value_write) \
-          X(avro_writer_free) X(avro_writer_memory) X(avro_writer_reset) X(avro_writer_tell)
+#define SPOOL_AVRO_FUNCTIONS(X)    \
+  X(avro_generic_double_new)       \
+  X(avro_generic_float_new)        \
+  X(avro_generic_long_new)         \
+  X(avro_reader_free)              \
+  X(avro_reader_memory)            \
+  X(avro_reader_memory_set_source) \
+  X(avro_value_decref)             \
+  X(avro_value_read)               \
+  X(avro_value_write)              \
+  X(avro_writer_free)              \
+  X(avro_writer_memory)            \
+  X(avro_writer_reset)             \
+  X(avro_writer_tell)
 
 struct LibAvro {
 #define SPOOL_AVRO_MEMBER(name) decltype(&::name) name = nullptr;
