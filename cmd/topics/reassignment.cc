@@ -214,8 +214,13 @@ Result<void> Reassignment::submit() {
     }
   }
   if (throttle_) TRY(admin_->throttle(cluster_, targets_, *throttle_));
-  TRY_ASSIGN(auto by_cluster, admin_->start(request));
-  refused.merge(by_cluster);
+  auto by_cluster = admin_->start(request);
+  if (!by_cluster) {
+    // The moves may have started, so the throttle stays.
+    if (throttle_) note("the throttle is still set: repeat this command to finish and remove it");
+    return fail(by_cluster.error());
+  }
+  refused.merge(*by_cluster);
   for (const auto& [at, error] : refused) {
     call_.failed(error);
     targets_.erase(at);

@@ -33,7 +33,7 @@ SECURITY_CHANGES = ("users create alice",
 class MixedCluster(Cluster):
     def __init__(self, root):
         super().__init__(root)
-        self.addresses = {n: f"127.0.0.1:{port}" for n, port in zip(NODES, free_ports(3))}
+        self.addresses = {n: f"127.0.0.1:{port}" for n, port in zip(NODES, free_ports(3), strict=True)}
         self.brokers = ",".join(self.addresses.values())
         self.config = {"bootstrap.servers": self.brokers, "log_level": 0,
                        "reconnect.backoff.max.ms": 500}

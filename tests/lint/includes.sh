@@ -43,7 +43,8 @@ BEGIN {
 	may["src/backend"] = lib "src/client src/security "
 	may["src/backend/directory"] = clients "src/quorum "
 	may["src/backend/kafka"] = clients "src/remote "
-	may["src/backend/security"] = clients "src/remote src/backend/directory src/backend/kafka "
+	may["src/backend/security"] = clients "src/quorum src/remote src/backend/directory src/backend/kafka "
+	may["src/backend/replica_admin"] = may["src/backend/security"]
 	cmd = lib "src/backend cmd cmd/endpoint cmd/files cmd/schema "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory "
@@ -58,6 +59,7 @@ function layer(path) {
 	if (path ~ /^cmd\/serve\//) return "cmd/serve"
 	if (path ~ /^cmd\/(topics\/topics_(compact|verify)|replay\/replay_verbatim)\./) return "cmd/files"
 	if (path ~ /^cmd\//) return "cmd"
+	if (path == "src/backend/reassign/replica_admin.cc") return "src/backend/replica_admin"
 	if (match(path, /^src\/backend\/(directory|kafka|security)\//)) return substr(path, 1, RLENGTH - 1)
 	split(path, part, "/")
 	return part[1] "/" part[2]
