@@ -53,11 +53,14 @@ Result<void> AdminChannel::connect_next() {
 }
 
 Result<void> AdminChannel::connect_to(std::optional<std::int32_t> node) {
-  if (!connection_) TRY(connect_next());
-  if (!node || !failover_) return {};
-  if (!brokers_.contains(*node))
-    return fail(Errc::kUnreachable, fmt::format("node {} is not running", *node));
-  TRY_ASSIGN(connection_, client::Connection::open(brokers_.at(*node), *failover_));
+  if (!failover_) node.reset();
+  if (!connection_ || (node && !brokers_.contains(*node))) TRY(connect_next());
+  if (!node) return {};
+  // A node that cannot be reached is tried again only while the metadata still lists it.
+  auto known = brokers_.extract(*node);
+  if (!known) return fail(Errc::kNotFound, fmt::format("node {} is not running", *node));
+  TRY_ASSIGN(connection_, client::Connection::open(known.mapped(), *failover_));
+  brokers_.insert(std::move(known));
   return {};
 }
 

@@ -207,8 +207,10 @@ class BrokerReplicaAdmin final : public ReplicaAdmin {
   }
 
   Result<void> set_rates(const ClusterState& cluster, std::string_view rate) {
-    for (const auto& [node, rack] : cluster.racks)
-      TRY(set_sides(std::to_string(node), node, {rate, rate}));
+    for (const auto& [node, rack] : cluster.racks) {
+      auto done = set_sides(std::to_string(node), node, {rate, rate});
+      if (!done && done.error().code != Errc::kNotFound) return done;  // unless it has stopped
+    }
     return {};
   }
 
