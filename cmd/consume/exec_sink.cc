@@ -314,10 +314,13 @@ Result<void> ExecSink::finish(bool clean) {
       if (result) result = polled;
     }
     if (result && !active && !uncommitted_.empty() &&
-        (steady_ms() - since > kFinalCommitMs || signal_overdue()))
-      result = fail(Errc::kTimeout,
-                    "the group is rebalancing: the output of the last commands is not stored and "
-                    "their offsets are not committed; run again to retry");
+        (steady_ms() - since > kFinalCommitMs || signal_overdue())) {
+      const Result<void> timed_out =
+          fail(Errc::kTimeout,
+               "the group is rebalancing: the output of the last commands is not stored and "
+               "their offsets are not committed; run again to retry");
+      result = timed_out;  // GCC 12 reports a false overread for a move
+    }
   }
   if (topics_) (void)topics_->producer().close();  // all that counts is committed
   if (dead_letters_ > 0)
