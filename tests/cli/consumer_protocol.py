@@ -20,7 +20,7 @@ from confluent_kafka import (  # noqa: E402
 )
 from confluent_kafka.admin import AdminClient  # noqa: E402
 from ports import free_ports  # noqa: E402
-from secure_broker import SPOOL, TIMEOUT, Broker, until  # noqa: E402
+from secure_broker import HAS_LIBRDKAFKA, SPOOL, TIMEOUT, Broker, until  # noqa: E402
 
 HEARTBEAT_MS = 500 if os.environ.get("SPOOL_SANITIZE") else 200  # also librdkafka's timeout for a heartbeat
 FAST = ("-c", f"group.consumer.min.heartbeat.interval.ms={HEARTBEAT_MS}",
@@ -96,12 +96,13 @@ def administration(address, local):
         assert [g.group_id for g in admin.list_consumer_groups(types={kind}).result().valid] == names
     assert error_of(admin.delete_consumer_groups(["g"])["g"].result) == KafkaError.NON_EMPTY_GROUP
     reset = ("reset-offsets", "-g", "g", "-t", "t", "--execute", "--to-offset")
-    for where in local, ("-b", address):
+    remote = ("-b", address) if HAS_LIBRDKAFKA else local
+    for where in local, remote:
         members = spool("groups", "describe", "g", "--members", *where)
         assert "0,1,2" in members and "3,4,5" in members, members
         spool(*reset, "0", *where, status=4)
     a.close(), b.close()
-    for offset, where in (2, local), (0, ("-b", address)):
+    for offset, where in (2, local), (0, remote):
         spool(*reset, str(offset), *where)
         assert committed(where, "g") == [offset] * 6
     spool("groups", "delete", "g", *local)

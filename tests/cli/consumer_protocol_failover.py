@@ -1,5 +1,4 @@
 #!/usr/bin/env python3
-# ctest: threads
 """The members of a KIP-848 group keep their partitions when the coordinator is killed."""
 
 import tempfile
