@@ -1,8 +1,10 @@
 #include "net/http_client.h"
 
+#include <algorithm>
 #include <array>
 #include <cctype>
 #include <charconv>
+#include <chrono>
 #include <curl/curl.h>
 #include <dlfcn.h>
 #include <sys/socket.h>
@@ -60,8 +62,9 @@ Result<Curl> load_curl() {
 /// One request and its response.
 class CurlTransfer {
  public:
-  CurlTransfer(const Curl& curl, CURLM* multi, const HttpOptions& options)
-      : curl_(curl), options_(options), multi_(multi), easy_(curl.easy_init()) {
+  CurlTransfer(const Curl& curl, CURLM* multi, const HttpOptions& options,
+               const HttpRequest& request)
+      : curl_(curl), options_(options), request_(request), multi_(multi), easy_(curl.easy_init()) {
     CHECK(multi_ != nullptr && easy_ != nullptr);
   }
   ~CurlTransfer() {
@@ -72,19 +75,17 @@ class CurlTransfer {
   CurlTransfer(const CurlTransfer&) = delete;
   CurlTransfer& operator=(const CurlTransfer&) = delete;
 
-  Result<HttpResponse> run(const HttpRequest& request) {
+  Result<HttpResponse> run() {
     set_transport();
     set_tls();
-    TRY(set_request(request));
+    TRY(set_request(request_));
     if (!configured_)
       return fail(Errc::kUnsupported, "libcurl lacks a feature: use 7.87 or later with OpenSSL");
     TRY(perform());
-    long status = 0;
     char* redirect = nullptr;
-    curl_.easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
     curl_.easy_getinfo(easy_, CURLINFO_REDIRECT_URL, &redirect);
-    return HttpResponse{static_cast<int>(status), std::move(body_),
-                        redirect == nullptr ? "" : redirect};
+    if (redirect != nullptr) response_.redirect = redirect;
+    return std::move(response_);
   }
 
  private:
@@ -99,8 +100,36 @@ class CurlTransfer {
 
   static std::size_t receive(char* data, std::size_t /*one*/, std::size_t size, void* transfer) {
     auto& self = *static_cast<CurlTransfer*>(transfer);
-    if (self.body_.size() + size > self.options_.response_bytes_max) return 0;
-    self.body_.append(data, size);
+    HttpResponse& response = self.response_;
+    if (self.request_.sink && response.status / 100 == 2) {
+      self.sink_done_ = !self.request_.sink(response, {data, size});
+      response.sink_bytes += static_cast<std::int64_t>(size);
+      return self.sink_done_ ? 0 : size;
+    }
+    if (response.body.size() + size > self.options_.response_bytes_max) return 0;
+    response.body.append(data, size);
+    return size;
+  }
+
+  static std::size_t receive_header(char* data, std::size_t /*one*/, std::size_t size,
+                                    void* transfer) {
+    auto& self = *static_cast<CurlTransfer*>(transfer);
+    HttpResponse& response = self.response_;
+    const std::string_view line(data, size);
+    if (line.starts_with("HTTP/")) {  // also after an interim response or a proxy's
+      long status = 0;
+      self.curl_.easy_getinfo(self.easy_, CURLINFO_RESPONSE_CODE, &status);
+      response.status = static_cast<int>(status);
+      response.headers.clear();
+    } else if (const std::size_t colon = line.find(':');
+               colon != line.npos && response.headers.size() < 256) {
+      std::string name(line.substr(0, colon));
+      std::ranges::transform(name, name.begin(),
+                             [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+      const std::string_view value =
+          line.substr(std::min(line.find_first_not_of(" \t", colon + 1), size));
+      response.headers[name] = value.substr(0, value.find_last_not_of(" \t\r\n") + 1);
+    }
     return size;
   }
 
@@ -118,12 +147,15 @@ class CurlTransfer {
     set(CURLOPT_OPENSOCKETFUNCTION, &open_socket);
     set(CURLOPT_WRITEFUNCTION, &receive);
     set(CURLOPT_WRITEDATA, this);
+    set(CURLOPT_HEADERFUNCTION, &receive_header);
+    set(CURLOPT_HEADERDATA, this);
+    if (request_.sink) set(CURLOPT_BUFFERSIZE, 512L << 10);
     if (!options_.proxy.empty()) set(CURLOPT_PROXY, options_.proxy.c_str());
   }
 
   void set_tls() {
-    if (!options_.ca_pem.empty() || !options_.ca_directory.empty()) {
-      set(CURLOPT_CAINFO, nullptr);
+    if (!options_.ca_file.empty() || !options_.ca_pem.empty() || !options_.ca_directory.empty()) {
+      set(CURLOPT_CAINFO, options_.ca_file.empty() ? nullptr : options_.ca_file.c_str());
       set(CURLOPT_CAPATH, options_.ca_directory.empty() ? nullptr : options_.ca_directory.c_str());
     }
     set_pem(CURLOPT_CAINFO_BLOB, options_.ca_pem);
@@ -146,7 +178,8 @@ class CurlTransfer {
     set(CURLOPT_HTTPHEADER, headers_);
     set(CURLOPT_USERAGENT, "spool");
     set(CURLOPT_URL, request.url.c_str());
-    set(CURLOPT_PATH_AS_IS, 1L);
+    // libcurl 8.14 refuses to sign a request with this option.
+    if (request.aws_sigv4.empty()) set(CURLOPT_PATH_AS_IS, 1L);
     set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
     if (request.method == "HEAD") set(CURLOPT_NOBODY, 1L);
     if (request.body) {
@@ -157,7 +190,18 @@ class CurlTransfer {
       set(CURLOPT_USERNAME, request.user.c_str());
       set(CURLOPT_PASSWORD, request.password.c_str());
     }
+    if (!request.aws_sigv4.empty()) set(CURLOPT_AWS_SIGV4, request.aws_sigv4.c_str());
     return {};
+  }
+
+  bool stalled() {
+    curl_off_t sent = 0;
+    curl_off_t received = 0;
+    curl_.easy_getinfo(easy_, CURLINFO_SIZE_UPLOAD_T, &sent);
+    curl_.easy_getinfo(easy_, CURLINFO_SIZE_DOWNLOAD_T, &received);
+    const auto now = std::chrono::steady_clock::now();
+    if (std::exchange(transferred_, sent + received) != sent + received) last_progress_ = now;
+    return now - last_progress_ > std::chrono::milliseconds(request_.stall_timeout_ms);
   }
 
   Result<> perform() {
@@ -165,7 +209,11 @@ class CurlTransfer {
     for (int count = 0; state == CURLM_OK && curl_.multi_perform(multi_, &count) == CURLM_OK;) {
       if (const CURLMsg* const done = curl_.multi_info_read(multi_, &count))
         return outcome(done->data.result);
-      if (options_.cancelled()) return fail(Errc::kCancelled, "interrupted");
+      if (request_.cancelled ? request_.cancelled() : options_.cancelled())
+        return fail(Errc::kCancelled, "interrupted");
+      if (request_.stall_timeout_ms > 0 && stalled())
+        return fail(Errc::kUnreachable, fmt::format("timed out after {} ms without progress",
+                                                    request_.stall_timeout_ms));
       state = curl_.multi_poll(multi_, nullptr, 0, 50, nullptr);
     }
     return fail(Errc::kUnreachable, "libcurl could not run the request");
@@ -177,6 +225,7 @@ class CurlTransfer {
       case CURLE_OK:
         return {};
       case CURLE_WRITE_ERROR:
+        if (sink_done_) return {};
         return fail(Errc::kTooLarge,
                     fmt::format("the response exceeds {} bytes", options_.response_bytes_max));
       case CURLE_URL_MALFORMAT:
@@ -192,12 +241,16 @@ class CurlTransfer {
 
   const Curl& curl_;
   const HttpOptions& options_;
+  const HttpRequest& request_;
   CURLM* multi_;
   CURL* easy_;
   curl_slist* headers_ = nullptr;
   bool configured_ = true;
   std::array<char, CURL_ERROR_SIZE> cause_{};
-  std::string body_;
+  HttpResponse response_;
+  bool sink_done_ = false;
+  curl_off_t transferred_ = -1;
+  std::chrono::steady_clock::time_point last_progress_;
 };
 
 }  // namespace
@@ -206,7 +259,7 @@ Result<HttpResponse> HttpClient::send(const HttpRequest& request) {
   static const Result<Curl> curl = load_curl();
   if (!curl) return fail(curl.error());
   if (!connections_) connections_.reset(curl->multi_init(), curl->multi_cleanup);
-  return CurlTransfer(*curl, connections_.get(), options_).run(request);
+  return CurlTransfer(*curl, connections_.get(), options_, request).run();
 }
 
 std::string url_escape(std::string_view text) {

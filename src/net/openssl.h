@@ -45,6 +45,7 @@ namespace spool::net {
   X(EVP_Digest)                             \
   X(EVP_EncodeBlock)                        \
   X(EVP_PKEY_free)                          \
+  X(EVP_md5)                                \
   X(EVP_sha1)                               \
   X(EVP_sha256)                             \
   X(EVP_sha512)                             \

@@ -1,0 +1,216 @@
+#include "tier/s3_client.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <random>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "base/printable.h"
+#include "base/text_file.h"
+#include "tier/file_store.h"
+#include "tier/s3_digest.h"
+
+namespace spool::tier {
+namespace {
+
+constexpr std::size_t kS3IdleConnectionsMax = 32;
+
+/// libcurl 7.88 signs the path and the query as they are, so both must be in canonical form:
+/// escaped once, with the parameters sorted and each followed by '='.
+std::string s3_target(const S3Request& request) {
+  std::string target = "/";
+  for (const char& c : request.key)
+    target += c == '/' ? "/" : net::url_escape({&c, 1});
+  char separator = '?';
+  for (const auto& [name, value] : request.query)
+    target += fmt::format("{}{}={}", std::exchange(separator, '&'), name, net::url_escape(value));
+  return target;
+}
+
+Result<net::HttpRequest> s3_http_request(const S3Request& request, const AwsConfig& config,
+                                         const std::string& bucket) {
+  // libcurl would resolve "." and "..", and so address another object.
+  if (!request.key.empty() && !is_plain_path(request.key))
+    return fail(Errc::kInvalid, "invalid object key");
+  net::HttpRequest http;
+  http.method = request.method;
+  http.url = config.bucket_url(bucket) + s3_target(request);
+  http.body = request.body;
+  http.sink = request.sink;
+  http.user = config.access_key_id;
+  http.password = config.secret_access_key;
+  http.aws_sigv4 = fmt::format("aws:amz:{}:s3", config.region);
+  http.stall_timeout_ms = std::int64_t{config.timeout_ms} * request.timeout_factor;
+  // libcurl 7.88 adds neither x-amz header. It also signs the entries that suppress a default
+  // header, such as "Expect:", so none may be used.
+  http.headers = request.headers;
+  TRY_ASSIGN(const S3Digest payload, s3_digest(S3Hash::kSha256, request.body.value_or("")));
+  http.headers.push_back("x-amz-content-sha256: " + payload.hex);
+  if (!config.session_token.empty())
+    http.headers.push_back("x-amz-security-token: " + config.session_token);
+  if (request.body) http.headers.emplace_back("Content-Type: application/octet-stream");
+  return http;
+}
+
+struct S3Failure {
+  Error error;
+  bool retriable = false;
+};
+
+/// Classifies an error status, or an <Error> document with status 200.
+S3Failure s3_failure(const S3Request& request, const S3Response& response,
+                     const AwsConfig& config) {
+  const int status = response.status;
+  const std::string code = response.xml["Code"];
+  const auto is = [&](std::initializer_list<std::string_view> codes) {
+    return std::ranges::find(codes, code) != codes.end();
+  };
+  const auto quote = [&](const std::string& text) {
+    for (const std::string& secret : {config.secret_access_key, config.session_token})
+      if (!secret.empty() && text.find(secret) != text.npos) return std::string("(redacted)");
+    return printable(text.substr(0, text.find_last_not_of(". \n", 300) + 1));
+  };
+  std::string text = fmt::format("HTTP {}", status);
+  if (!code.empty()) text += " " + quote(code);
+  if (const std::string message = response.xml["Message"]; !message.empty())
+    text += ": " + quote(message);
+  const auto as = [&](Errc errc) { return S3Failure{{errc, 0, text}}; };
+
+  std::string region = response.header("x-amz-bucket-region");
+  if (region.empty()) region = response.xml["Region"];
+  if ((status / 100 == 3 || status == 400) && !region.empty() && region != config.region) {
+    text = fmt::format("the bucket is in region {0}, not {1}; set AWS_REGION={0}", quote(region),
+                       config.region);
+    return as(Errc::kUnreachable);
+  }
+  if (is({"NoSuchKey", "NoSuchUpload"}) || (status == 404 && request.method == "HEAD"))
+    return as(Errc::kNotFound);
+  if (status == 401 || status == 403 ||
+      is({"AccessDenied", "ExpiredToken", "InvalidToken", "TokenRefreshRequired",
+          "AuthorizationHeaderMalformed"}))
+    return as(Errc::kDenied);
+  if (status == 416) return as(Errc::kCorrupt);
+  if (status == 501) return as(Errc::kUnsupported);
+  if (status >= 500 || status == 408 || status == 429 || status / 100 == 2 ||
+      is({"SlowDown", "RequestTimeout", "OperationAborted", "ConditionalRequestConflict",
+          "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch"}))
+    return {{Errc::kUnreachable, 0, text}, true};
+  return as(status == 404 || status / 100 == 3 ? Errc::kUnreachable : Errc::kIo);
+}
+
+/// Waits 50 to 100 ms after the first attempt, and twice as long after each further one.
+Result<> s3_back_off(int attempt, const ObjectStore::Cancelled& cancelled) {
+  const int limit_ms = std::min(100 << std::min(attempt - 1, 8), 20'000);
+  std::random_device random;
+  for (int left = std::uniform_int_distribution(limit_ms / 2, limit_ms)(random); left > 0;
+       left -= 20) {
+    if (cancelled && cancelled()) return fail(Errc::kCancelled, "interrupted");
+    std::this_thread::sleep_for(std::chrono::milliseconds(std::min(left, 20)));
+  }
+  return {};
+}
+
+/// The size of the whole object, if the response to a ranged GET states it.
+std::optional<std::int64_t> s3_object_size(const S3Response& response) {
+  const std::string text =
+      response.header(response.status == 206 ? "content-range" : "content-length");
+  std::int64_t size = 0;
+  return number(text.substr(text.find('/') + 1), size) ? std::optional(size) : std::nullopt;
+}
+
+}  // namespace
+
+Result<AwsConfig> S3Client::config() {
+  Result<AwsConfig> loaded = load_aws_config([](const char* name) {
+    const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): no setenv
+    return std::string(value == nullptr ? "" : value);
+  });
+  const std::lock_guard lock(mutex_);
+  if (loaded) config_ = *loaded;
+  return config_ ? *config_ : loaded;
+}
+
+Result<net::HttpResponse> S3Client::send_pooled(const net::HttpRequest& request,
+                                                const AwsConfig& settings) {
+  net::HttpOptions options;
+  options.connect_timeout_ms = settings.timeout_ms;
+  options.timeout_ms = 0;
+  options.ca_file = settings.ca_bundle;
+  net::HttpClient client(std::move(options));
+  if (const std::lock_guard lock(mutex_); !idle_.empty()) {
+    client = std::move(idle_.back());
+    idle_.pop_back();
+  }
+  Result<net::HttpResponse> response = client.send(request);
+  const std::lock_guard lock(mutex_);
+  // After a server error, a new connection may reach another server.
+  if (response && response->status < 500 && idle_.size() < kS3IdleConnectionsMax)
+    idle_.push_back(std::move(client));
+  return response;
+}
+
+Result<S3Response> S3Client::send(const S3Request& request,
+                                  const ObjectStore::Cancelled& cancelled) {
+  TRY_ASSIGN(const AwsConfig settings, config());
+  TRY_ASSIGN(net::HttpRequest http, s3_http_request(request, settings, bucket_));
+  http.cancelled = cancelled;
+  for (int attempt = 1;; ++attempt) {
+    if (cancelled && cancelled()) return fail(Errc::kCancelled, "interrupted");
+    S3Failure failure{{Errc::kUnreachable, 0, "the response is incomplete or malformed"}, true};
+    if (Result<net::HttpResponse> sent = send_pooled(http, settings)) {
+      XmlElement xml = parse_xml(sent->body).value_or(XmlElement());
+      S3Response response{std::move(*sent), std::move(xml)};
+      if (response.status / 100 != 2 || response.xml.name == "Error")
+        failure = s3_failure(request, response, settings);
+      else if (request.valid(response))
+        return response;
+    } else {
+      failure = {sent.error(), sent.error().code == Errc::kUnreachable};
+    }
+    if (!failure.retriable) return fail(std::move(failure.error));
+    if (attempt == settings.max_attempts) {
+      if (attempt > 1) failure.error.context += fmt::format(" ({} attempts)", attempt);
+      return fail(std::move(failure.error));
+    }
+    TRY(s3_back_off(attempt, cancelled));
+  }
+}
+
+Result<> S3Client::read(const std::string& key, std::int64_t at, MutableBytes out,
+                        const ObjectStore::Cancelled& cancelled) {
+  if (out.empty()) return {};
+  const std::int64_t end = at + std::ssize(out);
+  const auto too_short = [&](const S3Response& response) {
+    return s3_object_size(response).value_or(end) < end;
+  };
+  S3Request request{.key = key, .headers = {fmt::format("Range: bytes={}-{}", at, end - 1)}};
+  // A server that ignores Range sends the whole object with status 200.
+  request.sink = [&](const net::HttpResponse& response, std::string_view data) {
+    const std::int64_t position = response.sink_bytes + (response.status == 206 ? at : 0);
+    const std::int64_t from = std::max(position, at);
+    const std::int64_t to = std::min(position + std::ssize(data), end);
+    if (from < to)
+      std::memcpy(out.data() + (from - at), data.data() + (from - position),
+                  static_cast<std::size_t>(to - from));
+    return position + std::ssize(data) <= end;
+  };
+  request.valid = [&](const S3Response& response) {
+    // The ETag distinguishes an object from an error page with status 200.
+    if (response.status != 206)
+      return response.status == 200 && !response.header("etag").empty() &&
+             (too_short(response) || response.sink_bytes >= end);
+    return too_short(response) || (response.header("content-range")
+                                       .starts_with(fmt::format("bytes {}-{}/", at, end - 1)) &&
+                                   response.sink_bytes == end - at);
+  };
+  const Result<S3Response> response = send(request, cancelled);
+  if (response ? too_short(*response) : response.error().code == Errc::kCorrupt)
+    return fail(Errc::kCorrupt, fmt::format("the object is shorter than {} bytes", end));
+  if (!response) return fail(response.error());
+  return {};
+}
+
+}  // namespace spool::tier

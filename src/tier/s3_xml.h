@@ -1,0 +1,25 @@
+#pragma once
+/// The subset of XML in S3's responses: elements, text and entities. Attributes are ignored.
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace spool::tier {
+
+struct XmlElement {
+  std::string name;
+  std::string text;
+  std::vector<XmlElement> children;
+
+  /// The text of the first child with this name, or "".
+  [[nodiscard]] std::string operator[](std::string_view child) const;
+};
+
+/// The root element; nullopt if the document is malformed or truncated.
+[[nodiscard]] std::optional<XmlElement> parse_xml(std::string_view document);
+
+[[nodiscard]] std::string xml_escape(std::string_view text);
+
+}  // namespace spool::tier
