@@ -29,6 +29,14 @@ class BinaryDecoder : public Conversion {
  private:
   Result<> value(const Type& type, int depth) {
     TRY(check_limits(depth));
+    if (type.base == Base::kRecord) return record(type, depth);
+    if (type.base == Base::kArray || type.base == Base::kMap) return collection(type, depth);
+    if (type.base == Base::kUnion || type.base == Base::kEnum) return choice(type, depth);
+    return scalar(type);
+  }
+
+  /// Not inlined, because value() is on the stack up to twice per level and must stay small.
+  [[gnu::noinline]] Result<> scalar(const Type& type) {
     switch (type.base) {
       case Base::kNull:
         out_ += "null";
@@ -46,19 +54,9 @@ class BinaryDecoder : public Conversion {
         std::string_view text;
         return string(text);
       }
-      case Base::kBytes:
-      case Base::kFixed:
+      default:
         return binary(type);
-      case Base::kArray:
-      case Base::kMap:
-        return collection(type, depth);
-      case Base::kRecord:
-        return record(type, depth);
-      case Base::kEnum:
-      case Base::kUnion:
-        break;
     }
-    return choice(type, depth);
   }
 
   Result<> read(auto& n) {
@@ -181,7 +179,7 @@ class BinaryDecoder : public Conversion {
     return rejected("{} items exceed the limit of {} MiB", count, kResultBytesMax >> 20);
   }
 
-  Result<> collection(const Type& type, int depth) {
+  [[gnu::noinline]] Result<> collection(const Type& type, int depth) {
     const bool map = type.base == Base::kMap;
     out_ += map ? '{' : '[';
     std::uint64_t left = 0;
@@ -213,7 +211,7 @@ class BinaryDecoder : public Conversion {
     return {};
   }
 
-  Result<> choice(const Type& type, int depth) {
+  [[gnu::noinline]] Result<> choice(const Type& type, int depth) {
     std::int64_t n = 0;
     TRY(read(n));
     if (n < 0 || n >= std::ssize(type.members))

@@ -136,6 +136,7 @@ class BinaryEncoder : public Conversion {
                     expected_form(type, logical(type)), base64 ? " in base64" : "", abridged(got));
   }
 
+  /// On the stack up to twice per level, so its larger callees are not inlined.
   Result<> value(const Type& type, JsonElement json, int depth) {
     TRY(check_limits(depth));
     if (in_default() && ++defaulted_ > kDefaultedValuesMax)
@@ -256,7 +257,7 @@ class BinaryEncoder : public Conversion {
     return true;
   }
 
-  Result<> array(const Type& type, simdjson::dom::array items, int depth) {
+  [[gnu::noinline]] Result<> array(const Type& type, simdjson::dom::array items, int depth) {
     std::size_t count = 0;  // size() saturates at 24 bits
     for (auto item = items.begin(); item != items.end(); ++item)
       ++count;
@@ -268,7 +269,7 @@ class BinaryEncoder : public Conversion {
     return {};
   }
 
-  Result<> map(const Type& type, simdjson::dom::object entries, int depth) {
+  [[gnu::noinline]] Result<> map(const Type& type, simdjson::dom::object entries, int depth) {
     std::size_t count = 0;
     for (auto entry = entries.begin(); entry != entries.end(); ++entry)
       ++count;
@@ -281,14 +282,14 @@ class BinaryEncoder : public Conversion {
     return {};
   }
 
-  static Result<> unknown_field(const Type& type, std::string_view name) {
+  [[gnu::noinline]] static Result<> unknown_field(const Type& type, std::string_view name) {
     Nearest nearest(name.substr(0, 100));
     for (const Member& field : type.members)
       nearest.offer(field.name);
     return rejected("no such field in {}{}", abridged(type.name), abridged(nearest.question()));
   }
 
-  Result<> record(const Type& type, simdjson::dom::object object, int depth) {
+  [[gnu::noinline]] Result<> record(const Type& type, simdjson::dom::object object, int depth) {
     std::vector<std::optional<JsonElement>> given(type.members.size());
     for (const auto entry : object) {
       const auto found = type.positions.find(entry.key);
@@ -359,7 +360,7 @@ class BinaryEncoder : public Conversion {
 
   /// Selects the branch of a union, and removes any tag from `json`. The forms that the decoder
   /// prints take precedence, so that they always select the branch that they came from.
-  Result<const Member*> choose(const Type& type, JsonElement& json) {
+  [[gnu::noinline]] Result<const Member*> choose(const Type& type, JsonElement& json) {
     if (in_default()) return infer(type, json);
     const Member* plain = nullptr;
     for (const Member& branch : type.members)
