@@ -154,6 +154,11 @@ file(GLOB SPOOL_SECURITY_SOURCES CONFIGURE_DEPENDS src/security/*.cc)
 add_library(spool_security STATIC ${SPOOL_SECURITY_SOURCES})
 target_link_libraries(spool_security PUBLIC spool_net PRIVATE spool_flags fmt::fmt)
 
+# tier: offloading segments to an object store, and reading them back.
+file(GLOB SPOOL_TIER_SOURCES CONFIGURE_DEPENDS src/tier/*.cc)
+add_library(spool_tier STATIC ${SPOOL_TIER_SOURCES})
+target_link_libraries(spool_tier PUBLIC spool_net PRIVATE spool_flags fmt::fmt Threads::Threads)
+
 # peer: what the nodes of a cluster say to each other.
 file(GLOB SPOOL_PEER_SOURCES CONFIGURE_DEPENDS src/peer/*.cc)
 add_library(spool_peer STATIC ${SPOOL_PEER_SOURCES})
@@ -201,7 +206,7 @@ target_link_libraries(spool_registry PUBLIC spool_remote
 # backend: the interfaces that commands use, for a directory and for a Kafka cluster.
 file(GLOB_RECURSE SPOOL_BACKEND_SOURCES CONFIGURE_DEPENDS src/backend/*.cc)
 add_library(spool_backend STATIC ${SPOOL_BACKEND_SOURCES})
-target_link_libraries(spool_backend PUBLIC spool_remote
+target_link_libraries(spool_backend PUBLIC spool_remote spool_tier
   PRIVATE spool_quorum spool_security spool_flags fmt::fmt Threads::Threads)
 
 # cluster: what several servers agree on and how one partition is replicated; pure decisions.
@@ -213,7 +218,7 @@ target_link_libraries(spool_cluster PUBLIC spool_wire PRIVATE spool_flags fmt::f
 file(GLOB_RECURSE SPOOL_BROKER_SOURCES CONFIGURE_DEPENDS src/broker/*.cc)
 add_library(spool_broker STATIC ${SPOOL_BROKER_SOURCES})
 target_link_libraries(spool_broker PUBLIC spool_net spool_cluster spool_quorum spool_security
-  PRIVATE spool_flags fmt::fmt Threads::Threads)
+  spool_tier PRIVATE spool_flags fmt::fmt Threads::Threads)
 # Newer versions of RE2 list most of Abseil; every library that is loaded slows down each start.
 target_include_directories(spool_broker SYSTEM PRIVATE ${RE2_INCLUDE_DIRS})
 target_link_libraries(spool_broker PRIVATE ${RE2_LINK_LIBRARIES})

@@ -152,7 +152,7 @@ constexpr auto kConsume = std::to_array<OptionDef>({
 constexpr auto kTopics = std::to_array<OptionDef>({
     {"partitions", 'p', kValue, "N",
      "partition count for create (default 1) and alter; else a list: 0,2-4", "", "",
-     "create alter trim offsets compact abort"},
+     "create alter trim offsets compact abort offload"},
     {"replication-factor", 'r', kValue, "N", "replicas per partition; must be 1 in a directory", "",
      "", "create alter reassign", "1"},
     {"drain", '\0', kList, "NODE", "move all replicas off this node; repeatable", "", "",
@@ -190,19 +190,26 @@ constexpr auto kTopics = std::to_array<OptionDef>({
     {"if-exists", '\0', kFlag, "", "succeed if the topic does not exist", "", "",
      "alter delete trim offsets compact"},
     {"dry-run", '\0', kFlag, "", "show the changes without applying them", "", "",
-     "create alter reassign delete trim repair compact abort"},
+     "create alter reassign delete trim repair compact abort restore"},
     {"if-due", '\0', kFlag, "", "compact only the partitions that a broker would compact now", "",
      "", "compact"},
     {"yes", 'y', kFlag, "", "do not ask for confirmation; for repair, apply the plan", "", "",
      "delete trim repair abort"},
     {"regex", '\0', kFlag, "", "treat names as extended regular expressions", "", "",
-     "list describe alter reassign delete trim offsets verify repair compact"},
+     "list describe alter reassign delete trim offsets verify repair compact offload"},
     {"internal", '\0', kFlag, "", "include internal topics", "", "",
      "list describe alter reassign delete trim offsets verify repair compact"},
     {"format", '\0', kValue, "F", "output format: text (default), json, jsonl, tsv, csv",
      "text,json,jsonl,tsv,csv", "",
-     "list describe alter reassign delete trim offsets verify repair compact abort dump"},
+     "list describe alter reassign delete trim offsets verify repair compact abort dump tier "
+     "restore"},
     {"print-data-log", '\0', kFlag, "", "also print the records in each batch", "", "", "dump"},
+    {"roll", '\0', kFlag, "", "first close the active segments, so that all records are offloaded",
+     "", "", "offload"},
+    {"owner", '\0', kValue, "ID", "restore what the directory with this owner ID offloaded", "", "",
+     "restore"},
+    {"take-over", '\0', kFlag, "", "own the objects of the original directory, which must be gone",
+     "", "", "tier restore"},
 });
 
 constexpr auto kGroups = std::to_array<OptionDef>({
@@ -336,8 +343,8 @@ constexpr auto kCommands = std::to_array<CommandDef>({
     {"topics",
      "list | create T... | alter T | describe [T...] | delete T... | trim T | offsets T | "
      "verify [T...] | repair [T...] | compact T... | abort T | reassign [T...] | dump FILE|T... "
-     "[OPTIONS]",
-     "create, alter, list, trim, verify, repair and compact topics", kTopics},
+     "| tier [URL] | offload [T...] | restore URL [T...] [OPTIONS]",
+     "create, alter, list, trim, verify, repair, compact and offload topics", kTopics},
     {"groups", "list | describe [G...] | delete G... | delete-offsets G | export G | copy G G",
      "show, copy and delete consumer groups", kGroups},
     {"reset-offsets", "-g G (-t T | --all-topics) [OPTIONS]",

@@ -94,7 +94,8 @@ void compact_in_background(const LogEnv& env, const PartitionPlace& place) {
   Asked& a = at->second;
   if (first) {
     if (const auto why = upkeep_failure(env, place); why && env.notice)
-      env.notice(fmt::format("{}: the last compaction failed: {}", place.name(), *why));
+      env.notice(fmt::format("{}: the last {} failed: {}", place.name(),
+                             place.config.tier.enabled ? "offload" : "compaction", *why));
   }
   const std::int64_t now = steady_ms();
   a.kept = runs(a) || (!first && now - a.started_ms < kUpkeepMs);

@@ -1,8 +1,9 @@
 #pragma once
-/// Compaction of what ended, in a process of its own: the line that appends goes on beside it, and
-/// a command that is done does not wait. The process is `spool topics compact --if-due`; it is of
-/// no terminal and has none of our descriptors, so nobody waits for its end either. What it could
-/// not do it leaves in the partition's folder (store/upkeep.h), and the next one who asks is told.
+/// Compaction or offloading of closed segments, in a process of its own: the line that appends goes
+/// on beside it, and a command that is done does not wait. The process is `spool topics compact
+/// --if-due`; it is of no terminal and has none of our descriptors, so nobody waits for its end
+/// either. What it could not do it leaves in the partition's folder (store/upkeep.h), and the next
+/// one who asks is told.
 
 #include "log/place.h"
 

@@ -21,6 +21,7 @@ struct TopicsAction {
   std::string_view name;
   Result<int> (*run)(TopicsCall& call) = nullptr;
   int (*run_on_files)(const TopicsCall& call) = nullptr;
+  bool needs_files = run_on_files != nullptr;
 };
 
 constexpr auto kTopicsActions = std::to_array<TopicsAction>({
@@ -37,6 +38,9 @@ constexpr auto kTopicsActions = std::to_array<TopicsAction>({
     {"compact", nullptr, topics_compact},
     {"abort", topics_abort},
     {"dump", nullptr, topics_dump},
+    {"tier", topics_tier, nullptr, true},
+    {"offload", topics_offload, nullptr, true},
+    {"restore", topics_restore, nullptr, true},
 });
 
 }  // namespace
@@ -157,8 +161,8 @@ int run_topics(const Args& args) {
                     endpoint.common,
                     {args.words().begin() + 1, args.words().end()},
                     table_format(args.value("format").value_or("text"))};
-    if (action->run != nullptr) return action->run(call);
-    if (!endpoint.cluster) return action->run_on_files(call);
+    if (!endpoint.cluster || !action->needs_files)
+      return action->run != nullptr ? action->run(call) : action->run_on_files(call);
     return fail(
         Errc::kUsage,
         fmt::format("{} needs access to the log files and cannot run on a cluster: use --dir",

@@ -45,6 +45,9 @@ struct TopicsCall {
 [[nodiscard]] Result<int> topics_offsets(TopicsCall& call);
 [[nodiscard]] Result<int> topics_abort(TopicsCall& call);
 // These work on segment files, so they exist only for directories.
+[[nodiscard]] Result<int> topics_tier(TopicsCall& call);
+[[nodiscard]] Result<int> topics_offload(TopicsCall& call);
+[[nodiscard]] Result<int> topics_restore(TopicsCall& call);
 [[nodiscard]] int topics_verify(const TopicsCall& call);
 [[nodiscard]] int topics_repair(const TopicsCall& call);
 [[nodiscard]] int topics_compact(const TopicsCall& call);

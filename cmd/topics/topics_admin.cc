@@ -30,8 +30,7 @@ Result<TopicChange> read_change(const TopicsCall& call) {
     if (std::ranges::count(change.erase, name) > 0)
       return fail(Errc::kUsage, fmt::format("config {} is both set and deleted", in_quotes(name)));
     const TopicConfigDef* const def = find_topic_config(name);
-    if (def != nullptr && (def->use == ConfigUse::kNone || def->use == ConfigUse::kTiered) &&
-        !call.common.quiet)
+    if (def != nullptr && def->use == ConfigUse::kNone && !call.common.quiet)
       say(fmt::format("config '{}' has no effect {}", name,
                       call.endpoint.cluster ? "if the broker is spool" : "in spool"));
     std::erase_if(change.set, [&](const auto& earlier) { return earlier.first == name; });
@@ -42,6 +41,14 @@ Result<TopicChange> read_change(const TopicsCall& call) {
     change.partitions = static_cast<std::int32_t>(n);
   }
   return change;
+}
+
+void warn_if_not_tiered(const TopicsCall& call, const TopicChange& change,
+                        const TopicConfig& after) {
+  if (after.uses_store() || call.common.quiet) return;
+  for (const auto& [name, value] : change.set)
+    if (name.starts_with("local.retention."))
+      say(fmt::format("config '{}' has no effect without remote.storage.enable=true", name));
 }
 
 std::string delete_question(Admin& admin, const std::vector<TopicInfo>& topics) {
@@ -57,7 +64,7 @@ std::string delete_question(Admin& admin, const std::vector<TopicInfo>& topics) 
     for (const auto& [p, log] : *logs) {
       complete = complete && log && log->range;
       if (log && log->range) records += log->range->end - log->range->start;
-      if (log) bytes += log->bytes.value_or(0);
+      if (log) bytes += log->bytes.value_or(0) + log->remote_bytes;
     }
   }
   return fmt::format("delete {} {}, with {}{} records{}?", topics.size() == 1 ? "topic" : "topics",
@@ -93,6 +100,7 @@ Result<int> topics_create(TopicsCall& call) {
   TopicConfig config;
   for (const auto& [name, value] : wanted.set)
     config.keep(name, value);
+  warn_if_not_tiered(call, wanted, config);
   const std::string factor = call.args.value("replication-factor").value_or("-1");
   if (!call.endpoint.cluster) {
     TRY(config.validate());
@@ -153,6 +161,7 @@ Result<int> topics_alter(TopicsCall& call) {
       call.failed(after.error());
       continue;
     }
+    if (after->config_known) warn_if_not_tiered(call, change, after->config);
     altered.push_back(*after);
     table.rows.push_back({topic.name, std::ssize(after->partitions), config_text(*after)});
     text += fmt::format("TOPIC: {}  PARTITIONS: {}  CONFIGS: {}\n", topic.name,

@@ -10,6 +10,8 @@
 #include "store/gaps.h"
 #include "store/internal_topics.h"
 #include "store/upkeep.h"
+#include "tier/offload.h"
+#include "tier/owner.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
 
@@ -60,6 +62,11 @@ Result<void> Compactor::keep_up(const TopicInfo& topic, PartitionId partition) {
   if (expired.segments > 0 && call_.common.verbose)
     say(fmt::format("{}: retention deleted {} segments of {} bytes", place.name(), expired.segments,
                     expired.bytes));
+  if (topic.ours && topic.config.uses_store()) {
+    TRY(tier::offload_partition(store_.env(), place, {.unless_queued = call_.args.has("if-due")}));
+    TRY(leave_upkeep_failure(store_.env(), place, {}));
+    TRY(tier::purge_deleted(store_.env()));
+  }
   if (!topic.config.compacts()) return {};
   CompactOptions options;
   options.when_due = call_.args.has("if-due");

@@ -35,6 +35,11 @@ Result<void> add_description(TopicsCall& call, TopicInfo& topic, std::string& te
   const auto* const open = listed && *listed ? &**listed : nullptr;
   Table page{{"PARTITION", "START-OFFSET", "END-OFFSET", "LEADER", "REPLICAS", "IN-SYNC"}, {}};
   if (files) page.columns = {"PARTITION", "START-OFFSET", "END-OFFSET", "SEGMENTS", "BYTES"};
+  const bool tiered = files && topic.config.uses_store();
+  if (tiered) {
+    page.columns.back() = "LOCAL-BYTES";
+    page.columns.insert(page.columns.end(), {"REMOTE-BYTES", "LOCAL-START-OFFSET"});
+  }
   const Cell null = std::monostate();
   for (const PartitionId p : readable) {
     const PartitionDescription& log = *logs.at(p);
@@ -54,6 +59,10 @@ Result<void> add_description(TopicsCall& call, TopicInfo& topic, std::string& te
         {topic.name, topic_id_cell(call, topic), number, leader, replicas, start, end, segments,
          bytes, topic.config_known ? config_text(topic) : "",
          open != nullptr && log.range ? Cell(std::ranges::count_if(*open, here)) : null});
+    const std::vector<Cell> tier{log.remote_bytes, log.local_start.value()};
+    if (tiered) page.rows.back().insert(page.rows.back().end(), tier.begin(), tier.end());
+    if (std::vector<Cell>& row = table.rows.back(); row.size() < table.columns.size())
+      row.insert(row.end(), {bytes, tier[0], tier[1]});
   }
   const auto factor = replication_factor(topic);
   text += fmt::format("{}TOPIC: {}{}  PARTITIONS: {}  REPLICATION-FACTOR: {}  CONFIGS: {}\n{}",
@@ -100,6 +109,10 @@ Result<int> topics_describe(TopicsCall& call) {
   Table table{{"topic", "topic_id", "partition", "leader", "replicas", "start_offset", "end_offset",
                "segments", "bytes", "configs", "open_transactions"},
               {}};
+  if (call.admin->features().segment_files &&
+      std::ranges::any_of(topics, [](const TopicInfo& t) { return t.config.uses_store(); }))
+    table.columns.insert(table.columns.end(),
+                         {"local_bytes", "remote_bytes", "local_start_offset"});
   for (TopicInfo& topic : topics)
     if (const auto added = add_description(call, topic, text, table); !added)
       call.failed(added.error());

@@ -9,6 +9,7 @@
 #include "log/repair.h"
 #include "log/salvage.h"
 #include "store/rebuild.h"
+#include "tier/restore.h"
 #include "topics/topics_damage.h"
 
 namespace spool {
@@ -67,11 +68,13 @@ Result<bool> repair_list(Store& store, bool apply, const Common& common, std::ve
 Result<void> repair_partition(const LogEnv& env, const PartitionPlace& place,
                               const PartitionFacts& facts, bool apply,
                               std::vector<RepairStep>& steps) {
+  TRY(tier::repair_manifest(env, place, apply, steps));
+  if (!steps.empty() && !(apply && steps.back().possible)) return {};  // the rest needs it
   TRY_ASSIGN(const auto cuts, list_cut_files(env, place));
   const auto wait = [](int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); };
   PartitionRepair repair(env, place, facts, wait);
   const auto repaired = repair.run(apply);
-  steps = repair.steps();
+  steps.insert(steps.end(), repair.steps().begin(), repair.steps().end());
   TRY(repaired);
   return salvage_cut_files(env, place, cuts, apply, steps);
 }

@@ -13,6 +13,8 @@
 
 #include "backend/directory/directory_admin.h"
 #include "cli/progress.h"
+#include "log/remote_log.h"
+#include "log/verify_remote.h"
 #include "store/log_dir.h"
 #include "store/verify_dir.h"
 #include "topics/topics_actions.h"
@@ -164,10 +166,18 @@ class Checks final : public Helpers {
     if (!active.error)
       if (auto done = active.check.finish(); !done) active.failed(done.error());
     const Item& item = items_[active.item];
-    outcomes_[active.item] = {item.topic->name, item.partition.value(), active.check.findings(),
-                              active.error};
+    std::vector<Finding> findings = active.check.findings();
+    if (!active.error && active.check.segments() > 0) {
+      const auto remote = verify_remote(store_.env(), active.check.place(), progress_);
+      if (!remote) active.failed(remote.error());
+      const RemoteReport report = remote.value_or(RemoteReport());
+      findings.insert(findings.begin(), report.findings.begin(), report.findings.end());
+      batches_ += report.batches;
+      records_ += report.records;
+    }
+    outcomes_[active.item] = {item.topic->name, item.partition.value(), findings, active.error};
     // Files that vanish because the topic is being deleted are no damage.
-    if (active.error || !active.check.findings().empty()) {
+    if (active.error || !findings.empty()) {
       const auto confirm = store_.place(*item.topic, item.partition).confirm;
       if (const auto there = confirm ? confirm() : Result<void>();
           !there && there.error().code == Errc::kDeleted)
@@ -213,7 +223,10 @@ std::string kind_text(Finding::Kind kind) {
 std::int64_t bytes_to_read(Store& store, const std::vector<Item>& items) {
   std::int64_t sum = 0;
   for (const Item& item : items) {
-    const std::string dir = store.place(*item.topic, item.partition).dir;
+    const PartitionPlace place = store.place(*item.topic, item.partition);
+    const std::string& dir = place.dir;
+    if (const RemoteLogPtr remote = read_remote_log(store.env(), place).value_or(nullptr))
+      sum += remote->bytes();
     const auto files = list_partition(store.env().fs, dir);
     if (!files) continue;
     for (const Offset base : files->segments)

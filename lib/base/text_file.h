@@ -7,12 +7,17 @@
 
 namespace spool {
 
+/// Takes the first field and its separator off `text`.
+[[nodiscard]] inline std::string_view take_field(std::string_view& text, char separator = ' ') {
+  const std::size_t end = text.find(separator);
+  const std::string_view field = text.substr(0, end);
+  text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
+  return field;
+}
+
 /// Takes the first line off `text`, without its end.
 [[nodiscard]] inline std::string_view next_line(std::string_view& text) {
-  const std::size_t end = text.find('\n');
-  const std::string_view line = text.substr(0, end);
-  text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
-  return line;
+  return take_field(text, '\n');
 }
 
 /// True when all of `text` is a decimal number that fits `out`; no plus, no blanks.

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
+#include "base/text_file.h"
+
 namespace spool {
 
 namespace {
@@ -46,6 +48,20 @@ Result<std::string_view> without_checksum(std::string_view text, const std::stri
       text.substr(at) != checksum_line(text.substr(0, at)))
     return fail(Errc::kCorrupt, "'" + path + "' has no valid checksum");
   return text.substr(0, at);
+}
+
+Result<std::string_view> version_1_body(std::string_view text, std::string_view kind,
+                                        const std::string& path) {
+  TRY_ASSIGN(std::string_view body, without_checksum(text, path));
+  std::string_view head = next_line(body);
+  int version = 0;
+  if (take_field(head) != "spool" || take_field(head) != kind || !number(head, version))
+    return fail(Errc::kCorrupt, fmt::format("'{}' is malformed in line 1", path));
+  if (version == 1) return body;
+  return fail(
+      Errc::kUnsupported,
+      fmt::format("'{}' has version {}, but the newest supported version is 1; upgrade spool", path,
+                  version));
 }
 
 }  // namespace spool

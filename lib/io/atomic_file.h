@@ -24,5 +24,8 @@ enum class Durability {
 [[nodiscard]] std::string with_checksum(std::string body);
 [[nodiscard]] Result<std::string_view> without_checksum(std::string_view text,
                                                         const std::string& path);
+/// The lines between `spool KIND 1` and the checksum. Errc::kUnsupported for a newer version.
+[[nodiscard]] Result<std::string_view> version_1_body(std::string_view text, std::string_view kind,
+                                                      const std::string& path);
 
 }  // namespace spool

@@ -10,6 +10,7 @@
 #include "log/remove_segments.h"
 #include "log/retention.h"
 #include "log/segment.h"
+#include "log/tiered_retention.h"
 #include "record/batch.h"
 
 namespace spool {
@@ -95,7 +96,7 @@ Result<void> Appender::roll(std::int64_t growth, Offset at) {
   }
   renew_config();
   // First, so that a disk that is full has room for what follows; begin_segment() syncs the folder.
-  expire_due_ = expire_due_ || place_.config.retention_ms >= 0;
+  expire_due_ = expire_due_ || place_.config.retention_ms >= 0 || place_.config.tier.enabled;
   compact_due_ = place_.config.compact;
   const auto expired =
       expire_by_size(env_, place_, std::max(growth, place_.config.segment_bytes), agreed_);
@@ -148,6 +149,7 @@ void Appender::renew_config() {
   place_.config.retention_ms = now ? now->retention_ms : -1;
   place_.config.retention_bytes = now ? now->retention_bytes : -1;
   place_.config.compact = now && now->compact;
+  place_.config.tier = now ? now->tier : TierConfig();
 }
 
 /// Whether all that the segment holds is too old by now, so that it has to end before it can go.
@@ -158,8 +160,9 @@ bool Appender::all_expired() {
   if (looked_at_ && now >= *looked_at_ && now - *looked_at_ < kLookEveryMs) return false;
   const bool first = !std::exchange(looked_at_, now);
   // Where nothing was to be removed a moment ago the list of topics is not read for that.
-  if (!first || place_.config.retention_ms >= 0) renew_config();
-  const std::int64_t ms = place_.config.retention_ms;
+  if (!first || place_.config.idle_roll_ms() >= 0) renew_config();
+  const std::int64_t ms = place_.config.idle_roll_ms();
+  expire_due_ = expire_due_ || place_.config.tier.enabled;
   if (ms < 0) return false;
   expire_due_ = true;
   const TimestampMs newest = indexes_->newest();
@@ -179,6 +182,8 @@ void Appender::keep_up() {
   if (compact_due && env_.compact_later) env_.compact_later(env_, place_);
   if (!expire_due) return;
   const auto expired = expire(env_, place_, agreed_);
+  if (place_.config.tier.enabled && env_.compact_later && offload_due(env_, place_).value_or(false))
+    env_.compact_later(env_, place_);
   if (expired || told_expire_failed_) return;
   // A server that has come does it itself.
   const Errc code = expired.error().code;

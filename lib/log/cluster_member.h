@@ -5,9 +5,13 @@
 
 namespace spool {
 
+[[nodiscard]] inline bool is_cluster_node(const LogEnv& env) {
+  return env.fs.stat(join_path(env.root, "spool.quorum")).has_value();
+}
+
 /// In a cluster only the controller assigns leader epochs, even to a partition with one replica.
 [[nodiscard]] inline bool in_cluster(const LogEnv& env, const PartitionPlace& place) {
-  return place.replicated || env.fs.stat(join_path(env.root, "spool.quorum")).has_value();
+  return place.replicated || is_cluster_node(env);
 }
 
 }  // namespace spool

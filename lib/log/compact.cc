@@ -57,7 +57,7 @@ Result<CompactPlan> plan_compaction(const LogEnv& env, const PartitionPlace& pla
   CompactPlan plan;
   TRY_ASSIGN(PartitionView view, view_partition(env, place));
   plan.files = std::move(view.files);
-  plan.log_start = plan.dirty_from = plan.upto = view.log_start;
+  plan.log_start = plan.dirty_from = plan.upto = view.local_start;
   plan.log_end = view.log_end;
   const auto& bases = plan.files.segments;
   if (bases.size() < 2) return plan;

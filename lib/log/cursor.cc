@@ -8,14 +8,21 @@
 #include "log/find_batch.h"
 #include "log/index_file.h"
 #include "log/segment_indexes.h"
+#include "log/segment_source.h"
 #include "log/state_file.h"
 #include "log/walk.h"
 
 namespace spool {
 
 std::int64_t position_for(Fs& fs, const std::string& dir, Offset base, File& log, Offset target) {
+  return position_for(fs.open(segment_path(dir, base, kIndexSuffix), OpenMode::kRead, 0), base, log,
+                      target);
+}
+
+std::int64_t position_for(Result<std::unique_ptr<File>> index_file, Offset base, File& log,
+                          Offset target) {
   // The index is a hint: whatever is wrong with it only costs a scan from the start.
-  const auto index = OffsetIndex::open_read(fs, segment_path(dir, base, kIndexSuffix), base);
+  const auto index = OffsetIndex::open_read(std::move(index_file), base);
   if (!index) return 0;
   const auto count =
       index->partition_point([&](const OffsetEntry& e) { return e.offset <= target; });
@@ -26,10 +33,49 @@ std::int64_t position_for(Fs& fs, const std::string& dir, Offset base, File& log
   return holds && *holds ? entry->position : 0;
 }
 
+/// The bases of the local segments, and of the remote ones if `needed` is below those. Call it only
+/// when no remote segment is open.
+Result<std::vector<Offset>> Cursor::list_segments(Offset needed) {
+  // In this order, because a segment enters the manifest before it is deleted.
+  TRY_ASSIGN(PartitionFiles files, list_partition(env_.fs, place_.dir));
+  std::vector<Offset>& bases = files.segments;
+  if (bases.empty() || needed >= bases.front()) return std::move(bases);
+  remote_ = nullptr;
+  remote_until_ = bases.front();  // where a reader can resume if the manifest is damaged
+  TRY_ASSIGN(remote_log_, read_remote_log(env_, place_, remote_log_));
+  remote_until_.reset();
+  if (!remote_log_) return std::move(bases);
+  std::vector<Offset> all;
+  for (const RemoteSegment& segment : remote_log_->segments)
+    if (segment.base < bases.front()) all.push_back(segment.base);
+  all.insert(all.end(), bases.begin(), bases.end());
+  return all;
+}
+
+Result<std::unique_ptr<File>> Cursor::open_offloaded(Offset base) {
+  TRY_ASSIGN(const auto bases, list_segments(base));
+  const auto after = std::ranges::upper_bound(bases, base);
+  const RemoteSegment* const segment = remote_log_ ? remote_log_->find(base) : nullptr;
+  if (segment == nullptr || segment->base != base || after == bases.begin() ||
+      after == bases.end() || after[-1] != base)
+    return fail(Errc::kNotFound,
+                fmt::format("'{}' was deleted", segment_path(place_.dir, base, kLogSuffix)));
+  remote_ = segment;
+  remote_until_ = *after;
+  return open_remote_records(env_, place_, *segment, *after, streamed_);
+}
+
 Result<void> Cursor::open_at(Offset base, std::int64_t position) {
-  TRY_ASSIGN(std::shared_ptr<File> file, open_segment_log(env_.fs, place_.dir, base));
+  reader_.reset();
+  remote_ = nullptr;
+  remote_until_.reset();
+  auto opened = open_segment_log(env_.fs, place_.dir, base);
+  if (!opened && opened.error().code == Errc::kNotFound) opened = open_offloaded(base);
+  TRY_ASSIGN(std::shared_ptr<File> file, std::move(opened));
   TRY_ASSIGN(file_, file->stat());
-  if (position < 0) position = position_for(env_.fs, place_.dir, base, *file, next_);
+  if (position < 0)
+    position = remote_ != nullptr ? remote_position_for(env_, place_, *remote_, *file, next_)
+                                  : position_for(env_.fs, place_.dir, base, *file, next_);
   base_ = passed_ = base;
   listed_behind_ = false;
   // At the base of a segment the offset that is due is known; at an index entry the batch says it.
@@ -60,8 +106,8 @@ Result<bool> Cursor::open_segment() {
   }
   constexpr int kAttempts = 10;
   for (int attempt = 0;; ++attempt) {
-    auto files = list_partition(env_.fs, place_.dir);
-    if (!files && files.error().code == Errc::kNotFound) {
+    const auto bases = list_segments(next_);
+    if (!bases && bases.error().code == Errc::kNotFound) {
       if (!opened_once_) {
         // Nobody has made it yet; or nobody will, because the topic was deleted before.
         if (place_.confirm) TRY(place_.confirm());
@@ -69,8 +115,8 @@ Result<bool> Cursor::open_segment() {
       }
       return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted", place_.topic));
     }
-    if (!files) return fail(files.error());
-    if (files->segments.empty()) {
+    if (!bases) return fail(bases.error());
+    if (bases->empty()) {
       TRY_ASSIGN(const Offset promised, promised_end());
       if (promised <= next_) return false;
       if (place_.confirm) TRY(place_.confirm());
@@ -79,8 +125,8 @@ Result<bool> Cursor::open_segment() {
                   fmt::format("'{}' is damaged: it holds no segment; offsets {} to {} are missing",
                               place_.dir, next_.value(), promised.value() - 1));
     }
-    auto segment = std::upper_bound(files->segments.begin(), files->segments.end(), next_);
-    if (segment != files->segments.begin()) {
+    auto segment = std::upper_bound(bases->begin(), bases->end(), next_);
+    if (segment != bases->begin()) {
       --segment;
     } else {
       gone_ += *segment - next_;
@@ -111,6 +157,7 @@ Result<void> Cursor::check_id() {
 }
 
 Result<bool> Cursor::still_named() {
+  if (remote_ != nullptr) return true;
   const auto there = stat_segment_log(env_.fs, place_.dir, base_);
   if (there) return there->same_file(file_);
   if (there.error().code == Errc::kNotFound) return false;
@@ -119,6 +166,7 @@ Result<bool> Cursor::still_named() {
 
 /// The base of the next segment, if there is one.
 Result<std::optional<Offset>> Cursor::segment_behind(BatchReader::Item item) {
+  if (remote_ != nullptr) return remote_until_;
   if (next_ > base_ && env_.fs.stat(segment_path(place_.dir, next_, kLogSuffix)))
     return std::optional(next_);
   // Without gaps the next segment begins just there: a follower need not list the folder at each
@@ -173,6 +221,19 @@ bool Cursor::accept() {
 }
 
 Result<Cursor::Step> Cursor::next() {
+  for (;;) {
+    auto step = advance();
+    if (step && *step == Step::kBatch) streamed_ += batch().header.size();
+    if (step || !remote_until_) return step;
+    // A missing or short object, or a damaged manifest.
+    if (step.error().code == Errc::kCorrupt && !damage_)
+      damage_ = Damage{*remote_until_, 0, *remote_until_};
+    if (step.error().code != Errc::kNotFound || !reader_) return step;
+    reader_.reset();  // trimmed or replaced while it was open
+  }
+}
+
+Result<Cursor::Step> Cursor::advance() {
   for (;;) {
     if (!reader_) {
       TRY_ASSIGN(const bool found, open_segment());
@@ -298,7 +359,7 @@ Result<std::optional<Cursor::Step>> Cursor::at_segment_end(Offset behind) {
 /// Whether what stands at next_ was never known to be on disk, and nobody has looked at it since
 /// the machine went down (or since this copy was made): the next appender will end the log here.
 Result<bool> Cursor::unrecovered() {
-  if (!place_.ours) return false;
+  if (!place_.ours || remote_ != nullptr) return false;
   TRY_ASSIGN(const FileStat folder, env_.fs.stat(place_.dir));
   TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
   if (!state) return true;
@@ -328,7 +389,7 @@ Result<std::optional<Cursor::Step>> Cursor::damaged(std::int64_t position, Damag
     return std::optional(Step::kEnd);
   }
   damage_ = resume;
-  const std::string path = segment_path(place_.dir, base_, kLogSuffix);
+  const std::string path = batch_path();
   if (resume.resume_offset == next_)
     return fail(Errc::kCorrupt,
                 fmt::format("'{}' is damaged at byte {}: bytes before offset {} are unreadable",
@@ -356,6 +417,7 @@ void Cursor::skip_damage() {
 }
 
 std::string Cursor::batch_path() const {
+  if (remote_ != nullptr && reader_) return reader_->shared_file()->path();
   return segment_path(place_.dir, base_, kLogSuffix);
 }
 
@@ -377,7 +439,7 @@ tl::unexpected<Error> content_error(const Cursor& cursor, const Error& why) {
 Result<Cursor::Step> next_whole(Cursor& cursor) {
   for (;;) {
     auto step = cursor.next();
-    if (step || step.error().code != Errc::kCorrupt) return step;
+    if (step || step.error().code != Errc::kCorrupt || !cursor.at_local_damage()) return step;
     cursor.skip_damage();
   }
 }

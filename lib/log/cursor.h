@@ -9,7 +9,7 @@
 ///
 /// Where offsets are dense, a segment that is missing or ends early is damage, and so is a log that
 /// ends before its recovery point. Offsets that were trimmed away under the reader are counted and
-/// skipped.
+/// skipped. Offsets below the first local segment are read from the remote segments.
 
 #include <cstdint>
 #include <memory>
@@ -17,6 +17,7 @@
 
 #include "log/batch_reader.h"
 #include "log/place.h"
+#include "log/remote_log.h"
 #include "log/segment.h"
 
 namespace spool {
@@ -50,7 +51,14 @@ class Cursor {
   }
   /// For a caller that has listed the folder: the start offset is in the segment `base`, which is
   /// opened without listing it again. With many segments that is what a look-up costs.
-  void start_in(Offset base) { known_base_ = base; }
+  void start_in(Offset base, RemoteLogPtr remote = nullptr) {
+    known_base_ = base;
+    remote_log_ = std::move(remote);
+  }
+  /// The remote segment that batch() is from, or nullptr.
+  [[nodiscard]] const RemoteSegment* remote_segment() const { return remote_; }
+  /// Whether the last error was damage in a local segment.
+  [[nodiscard]] bool at_local_damage() const { return damage_ && !remote_until_; }
   /// Where the next batch stands, while a segment is open and its offset is known. For a reader of
   /// its own, which holds what it reads to accepts() and tells by go_on() how far it came.
   struct Place {
@@ -85,6 +93,9 @@ class Cursor {
     Offset resume_offset;
   };
 
+  [[nodiscard]] Result<Step> advance();
+  [[nodiscard]] Result<std::vector<Offset>> list_segments(Offset needed);
+  [[nodiscard]] Result<std::unique_ptr<File>> open_offloaded(Offset base);
   [[nodiscard]] Result<bool> open_segment();
   [[nodiscard]] Result<bool> open_known();
   [[nodiscard]] Result<void> open_at(Offset base, std::int64_t position);
@@ -123,6 +134,11 @@ class Cursor {
   std::optional<BatchReader> reader_;
   std::optional<Damage> damage_;
   bool told_unrecovered_ = false;
+  RemoteLogPtr remote_log_;
+  const RemoteSegment* remote_ = nullptr;  ///< the open segment, in remote_log_
+  /// Set while reading below the local segments: the base of the next segment.
+  std::optional<Offset> remote_until_;
+  std::int64_t streamed_ = 0;  ///< bytes of the batches returned so far
 };
 
 /// What to say of a log that ended_unrecovered() at `end`.
@@ -131,12 +147,14 @@ class Cursor {
 /// Errc::kCorrupt for a batch that is whole by its CRC and cannot be taken apart.
 [[nodiscard]] tl::unexpected<Error> content_error(const Cursor& cursor, const Error& why);
 
-/// As next(), passing over damage: for look-ups, where what does not read decides nothing.
+/// As next(), passing over local damage: for look-ups, where what does not read decides nothing.
 [[nodiscard]] Result<Cursor::Step> next_whole(Cursor& cursor);
 
 /// Where to start reading a segment for `target`: the position of a whole batch at or before it, by
 /// the offset index where that holds, else 0.
 [[nodiscard]] std::int64_t position_for(Fs& fs, const std::string& dir, Offset base, File& log,
                                         Offset target);
+[[nodiscard]] std::int64_t position_for(Result<std::unique_ptr<File>> index_file, Offset base,
+                                        File& log, Offset target);
 
 }  // namespace spool

@@ -24,10 +24,10 @@ void TimeEntry::encode(std::byte* at, Offset base) const {
 }
 
 template <class Entry>
-Result<IndexFile<Entry>> IndexFile<Entry>::open_read(Fs& fs, const std::string& path, Offset base) {
+Result<IndexFile<Entry>> IndexFile<Entry>::open_read(Result<std::unique_ptr<File>> file,
+                                                     Offset base) {
   IndexFile index;
   index.base_ = base;
-  auto file = fs.open(path, OpenMode::kRead, 0);
   if (!file) {
     if (file.error().code == Errc::kNotFound) return index;
     return fail(file.error());

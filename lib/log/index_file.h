@@ -40,7 +40,10 @@ template <class Entry>
 class IndexFile {
  public:
   /// Opens for reading; a missing file is an index without entries.
-  [[nodiscard]] static Result<IndexFile> open_read(Fs& fs, const std::string& path, Offset base);
+  [[nodiscard]] static Result<IndexFile> open_read(Fs& fs, const std::string& path, Offset base) {
+    return open_read(fs.open(path, OpenMode::kRead, 0), base);
+  }
+  [[nodiscard]] static Result<IndexFile> open_read(Result<std::unique_ptr<File>> file, Offset base);
   /// Opens for appending; makes it when missing.
   [[nodiscard]] static Result<IndexFile> open_append(Fs& fs, const std::string& path, Offset base,
                                                      std::uint32_t mode);

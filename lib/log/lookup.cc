@@ -6,6 +6,7 @@
 #include "log/find_batch.h"
 #include "log/index_file.h"
 #include "log/segment_indexes.h"
+#include "log/segment_source.h"
 #include "log/state_file.h"
 #include "log/transactions.h"
 
@@ -87,12 +88,21 @@ Offset promised_end(const LogEnv& env, const PartitionPlace& place) {
   return (*state)->recovery_point;
 }
 
+Result<std::unique_ptr<File>> open_in_view(const LogEnv& env, const PartitionPlace& place,
+                                           const PartitionView& view, Offset base,
+                                           const char* suffix) {
+  if (const RemoteSegment* const remote = view.remote_segment(base))
+    return open_remote(env, place, *remote, suffix);
+  return env.fs.open(segment_path(place.dir, base, suffix), OpenMode::kRead, 0);
+}
+
 /// A time entry is a hint; it is believed when the batch that ends at its offset has just that
 /// greatest timestamp.
-Result<std::optional<Offset>> batch_of(const LogEnv& env, const PartitionPlace& place, Offset base,
+Result<std::optional<Offset>> batch_of(const LogEnv& env, const PartitionPlace& place,
+                                       const PartitionView& view, Offset base,
                                        const TimeEntry& entry) {
   Cursor cursor(env, place, entry.offset);
-  cursor.start_in(base);
+  cursor.start_in(base, view.remote);
   const auto step = cursor.next();
   if (!step || *step != Cursor::Step::kBatch) return std::optional<Offset>();
   const BatchHeader& h = cursor.batch().header;
@@ -103,7 +113,18 @@ Result<std::optional<Offset>> batch_of(const LogEnv& env, const PartitionPlace& 
 
 }  // namespace
 
-Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& place) {
+std::vector<Offset> PartitionView::all_segments() const {
+  std::vector<Offset> out;
+  if (remote)
+    for (const RemoteSegment& segment : remote->segments)
+      if (segment.end > log_start && segment.base < files.segments.front())
+        out.push_back(segment.base);
+  out.insert(out.end(), files.segments.begin(), files.segments.end());
+  return out;
+}
+
+Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& place,
+                                     const RemoteLogPtr& known) {
   constexpr int kAttempts = 10;
   PartitionView view;
   TRY_ASSIGN(const auto checkpoint,
@@ -117,7 +138,8 @@ Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& pl
     const Offset promised = promised_end(env, place);
     view.log_end = promised;
     if (view.files.segments.empty()) return view;
-    view.log_start = std::max(view.files.segments.front(), checkpoint.value_or(Offset(0)));
+    view.local_start = std::max(view.files.segments.front(), checkpoint.value_or(Offset(0)));
+    view.log_start = view.local_start;
     auto end = end_of_segment(env, place, view.files.segments.back(), promised);
     if (!end && end.error().code == Errc::kNotFound && attempt < kAttempts) continue;
     if (!end) return fail(end.error());
@@ -130,6 +152,13 @@ Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& pl
       }
     }
     view.log_end = std::max({end->next_offset, view.log_start, promised});
+    if (view.files.segments.back() == Offset(0) && !place.config.tier.enabled) return view;
+    TRY_ASSIGN(view.remote, read_remote_log(env, place, known));
+    if (!view.remote) return view;
+    if (!view.remote->segments.empty() && !place.config.tier.discards)
+      view.log_start = std::max(std::min(view.remote->segments.front().base, view.local_start),
+                                checkpoint.value_or(Offset(0)));
+    view.log_start = std::clamp(view.remote->start, view.log_start, view.log_end);
     return view;
   }
 }
@@ -148,16 +177,16 @@ namespace {
 
 /// Everything below the returned offset of this segment is older than `time`; the segment's base
 /// when nothing is known.
-Result<Offset> older_below(const LogEnv& env, const PartitionPlace& place, Offset base,
-                           TimestampMs time) {
+Result<Offset> older_below(const LogEnv& env, const PartitionPlace& place,
+                           const PartitionView& view, Offset base, TimestampMs time) {
   const auto index =
-      TimeIndex::open_read(env.fs, segment_path(place.dir, base, kTimeIndexSuffix), base);
+      TimeIndex::open_read(open_in_view(env, place, view, base, kTimeIndexSuffix), base);
   if (!index) return base;
   const auto count = index->partition_point([&](const TimeEntry& e) { return e.timestamp < time; });
   if (!count || *count == 0) return base;
   const auto entry = index->at(*count - 1);
   if (!entry || entry->offset < base) return base;
-  TRY_ASSIGN(const auto found, batch_of(env, place, base, *entry));
+  TRY_ASSIGN(const auto found, batch_of(env, place, view, base, *entry));
   return found.value_or(base);
 }
 
@@ -177,14 +206,16 @@ Result<Offset> offset_for_time(const LogEnv& env, const PartitionPlace& place,
                                const PartitionView& view, TimestampMs time) {
   Decompressor decompressor;
   Buffer scratch;
-  for (std::size_t i = 0; i < view.files.segments.size(); ++i) {
-    const Offset base = view.files.segments[i];
-    const Offset segment_end =
-        i + 1 < view.files.segments.size() ? view.files.segments[i + 1] : view.log_end;
-    if (segment_end <= view.log_start) continue;
-    TRY_ASSIGN(const Offset from, older_below(env, place, base, time));
+  const std::vector<Offset> bases = view.all_segments();
+  for (std::size_t i = 0; i < bases.size(); ++i) {
+    const Offset base = bases[i];
+    const Offset segment_end = i + 1 < bases.size() ? bases[i + 1] : view.log_end;
+    const RemoteSegment* const remote = view.remote_segment(base);
+    if (segment_end <= view.log_start || (remote != nullptr && remote->max_timestamp < time))
+      continue;
+    TRY_ASSIGN(const Offset from, older_below(env, place, view, base, time));
     Cursor cursor(env, place, std::max(from, view.log_start));
-    cursor.start_in(base);
+    cursor.start_in(base, view.remote);
     while (cursor.next_offset() < segment_end) {
       TRY(env.go_on());
       TRY_ASSIGN(const Cursor::Step step, next_whole(cursor));
@@ -228,9 +259,8 @@ struct Block {
 
 /// How many entries of an offset index speak of what the log still has: a log that was cut short
 /// leaves the others behind.
-std::int64_t entries_of_log(const LogEnv& env, const PartitionPlace& place, Offset base,
+std::int64_t entries_of_log(const Result<std::unique_ptr<File>>& log, Offset base,
                             const OffsetIndex& offsets) {
-  const auto log = env.fs.open(segment_path(place.dir, base, kLogSuffix), OpenMode::kRead, 0);
   if (!log) return 0;
   const auto st = (*log)->stat();
   if (!st) return 0;
@@ -240,21 +270,23 @@ std::int64_t entries_of_log(const LogEnv& env, const PartitionPlace& place, Offs
     const auto last = offsets.at(count - 1);
     const auto holds = last ? entry_holds(**log, *last, base) : Result<bool>(false);
     if (holds && *holds) return count;
+    if (!holds) break;
   }
   return 0;
 }
 
 /// Cuts a segment into blocks at its offset-index entries, oldest first.
-std::vector<Block> blocks_of(const LogEnv& env, const PartitionPlace& place, Offset base,
-                             Offset end) {
+std::vector<Block> blocks_of(const LogEnv& env, const PartitionPlace& place,
+                             const PartitionView& view, Offset base, Offset end) {
   std::vector<Block> blocks{{base, end, std::nullopt}};
   const auto offsets =
-      OffsetIndex::open_read(env.fs, segment_path(place.dir, base, kIndexSuffix), base);
+      OffsetIndex::open_read(open_in_view(env, place, view, base, kIndexSuffix), base);
   const auto times =
-      TimeIndex::open_read(env.fs, segment_path(place.dir, base, kTimeIndexSuffix), base);
+      TimeIndex::open_read(open_in_view(env, place, view, base, kTimeIndexSuffix), base);
   if (!offsets || !times || times->count() == 0) return blocks;
   std::int64_t t = 0;
-  const std::int64_t count = entries_of_log(env, place, base, *offsets);
+  const std::int64_t count =
+      entries_of_log(open_in_view(env, place, view, base, kLogSuffix), base, *offsets);
   for (std::int64_t i = 0; i < count; ++i) {
     const auto entry = offsets->at(i);
     if (!entry || entry->offset < blocks.back().from || entry->offset >= end) break;
@@ -276,13 +308,14 @@ std::vector<Block> blocks_of(const LogEnv& env, const PartitionPlace& place, Off
 }
 
 /// Offers the records of [from, to), all in the segment `base`, that are wanted.
-Result<void> offer_block(const LogEnv& env, const PartitionPlace& place, Offset base, Offset from,
-                         Offset to, bool read_committed, RecordTimes& newest) {
+Result<void> offer_block(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
+                         Offset base, Offset from, Offset to, bool read_committed,
+                         RecordTimes& newest) {
   Decompressor decompressor;
   Buffer scratch;
   TransactionFilter filter(env, place);
   Cursor cursor(env, place, from);
-  cursor.start_in(base);
+  cursor.start_in(base, view.remote);
   while (cursor.next_offset() < to) {
     TRY(env.go_on());
     TRY_ASSIGN(const Cursor::Step step, next_whole(cursor));
@@ -290,7 +323,7 @@ Result<void> offer_block(const LogEnv& env, const PartitionPlace& place, Offset 
     const BatchView& batch = cursor.batch();
     if (batch.header.control() || !newest.wants(batch.header.max_timestamp)) continue;
     if (read_committed) {
-      TRY_ASSIGN(const auto verdict, filter.judge(batch.header));
+      TRY_ASSIGN(const auto verdict, filter.judge(batch.header, cursor.remote_segment()));
       if (verdict != TransactionFilter::Verdict::kDeliver) continue;
     }
     auto records = open_records(batch, decompressor, kDecompressedBytesMax, scratch);
@@ -303,10 +336,11 @@ Result<void> offer_block(const LogEnv& env, const PartitionPlace& place, Offset 
 }
 
 /// Whether nothing up to the entry's offset can be wanted any more.
-Result<bool> too_old(const LogEnv& env, const PartitionPlace& place, Offset base,
-                     const std::optional<TimeEntry>& entry, const RecordTimes& newest) {
+Result<bool> too_old(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
+                     Offset base, const std::optional<TimeEntry>& entry,
+                     const RecordTimes& newest) {
   if (!entry || newest.wants(entry->timestamp)) return false;
-  TRY_ASSIGN(const auto found, batch_of(env, place, base, *entry));
+  TRY_ASSIGN(const auto found, batch_of(env, place, view, base, *entry));
   return found.has_value();
 }
 
@@ -346,6 +380,8 @@ std::optional<TimestampMs> max_if_unwanted(const LogEnv& env, const PartitionPla
 /// Timestamps need not rise with offsets, so no segment can be skipped by its position alone.
 bool may_have_wanted(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
                      Offset base, const RecordTimes& times) {
+  if (const RemoteSegment* const remote = view.remote_segment(base))
+    return times.wants(remote->max_timestamp);
   if (const auto known = view.max_timestamps.find(base); known != view.max_timestamps.end())
     return times.wants(known->second);
   const auto newest = max_if_unwanted(env, place, base, times);
@@ -358,16 +394,17 @@ bool may_have_wanted(const LogEnv& env, const PartitionPlace& place, const Parti
 Result<void> find_newest(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
                          Offset end, bool read_committed, RecordTimes& newest) {
   Offset segment_end = end;
-  for (auto base = view.files.segments.rbegin(); base != view.files.segments.rend(); ++base) {
+  const std::vector<Offset> bases = view.all_segments();
+  for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
     if (*base >= end) continue;
     std::vector<Block> blocks;
     if (may_have_wanted(env, place, view, *base, newest))
-      blocks = blocks_of(env, place, *base, segment_end);
+      blocks = blocks_of(env, place, view, *base, segment_end);
     for (auto block = blocks.rbegin(); block != blocks.rend(); ++block) {
       const Offset from = std::max(block->from, view.log_start);
       if (from < block->to)
-        TRY(offer_block(env, place, *base, from, block->to, read_committed, newest));
-      TRY_ASSIGN(const bool enough, too_old(env, place, *base, block->older_max, newest));
+        TRY(offer_block(env, place, view, *base, from, block->to, read_committed, newest));
+      TRY_ASSIGN(const bool enough, too_old(env, place, view, *base, block->older_max, newest));
       if (enough) break;
     }
     segment_end = *base;

@@ -21,25 +21,35 @@ inline constexpr std::size_t kDecompressedBytesMax = std::size_t{256} << 20;
 
 /// A partition as it was when looked at.
 struct PartitionView {
-  PartitionFiles files;
-  Offset log_start;
-  Offset log_end;  ///< where the next record goes: not before the recovery point
+  PartitionFiles files;  ///< the local ones
+  Offset log_start;      ///< in either tier
+  Offset log_end;        ///< where the next record goes: not before the recovery point
   /// Something does not read at the end, and whole batches follow it. Nobody has recovered the log
   /// since the machine stopped or it was copied: the next appender ends it here.
   bool ends_at_damage = false;
   /// By segment. find_newest() fills it, so that repeated searches do not reopen old segments.
   mutable std::map<Offset, TimestampMs> max_timestamps = {};
+  Offset local_start = {};  ///< as if there were no manifest
+  RemoteLogPtr remote = {};
+
+  /// The bases of the remote segments that are still needed, then those of the local ones.
+  [[nodiscard]] std::vector<Offset> all_segments() const;
+  /// For one of these: nullptr if it is local.
+  [[nodiscard]] const RemoteSegment* remote_segment(Offset base) const {
+    return remote && base < files.segments.front() ? remote->find(base) : nullptr;
+  }
 };
 
-/// A missing folder reads as an empty partition.
-[[nodiscard]] Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& place);
+/// A missing folder reads as an empty partition. `known` spares parsing an unchanged manifest.
+[[nodiscard]] Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& place,
+                                                   const RemoteLogPtr& known = nullptr);
 
 /// Walks the segment `base` from its last index entry that holds to its end, behind damage too; all
 /// below `promised` was known to be on disk.
 [[nodiscard]] Result<WalkEnd> end_of_segment(const LogEnv& env, const PartitionPlace& place,
                                              Offset base, Offset promised = Offset(-1));
 
-/// Size of all .log files together.
+/// Size of all local .log files together.
 [[nodiscard]] std::int64_t partition_bytes(const LogEnv& env, const PartitionPlace& place,
                                            const PartitionView& view);
 

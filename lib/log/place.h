@@ -2,6 +2,7 @@
 /// Where a partition lies and by which rules it is kept; what appenders and readers are opened
 /// with.
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -16,6 +17,17 @@
 
 namespace spool {
 
+class SegmentSource;
+
+/// Tiered storage, from the configs remote.* and local.retention.*.
+struct TierConfig {
+  bool enabled = false;
+  bool uploads = false;
+  bool discards = false;  ///< it was turned off, and the remote segments no longer count
+  std::int64_t local_ms = -1;
+  std::int64_t local_bytes = -1;
+};
+
 /// The configs that the log itself obeys. Kafka's names, units and defaults.
 struct LogConfig {
   std::int64_t segment_bytes = std::int64_t{1} << 30;
@@ -28,6 +40,15 @@ struct LogConfig {
   /// delete, or the topic is not of our catalogue.
   std::int64_t retention_ms = -1;
   std::int64_t retention_bytes = -1;
+  TierConfig tier = {};
+
+  /// The active segment rolls when all its records are this old; -1: never.
+  [[nodiscard]] std::int64_t idle_roll_ms() const {
+    if (!tier.uploads || tier.local_ms < 0) return retention_ms;
+    // A shorter time would make an object of each record of a slow topic.
+    const std::int64_t local = std::max<std::int64_t>(tier.local_ms, 60'000);
+    return retention_ms < 0 ? local : std::min(retention_ms, local);
+  }
 };
 
 struct PartitionPlace {
@@ -77,13 +98,15 @@ struct LogEnv {
   /// be empty; from any thread that calls the log.
   std::function<void(const std::string& partition, std::int64_t done, std::int64_t total)>
       checking = {};
-  /// A segment of a partition whose config says `compact` ended: what is in it may be compacted.
+  /// A segment of the partition has rolled and can be compacted, or it has segments to offload.
   /// May be empty; from the thread that appended, with nothing held. Must not wait for a
   /// compaction.
   std::function<void(const LogEnv& env, const PartitionPlace& place)> compact_later = {};
   /// Asked for each batch that a look-up passes: true ends it with Errc::kCancelled. May be empty;
   /// from any thread that calls the log.
   std::function<bool()> stop = {};
+  /// Without one, reading an offloaded segment fails.
+  SegmentSource* segment_source = nullptr;
 
   /// Errc::kCancelled when `stop` says so.
   [[nodiscard]] Result<void> go_on() const {

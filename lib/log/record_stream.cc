@@ -54,7 +54,7 @@ Result<std::optional<RecordStream::Step>> RecordStream::open_batch() {
   held_ = true;  // until it is decided: after an error it is asked again
   bool wanted = !h.control() || options_.control;
   if (!h.control() && options_.read_committed) {
-    TRY_ASSIGN(const auto verdict, filter_.judge(h));
+    TRY_ASSIGN(const auto verdict, filter_.judge(h, cursor_.remote_segment()));
     if (verdict == TransactionFilter::Verdict::kUndecided) {
       position_ = std::max(position_, h.base_offset);
       return std::optional(Step::kUndecided);

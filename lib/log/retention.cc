@@ -14,6 +14,7 @@
 #include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/swap.h"
+#include "log/tiered_retention.h"
 
 namespace spool {
 
@@ -158,7 +159,7 @@ std::int64_t segment_ms_for(std::int64_t segment_ms, std::int64_t retention_ms) 
 }
 
 Result<void> end_if_expired(const LogEnv& env, const PartitionPlace& place) {
-  const std::int64_t ms = place.config.retention_ms;
+  const std::int64_t ms = place.config.idle_roll_ms();
   const std::int64_t now = env.clock.now().value();
   if (ms < 0 || now < ms) return {};
   const auto files = list_partition(env.fs, place.dir);
@@ -174,6 +175,8 @@ Result<Expired> expire_by_size(const LogEnv& env, const PartitionPlace& place, s
                                Offset agreed) {
   Expired out;
   if (place.config.retention_bytes < 0) return out;
+  TRY_ASSIGN(const bool tiered, has_remote_tier(env, place));
+  if (tiered) return out;  // left to expire(), which may take the `topics` lock
   TRY_ASSIGN(const PartitionFiles files, list_partition(env.fs, place.dir));
   if (files.unfinished_swap) return out;  // whoever opens the partition next finishes it
   const std::span bases(files.segments);
@@ -191,7 +194,11 @@ Result<Expired> expire_by_size(const LogEnv& env, const PartitionPlace& place, s
 
 Result<Expired> expire(const LogEnv& env, const PartitionPlace& place, Offset agreed) {
   Expired out;
-  if (place.config.retention_ms < 0 && place.config.retention_bytes < 0) return out;
+  if (place.config.retention_ms < 0 && place.config.retention_bytes < 0 &&
+      !place.config.tier.enabled)
+    return out;
+  TRY_ASSIGN(const bool tiered, has_remote_tier(env, place));
+  if (tiered) return expire_tiered(env, place, agreed);
   auto looked = list_partition(env.fs, place.dir);
   if (!looked && looked.error().code == Errc::kNotFound) return out;
   if (!looked) return fail(looked.error());

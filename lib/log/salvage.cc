@@ -99,7 +99,7 @@ class Salvager {
       : env_(env),
         place_(place),
         apply_(apply),
-        start_(view.log_start),
+        start_(view.local_start),
         end_(view.log_end),
         appender_(env, for_salvage(place)) {}
 

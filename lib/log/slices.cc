@@ -174,6 +174,9 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
   if (offset >= end.next_offset) return Slice{};
   TRY(list(end));
   auto at = std::upper_bound(bases_.begin(), bases_.end(), offset);
+  if (at == bases_.begin() && !bases_.empty())
+    return fail(Errc::kNotFound, fmt::format("{}: the segment with offset {} was deleted",
+                                             place_.name(), offset.value()));
   if (at != bases_.begin()) --at;
   // The offset may be behind the last batch of its segment: then the next one begins with it.
   for (; at != bases_.end() && *at <= end.segment; ++at) {

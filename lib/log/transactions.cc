@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "log/segment.h"
+#include "log/segment_source.h"
 #include "log/state_file.h"
 
 namespace spool {
@@ -27,9 +28,24 @@ std::optional<bool> TransactionFilter::known(std::int64_t producer_id, Offset at
   return ends.front().committed;
 }
 
-Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& header) {
+Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& header,
+                                                            const RemoteSegment* remote) {
   if (header.control()) return Verdict::kDrop;
   if (!header.transactional()) return Verdict::kDeliver;
+  if (remote != nullptr) {
+    // Not by the marker, which a restored log lacks if it had not been offloaded yet.
+    if (remote->folder != aborted_folder_) {
+      TRY_ASSIGN(const auto entries, read_remote_aborted(env_, place_, *remote));
+      aborted_.clear();
+      for (const AbortedEntry& e : entries)
+        aborted_.emplace(std::pair(e.producer_id, e.last), e.first);
+      aborted_folder_ = remote->folder;
+    }
+    const auto at = aborted_.lower_bound({header.producer_id, header.base_offset});
+    const bool aborted = at != aborted_.end() && at->first.first == header.producer_id &&
+                         at->second <= header.base_offset;
+    return aborted ? Verdict::kDrop : Verdict::kDeliver;
+  }
   for (;;) {
     if (const auto committed = known(header.producer_id, header.base_offset))
       return *committed ? Verdict::kDeliver : Verdict::kDrop;
@@ -79,8 +95,10 @@ Result<OpenTransactions> newest_snapshot(const LogEnv& env, const PartitionPlace
   OpenTransactions open{log_start, {}};
   auto files = list_partition(env.fs, place.dir);
   if (!files) return open;  // the folder is gone: the reader will say so
+  // No open transaction is offloaded.
+  if (!files->segments.empty()) open.as_of = std::max(log_start, files->segments.front());
   for (auto at = files->snapshots.rbegin(); at != files->snapshots.rend(); ++at) {
-    if (*at > log_end || *at < log_start) continue;
+    if (*at > log_end || *at < open.as_of) continue;
     const std::string path = segment_path(place.dir, *at, kSnapshotSuffix);
     const auto text = read_file(env.fs, path);
     if (!text) continue;  // gone or unreadable: a hint less

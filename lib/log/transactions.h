@@ -11,6 +11,7 @@
 
 #include "log/cursor.h"
 #include "log/place.h"
+#include "log/producer_replay.h"
 
 namespace spool {
 
@@ -25,8 +26,9 @@ class TransactionFilter {
     kDrop,       ///< aborted, or a control batch
     kUndecided,  ///< its transaction has no end yet: the reader stops here
   };
-  /// Batches must be asked for in offset order.
-  [[nodiscard]] Result<Verdict> judge(const BatchHeader& header);
+  /// Batches must be asked for in offset order. `remote` is the segment of an offloaded batch.
+  [[nodiscard]] Result<Verdict> judge(const BatchHeader& header,
+                                      const RemoteSegment* remote = nullptr);
   /// Gives file and memory back until the next call of judge().
   void park() {
     if (ahead_) ahead_->park();
@@ -43,6 +45,8 @@ class TransactionFilter {
   const PartitionPlace& place_;
   std::optional<Cursor> ahead_;
   std::map<std::int64_t, std::deque<End>> ends_;  ///< per producer, ascending
+  std::string aborted_folder_;                    ///< of the remote segment that aborted_ is from
+  std::multimap<std::pair<std::int64_t, Offset>, Offset> aborted_;  ///< producer and last: first
 };
 
 /// The first offset of the oldest transaction that is open at the end of the log, else `log_end`.

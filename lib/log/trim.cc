@@ -12,6 +12,7 @@
 #include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/swap.h"
+#include "log/tiered_retention.h"
 
 namespace spool {
 
@@ -26,13 +27,14 @@ Result<TrimResult> plan_in(const LogEnv& env, const PartitionPlace& place,
         fmt::format("{}: offset {} is out of range: the log spans offsets {} to {}", place.name(),
                     target.value(), view.log_start.value(), view.log_end.value()));
   plan.new_start = std::max(target, view.log_start);
-  const auto& bases = view.files.segments;
+  const std::vector<Offset> bases = view.all_segments();
   for (std::size_t i = 0; i < bases.size(); ++i) {
     const Offset end = i + 1 < bases.size() ? bases[i + 1] : view.log_end;
     // The last segment goes only where it holds something: else it is what keeps the log end.
     if (end > plan.new_start || end == bases[i]) break;
     const auto st = stat_segment_log(env.fs, place.dir, bases[i]);
-    if (st) plan.bytes += st->size;
+    const RemoteSegment* const remote = view.remote_segment(bases[i]);
+    plan.bytes += remote != nullptr ? remote->bytes() : st ? st->size : 0;
     ++plan.segments;
   }
   return plan;
@@ -61,10 +63,10 @@ Result<void> begin_segment(const LogEnv& env, const PartitionPlace& place, Offse
 }
 
 /// Writes down where the log starts, when that is within a segment, and cuts the epochs to it.
-Result<void> note_start(const LogEnv& env, const PartitionPlace& place, Offset start) {
+Result<void> note_start(const LogEnv& env, const PartitionPlace& place, Offset start, bool tiered) {
   TRY_ASSIGN(const PartitionFiles files, list_partition(env.fs, place.dir));
   std::optional<Offset> noted;
-  if (!files.segments.empty() && files.segments.front() < start) {
+  if (!files.segments.empty() && (tiered || files.segments.front() < start)) {
     noted = start;
     if (files.segments.back() < start) {
       // Else a power cut could take the end of the log back behind its start.
@@ -88,10 +90,19 @@ Result<std::optional<TrimResult>> try_trim(const LogEnv& env, const PartitionPla
   TRY_ASSIGN(TrimResult plan, plan_in(env, place, view, target, below));
   if (plan.new_start == view.log_start && plan.segments == 0) return std::optional(plan);
   const auto count = static_cast<std::int64_t>(view.files.segments.size());
-  std::int64_t now = plan.segments;
+  const std::int64_t remote = std::ssize(view.all_segments()) - count;
+  std::int64_t now = std::max<std::int64_t>(plan.segments - remote, 0);
   const bool all = now == count;
   if (all) --now;
   const std::span bases(view.files.segments);
+  const bool tiered = view.remote && !view.remote->segments.empty();
+  if (tiered) {
+    // The remote segments stay for now, so a crash must not leave a gap after them.
+    TRY_ASSIGN(const std::size_t offloaded, count_offloaded(env, place, view));
+    TRY(remove_segments(env, place,
+                        bases.first(std::min(offloaded, static_cast<std::size_t>(now)))));
+    TRY(note_start(env, place, plan.new_start, tiered));
+  }
   TRY(remove_segments(env, place, bases.first(static_cast<std::size_t>(now))));
   if (all) {
     const Offset last = view.files.segments.back();
@@ -100,7 +111,7 @@ Result<std::optional<TrimResult>> try_trim(const LogEnv& env, const PartitionPla
     TRY(begin_segment(env, place, last, view.log_end));
     TRY(remove_segments(env, place, {&last, 1}));
   }
-  TRY(note_start(env, place, plan.new_start));
+  TRY(note_start(env, place, plan.new_start, tiered));
   return std::optional(plan);
 }
 

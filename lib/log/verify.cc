@@ -10,6 +10,7 @@
 #include "log/checkpoint.h"
 #include "log/find_batch.h"
 #include "log/records_flaw.h"
+#include "log/remote_log.h"
 #include "log/state_file.h"
 #include "log/transactions.h"
 
@@ -37,7 +38,7 @@ std::string leftover(std::string_view name) {
     return "bytes that recovery or repair removed from the log and saved";
   if (name.starts_with("spool.salvaged-")) return "truncated bytes that repair has salvaged";
   if (name.starts_with("spool.bad-")) return "a damaged file that repair replaced and kept";
-  if (name == "spool.upkeep") return "the reason why the last compaction failed";
+  if (name == "spool.upkeep") return "the reason why the last compaction or offload failed";
   if (name.ends_with(".tmp")) return "a temporary file left by an interrupted write";
   if (name.ends_with(".swap")) return "an unfinished compaction; 'spool topics repair' finishes it";
   if (name.ends_with(".cleaned")) return "the output of a failed compaction";
@@ -90,7 +91,9 @@ void PartitionCheck::check_names(const std::vector<DirEntry>& entries) {
       continue;
     }
     if (e.name == kEpochFile || e.name == kMetadataFile || e.name == kStateFile) continue;
-    if (e.name == kSyncedFile || e.name.ends_with(kCheckpointSuffix)) continue;
+    if (e.name == kSyncedFile || e.name.starts_with(kRemoteLogFile) ||
+        e.name.ends_with(kCheckpointSuffix))
+      continue;
     if (!is_segment_file(e.name)) {
       const std::string what = leftover(e.name);
       findings_.push_back(

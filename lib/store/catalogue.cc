@@ -47,29 +47,22 @@ bool decode(std::string_view text, std::string& out) {
   return true;
 }
 
-std::string_view next_word(std::string_view& line) {
-  const std::size_t end = line.find(' ');
-  const std::string_view field = line.substr(0, end);
-  line = end == std::string_view::npos ? std::string_view() : line.substr(end + 1);
-  return field;
-}
-
 /// What stands behind `topic`.
 bool parse_topic(std::string_view line, CatalogueEntry& out) {
-  out.name = next_word(line);
-  const auto id = Uuid::parse(next_word(line));
+  out.name = take_field(line);
+  const auto id = Uuid::parse(take_field(line));
   std::int64_t created = 0;
-  if (out.name.empty() || !id || !number(next_word(line), out.partitions) || out.partitions < 1 ||
-      !number(next_word(line), created))
+  if (out.name.empty() || !id || !number(take_field(line), out.partitions) || out.partitions < 1 ||
+      !number(take_field(line), created))
     return false;
   out.id = *id;
   out.created = TimestampMs(created);
-  const std::string_view offsets = next_word(line);
+  const std::string_view offsets = take_field(line);
   if (offsets != "dense" && offsets != "sparse") return false;
   out.dense = offsets == "dense";
   std::string value;
   while (!line.empty()) {
-    const std::string_view config = next_word(line);
+    const std::string_view config = take_field(line);
     const std::size_t equals = config.find('=');
     if (equals == std::string_view::npos || !decode(config.substr(equals + 1), value)) return false;
     out.config.keep(config.substr(0, equals), value);
@@ -79,16 +72,16 @@ bool parse_topic(std::string_view line, CatalogueEntry& out) {
 
 /// What stands behind `deleted`.
 bool parse_leaving(std::string_view line, LeavingTopic& out) {
-  out.name = next_word(line);
-  const auto id = Uuid::parse(next_word(line));
-  if (out.name.empty() || !id || !number(next_word(line), out.partitions) || out.partitions < 1)
+  out.name = take_field(line);
+  const auto id = Uuid::parse(take_field(line));
+  if (out.name.empty() || !id || !number(take_field(line), out.partitions) || out.partitions < 1)
     return false;
   out.id = *id;
   return line.empty();
 }
 
 bool parse_line(std::string_view line, Catalogue& out) {
-  const std::string_view what = next_word(line);
+  const std::string_view what = take_field(line);
   if (what == "topic") return parse_topic(line, out.topics.emplace_back());
   if (what == "deleted") return parse_leaving(line, out.leaving.emplace_back());
   return false;
@@ -126,7 +119,7 @@ Catalogue readable_lines(std::string_view text) {
     const std::size_t end = text.find('\n');
     std::string_view line = text.substr(0, end);
     text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
-    if (next_word(line) != "topic") continue;
+    if (take_field(line) != "topic") continue;
     if (CatalogueEntry entry; parse_topic(line, entry)) out.topics.push_back(std::move(entry));
   }
   return out;

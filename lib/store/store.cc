@@ -19,6 +19,7 @@ namespace {
 
 constexpr std::size_t kTopicNameMax = 249;
 constexpr std::uint32_t kPrivateDirMode = 0700;
+constexpr std::int64_t kTieredSegmentBytesMin = std::int64_t{16} << 20;
 
 /// Only what is of our catalogue expires by itself.
 LogConfig log_config(const TopicConfig& c, bool ours) {
@@ -29,6 +30,16 @@ LogConfig log_config(const TopicConfig& c, bool ours) {
   out.index_interval_bytes = c.index_interval_bytes();
   out.append_time = c.log_append_time();
   out.compact = ours && c.compacts();
+  out.tier.discards = ours && !c.remote_storage() && c.remote_delete_on_disable();
+  if (ours && c.remote_storage()) {
+    out.tier = {true, !c.remote_copy_disabled(), false,
+                std::max<std::int64_t>(c.local_retention_ms(), -1),
+                std::max<std::int64_t>(c.local_retention_bytes(), -1)};
+    // Only closed segments can leave the disk.
+    if (out.tier.local_bytes >= 0 && !c.is_set("segment.bytes"))
+      out.segment_bytes =
+          std::clamp(out.tier.local_bytes / 4, kTieredSegmentBytesMin, out.segment_bytes);
+  }
   if (!ours || !c.deletes()) return out;
   out.retention_ms = c.retention_ms();
   out.retention_bytes = std::max<std::int64_t>(c.retention_bytes(), -1);
@@ -127,7 +138,8 @@ Store::Store(const Options& options, const std::string& root, const FileStat& st
            .helpers = options.helpers,
            .checking = options.checking,
            .compact_later = options.compact_later,
-           .stop = options.stop},
+           .stop = options.stop,
+           .segment_source = options.segment_source},
       on_deleted_(options.on_deleted) {}
 
 Result<std::unique_ptr<Store>> Store::open(const Options& options, const std::string& root) {

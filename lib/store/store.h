@@ -75,6 +75,7 @@ class Store {
     /// what is kept of it elsewhere, such as offsets of groups. Called again by the next change of
     /// the list of topics where it failed, or the process died in it.
     std::function<Result<void>(Store& store, const std::string& topic)> on_deleted = {};
+    SegmentSource* segment_source = nullptr;
   };
 
   /// For reading; nothing is written, made or locked. Errc::kNotFound when the directory is

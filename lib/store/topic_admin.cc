@@ -9,6 +9,7 @@
 
 #include "log/appender.h"
 #include "log/checkpoint.h"
+#include "log/cluster_member.h"
 #include "log/lookup.h"
 #include "log/remove_segments.h"
 #include "log/segment.h"
@@ -17,6 +18,7 @@
 #include "store/log_dir.h"
 #include "store/reserve.h"
 #include "store/store.h"
+#include "store/tier_file.h"
 
 namespace spool {
 
@@ -135,11 +137,15 @@ Result<void> drop_indexes(const LogEnv& env, const LeavingTopic& topic) {
 
 Result<void> write_making_room(const LogEnv& env, const Catalogue& catalogue,
                                const LeavingTopic& topic) {
-  auto written = write_catalogue(env.fs, env.root, catalogue, env.file_mode);
+  const auto write = [&]() -> Result<void> {
+    TRY(note_tiered_deletion(env, topic));
+    return write_catalogue(env.fs, env.root, catalogue, env.file_mode);
+  };
+  auto written = write();
   if (written || written.error().code != Errc::kNoSpace) return written;
   TRY(release_reserve(env));
   TRY(drop_indexes(env, topic));
-  return write_catalogue(env.fs, env.root, catalogue, env.file_mode);
+  return write();
 }
 
 /// Errc::kConflict where a folder of others has the name of one of the partitions from `first` on.
@@ -226,6 +232,8 @@ Result<void> Store::may_create(const std::string& name) {
 
 Result<TopicInfo> Store::create_topic(const std::string& name, std::int32_t partitions,
                                       const TopicConfig& config) {
+  TRY(config.validate());
+  TRY(check_tier_change(env_, {}, config));
   return adopt_topic(name, Uuid::random(), partitions, config);
 }
 
@@ -294,6 +302,8 @@ Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange&
   for (const auto& [config, value] : change.set)
     TRY(entry.config.set(config, value));
   TRY(entry.config.validate());
+  // A cluster checks a change with a dry run, and its nodes may apply several changes as one.
+  if (dry_run || !is_cluster_node(env_)) TRY(check_tier_change(env_, before.config, entry.config));
   if (change.partitions) {
     TRY(check_not_state(name));  // where something of a group or a transaction is depends on it
     TRY(check_growth(entry, *change.partitions));

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "base/check.h"
 #include "base/nearest.h"
 
@@ -144,18 +146,15 @@ constexpr std::array kDefs = std::to_array<TopicConfigDef>({
     {.name = "remote.log.copy.disable",
      .type = ConfigType::kBoolean,
      .preset = "false",
-     .use = ConfigUse::kTiered,
-     .refuses_true = true},
+     .use = ConfigUse::kTiered},
     {.name = "remote.log.delete.on.disable",
      .type = ConfigType::kBoolean,
      .preset = "false",
-     .use = ConfigUse::kTiered,
-     .refuses_true = true},
+     .use = ConfigUse::kTiered},
     {.name = "remote.storage.enable",
      .type = ConfigType::kBoolean,
      .preset = "false",
-     .use = ConfigUse::kTiered,
-     .refuses_true = true},
+     .use = ConfigUse::kTiered},
     {.name = "retention.bytes",
      .type = ConfigType::kLong,
      .preset = "-1",
@@ -339,13 +338,9 @@ Result<void> validate_value(const TopicConfigDef& def, std::string_view value) {
         return refuse(def, value, bounds_text(def));
       return {};
     }
-    case ConfigType::kBoolean: {
-      const std::optional<bool> b = parse_boolean(value);
-      if (!b) return refuse(def, value, "is neither true nor false");
-      if (*b && def.refuses_true)
-        return refuse(def, value, "is not supported: spool has no tiered storage");
+    case ConfigType::kBoolean:
+      if (!parse_boolean(value)) return refuse(def, value, "is neither true nor false");
       return {};
-    }
     case ConfigType::kString:
       if (!is_choice(def, trim(value)))
         return refuse(def, value, "is not one of " + choice_list(def));
@@ -439,6 +434,19 @@ Result<void> TopicConfig::validate() const {
     return fail(Errc::kUsage, "topic config 'min.compaction.lag.ms' (" + std::to_string(min_ms) +
                                   ") is more than 'max.compaction.lag.ms' (" +
                                   std::to_string(max_ms) + ")");
+  if (!remote_storage()) return {};
+  if (has_policy("compact"))
+    return fail(Errc::kUsage,
+                "topic config 'remote.storage.enable' is not supported for compacted "
+                "topics: 'cleanup.policy' must not include 'compact'");
+  for (const std::string overall : {"retention.ms", "retention.bytes"}) {
+    const std::int64_t limit = number(overall);
+    const std::int64_t local = number("local." + overall);
+    if (is_set(overall) && limit >= 0 && (local == -1 || local > limit))
+      return fail(Errc::kUsage,
+                  fmt::format("topic config 'local.{0}' ({1}) keeps more than '{0}' ({2})", overall,
+                              local, limit));
+  }
   return {};
 }
 
@@ -505,8 +513,8 @@ double TopicConfig::min_cleanable_dirty_ratio() const {
   return parse_double(effective("min.cleanable.dirty.ratio")).value_or(0.5);
 }
 
-bool TopicConfig::unclean_leader_election() const {
-  return parse_boolean(effective("unclean.leader.election.enable")).value_or(false);
+bool TopicConfig::flag(std::string_view name) const {
+  return parse_boolean(effective(name)).value_or(false);
 }
 
 }  // namespace spool

@@ -25,7 +25,7 @@ enum class ConfigType : std::uint8_t { kBoolean, kInt, kLong, kDouble, kString, 
 enum class ConfigUse : std::uint8_t {
   kLog,       ///< for the storage engine
   kReplicas,  ///< kept; matters only where partitions have replicas
-  kTiered,    ///< kept; matters only with tiered storage, which spool does not have
+  kTiered,    ///< matters only with remote.storage.enable
   kNone,      ///< kept, without effect: spool never allocates a segment ahead of its records
 };
 
@@ -42,7 +42,6 @@ struct TopicConfigDef {
   std::int64_t max = std::numeric_limits<std::int64_t>::max();
   std::optional<std::int64_t> also{};           ///< one more number, outside the bounds
   std::span<const std::string_view> choices{};  ///< of strings and list entries; case matters
-  bool refuses_true = false;                    ///< asks for what spool cannot do
 };
 
 /// "boolean", "int", "long", "double", "string" or "list".
@@ -55,8 +54,7 @@ struct TopicConfigDef {
 [[nodiscard]] const TopicConfigDef* find_topic_config(std::string_view name);
 
 /// Errc::kUsage with a message that names the config: unknown name (the message offers the nearest
-/// one, or the topic's name of a broker config), malformed value, value out of bounds, or one that
-/// asks for what spool cannot do.
+/// one, or the topic's name of a broker config), malformed value, or value out of bounds.
 [[nodiscard]] Result<void> validate_topic_config(std::string_view name, std::string_view value);
 
 /// The configs that were set for one topic. The getters give Kafka's default where a config is not
@@ -74,7 +72,7 @@ class TopicConfig {
   bool erase(std::string_view name);
 
   /// Rules between configs, for after the last set(): min.compaction.lag.ms is at most
-  /// max.compaction.lag.ms. Errc::kUsage.
+  /// max.compaction.lag.ms, and Kafka's rules for tiered storage. Errc::kUsage.
   [[nodiscard]] Result<void> validate() const;
 
   /// What was set, in the order of names.
@@ -112,13 +110,27 @@ class TopicConfig {
   [[nodiscard]] int compression_level(Codec codec) const;
 
   // Retention. With neither compacts() nor deletes() everything stays.
-  [[nodiscard]] bool compacts() const { return has_policy("compact"); }
+  /// A broker's default policy does not make a tiered topic a compacted one.
+  [[nodiscard]] bool compacts() const { return has_policy("compact") && !remote_storage(); }
   [[nodiscard]] bool deletes() const { return has_policy("delete"); }
   /// -1 = no limit.
   [[nodiscard]] std::int64_t retention_ms() const { return number("retention.ms"); }
   /// Negative = no limit; Kafka takes any negative number.
   [[nodiscard]] std::int64_t retention_bytes() const { return number("retention.bytes"); }
   [[nodiscard]] std::int64_t file_delete_delay_ms() const { return number("file.delete.delay.ms"); }
+
+  // Tiered storage. A local retention of -2 is the same as the overall one.
+  [[nodiscard]] bool remote_storage() const { return flag("remote.storage.enable"); }
+  [[nodiscard]] bool remote_copy_disabled() const { return flag("remote.log.copy.disable"); }
+  [[nodiscard]] bool remote_delete_on_disable() const {
+    return flag("remote.log.delete.on.disable");
+  }
+  /// Whether the topic may have objects in the store, if only to delete them.
+  [[nodiscard]] bool uses_store() const { return remote_storage() || remote_delete_on_disable(); }
+  [[nodiscard]] std::int64_t local_retention_ms() const { return number("local.retention.ms"); }
+  [[nodiscard]] std::int64_t local_retention_bytes() const {
+    return number("local.retention.bytes");
+  }
 
   // Compaction.
   [[nodiscard]] std::int64_t delete_retention_ms() const { return number("delete.retention.ms"); }
@@ -132,7 +144,9 @@ class TopicConfig {
 
   // Replicas.
   [[nodiscard]] std::int64_t min_insync_replicas() const { return number("min.insync.replicas"); }
-  [[nodiscard]] bool unclean_leader_election() const;
+  [[nodiscard]] bool unclean_leader_election() const {
+    return flag("unclean.leader.election.enable");
+  }
 
   bool operator==(const TopicConfig&) const = default;
 
@@ -140,6 +154,7 @@ class TopicConfig {
   /// The value that counts, without the blanks around it.
   [[nodiscard]] std::string_view effective(std::string_view name) const;
   [[nodiscard]] std::int64_t number(std::string_view name) const;
+  [[nodiscard]] bool flag(std::string_view name) const;
   [[nodiscard]] bool has_policy(std::string_view policy) const;
 
   Values values_;

@@ -29,7 +29,9 @@ struct LogRange {
 struct PartitionDescription {
   std::optional<LogRange> range = {};  ///< unset without a leader
   std::optional<std::int64_t> segments = {};
-  std::optional<std::int64_t> bytes = {};
+  std::optional<std::int64_t> bytes = {};  ///< like `segments`, without the remote tier
+  Offset local_start = {};
+  std::int64_t remote_bytes = 0;
 };
 
 struct ClusterDescription {

@@ -21,6 +21,7 @@
 #include "broker/security/logins.h"
 #include "broker/security/security_service.h"
 #include "broker/security/session.h"
+#include "broker/tier/tier_service.h"
 #include "broker/txn/remote_txns.h"
 #include "broker/txn/txn_service.h"
 #include "group/membership.h"
@@ -87,6 +88,7 @@ Broker::Broker(Store& store, BrokerOptions options)
       groups_(std::make_unique<GroupService>(*this, group_config(settings_))),
       transactions_(std::make_unique<TxnService>(*this, txn_config(settings_))),
       fetch_sessions_(std::make_unique<FetchSessions>()),
+      tier_(std::make_unique<TierService>(*this)),
       metrics_(*this),
       upkeep_(*this),
       listeners_(std::make_unique<Listeners>(*this)) {}
@@ -124,6 +126,7 @@ Result<void> Broker::start() {
   started_ = true;
   store_.env().locks.announced();
   upkeep_.begin();
+  tier_->start_if_configured();
   ready_ = true;
   return {};
 }
@@ -356,6 +359,7 @@ void Broker::sweep(Reactor& reactor) {
 
 Result<void> Broker::stop(std::int64_t drain_ms) {
   ready_ = false;
+  tier_->cancel();
   upkeep_.stop();
   if (!std::exchange(started_, false)) {
     watchers_.clear();
@@ -404,6 +408,7 @@ Result<void> Broker::stop(std::int64_t drain_ms) {
   }
   watchers_.clear();
   if (cluster_) cluster_->stop();
+  tier_->stop();
   groups_->stop();
   logins_->stop();
   judges_.stop();

@@ -55,6 +55,7 @@ class GroupService;
 class Listeners;
 class Logins;
 class SecurityService;
+class TierService;
 class TxnService;
 
 class Broker {
@@ -88,6 +89,7 @@ class Broker {
   [[nodiscard]] Listeners& listeners() const { return *listeners_; }
   [[nodiscard]] Logins& logins() { return *logins_; }
   [[nodiscard]] SecurityService& security() const { return *security_; }
+  [[nodiscard]] TierService& tier() { return *tier_; }
   [[nodiscard]] net::Workers& workers() { return workers_; }
   /// For what takes long and much memory: one at a time.
   [[nodiscard]] net::Workers& judges() { return judges_; }
@@ -156,6 +158,7 @@ class Broker {
   std::unique_ptr<GroupService> groups_;
   std::unique_ptr<TxnService> transactions_;
   std::unique_ptr<FetchSessions> fetch_sessions_;
+  std::unique_ptr<TierService> tier_;
   RequestTimes request_times_;
   MetricsReader metrics_;
   /// One scrape at a time. It waits for who waits for the disk, and so for the other workers.

@@ -211,6 +211,9 @@ Result<void> PartitionWriter::settle(Run& run) {
 /// again under a newer epoch.
 Result<void> PartitionWriter::check_kept(const Unsynced& what) {
   if (what.last < Offset(0)) return {};
+  // An offloaded segment was synced, and a producer must not depend on the store.
+  TRY_ASSIGN(const PartitionView view, view_partition(env_, place()));
+  if (what.last < view.local_start) return {};
   Cursor cursor(env_, place(), what.last);
   TRY_ASSIGN(const Cursor::Step step, next_whole(cursor));
   const bool kept = step == Cursor::Step::kEnd

@@ -191,6 +191,18 @@ Result<TrimResult> TopicChanges::trim(const PartitionPlace& place, Offset target
                   });
 }
 
+Result<std::string> TopicChanges::tier(const std::function<Result<std::string>()>& here,
+                                       const std::string& request) {
+  return by_owner(here, [&](Connection& server) -> Result<std::string> {
+    kafka::IncrementalAlterConfigsRequest message;
+    message.resources.push_back({kafka::kTierResource, request, {}});
+    TRY_ASSIGN(const auto reply, server.call<kafka::IncrementalAlterConfigsResponse>(message));
+    TRY_ASSIGN(const auto row, only(reply.responses));
+    if (row.error_code == ErrorCode::kNone) return std::string(row.error_message.value_or(""));
+    return fail(Errc::kUnsupported, "it does not support tiered storage; upgrade and restart it");
+  });
+}
+
 /// Where the log starts then.
 Result<Offset> TopicChanges::ask_trim(Connection& server, const PartitionPlace& place,
                                       Offset target) {

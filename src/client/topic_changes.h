@@ -26,6 +26,9 @@ class TopicChanges {
   [[nodiscard]] Result<void> remove(const TopicInfo& topic);
   [[nodiscard]] Result<TrimResult> trim(const PartitionPlace& place, Offset target,
                                         TrimBelowStart below);
+  /// Returns what `here` returns, or the broker's answer to `request`; see tier/broker_request.h.
+  [[nodiscard]] Result<std::string> tier(const std::function<Result<std::string>()>& here,
+                                         const std::string& request);
 
  private:
   template <class Here, class There>

@@ -31,7 +31,8 @@ enum class MetadataVersion : std::int32_t {
   kBrokerConfigs = 2,   ///< applies the broker configs in the config table
   kSecurity = 3,        ///< applies users, ACLs and quotas; see security_records.h
   kConsumerGroups = 4,  ///< reads KIP-848 group records and applies group configs
-  kLatest = kConsumerGroups,
+  kTieredStorage = 5,   ///< keeps manifests of offloaded segments; see tier_records.h
+  kLatest = kTieredStorage,
 };
 
 [[nodiscard]] Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch);

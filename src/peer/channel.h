@@ -32,8 +32,9 @@ enum class Kind : std::uint8_t {
   kController = 2,    ///< to the quorum's leader: registrations, heartbeats, proposals
   kForward = 3,       ///< a client's request that another node must answer
   kKnown = 4,         ///< answered when the node does by an image of the cluster that is as new
+  kTier = 5,          ///< a local command's request to offload, for the partition's leader
 };
-inline constexpr std::size_t kKinds = 5;
+inline constexpr std::size_t kKinds = 6;
 
 /// A request or an answer is at most this long; longer ones are refused with Errc::kTooLarge.
 inline constexpr std::size_t kMessageBytesMax = std::size_t{128} << 20;

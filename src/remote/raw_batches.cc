@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "kafka/messages/fetch.h"
+#include "store/topic_config.h"
 
 namespace spool::remote {
 
@@ -92,6 +93,16 @@ void RawBatches::ask_ahead(client::Connection& leader) {
   position_ = now;
 }
 
+/// False if the topic's configs cannot be read.
+bool RawBatches::tiered() {
+  if (tiered_) return *tiered_;
+  TopicConfig config;
+  if (const auto set = topic_.configs())
+    for (const auto& [name, value] : *set)
+      config.keep(name, value);
+  return tiered_.emplace(config.remote_storage());
+}
+
 /// On return there are records, or the leader has none for now.
 Result<void> RawBatches::fetch() {
   records_ = {};
@@ -102,8 +113,14 @@ Result<void> RawBatches::fetch() {
                if (!asked_) TRY(send(leader));
                TRY_ASSIGN(const ErrorCode got, receive(leader));
                if (got == ErrorCode::kNone) ask_ahead(leader);
-               return got;
+               store_failed_ = got == ErrorCode::kKafkaStorageError && tiered();
+               return store_failed_ ? ErrorCode::kNone : got;
              }));
+  if (store_failed_)
+    return fail(
+        Errc::kUnreachable,
+        fmt::format("{}: the broker cannot read offset {} from its tiered storage; see its log",
+                    topic_.place(partition_), position_.value()));
   if (code == ErrorCode::kOffsetOutOfRange)
     return fail(Errc::kOutOfRange, fmt::format("{}: offset {} was deleted before it was read",
                                                topic_.place(partition_), position_.value()));
@@ -138,8 +155,14 @@ Result<std::optional<BatchView>> RawBatches::next() {
     }
     TRY(fetch());
     if (!records_.empty() || throttle_ms_ > 0) continue;
-    if (++empty_replies_ >= kEmptyRepliesCompacted && stable_ >= until_)
-      return std::optional<BatchView>();
+    if (++empty_replies_ >= kEmptyRepliesCompacted && stable_ >= until_) {
+      // Kafka also answers without records while it waits for its remote store.
+      if (!tiered()) return std::optional<BatchView>();
+      if (empty_replies_ > kEmptyRepliesMax)
+        return fail(Errc::kUnreachable,
+                    fmt::format("{}: the broker returns no records at offset {}",
+                                topic_.place(partition_), position_.value()));
+    }
     if (empty_replies_ > kEmptyRepliesMax)
       return fail(Errc::kOutOfRange,
                   fmt::format("{} was truncated: it now ends at offset {} instead of {}",

@@ -38,6 +38,8 @@ class RawBatches {
   [[nodiscard]] Result<std::optional<BatchView>> next_committed();
   /// After the last batch that was returned or skipped.
   [[nodiscard]] Offset position() const { return position_; }
+  /// Whether the last error was the broker's failure to read its remote store.
+  [[nodiscard]] bool store_failed() const { return store_failed_; }
 
  private:
   struct Aborted {
@@ -49,6 +51,7 @@ class RawBatches {
   [[nodiscard]] Result<kafka::ErrorCode> receive(client::Connection& leader);
   [[nodiscard]] Result<void> fetch();
   void ask_ahead(client::Connection& leader);
+  [[nodiscard]] bool tiered();
 
   RawTopic& topic_;
   const PartitionId partition_;
@@ -64,6 +67,8 @@ class RawBatches {
   std::set<std::int64_t> aborting_;  ///< producers in an aborted transaction
   std::int32_t throttle_ms_ = 0;     ///< positive if the last response withheld its records
   int empty_replies_ = 0;            ///< one after the other
+  std::optional<bool> tiered_;
+  bool store_failed_ = false;
 };
 
 }  // namespace spool::remote

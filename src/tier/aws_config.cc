@@ -104,17 +104,17 @@ Result<AwsConfig> load_aws_config(const std::function<std::string(const char* na
   config.secret_access_key = variable("AWS_SECRET_ACCESS_KEY");
   config.session_token = variable("AWS_SESSION_TOKEN");
   if (config.access_key_id.empty() != config.secret_access_key.empty())
-    return fail(Errc::kDenied,
+    return fail(Errc::kUnreachable,
                 "incomplete AWS credentials: set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
   if (config.access_key_id.empty()) {
     if (!file && file.error().code != Errc::kNotFound)
-      return fail(Errc::kDenied, "cannot load AWS credentials: " + file.error().message());
+      return fail(Errc::kUnreachable, "cannot load AWS credentials: " + file.error().message());
     config.access_key_id = profile["aws_access_key_id"];
     config.secret_access_key = profile["aws_secret_access_key"];
     config.session_token = profile["aws_session_token"];
   }
   if (config.access_key_id.empty() || config.secret_access_key.empty())
-    return fail(Errc::kDenied,
+    return fail(Errc::kUnreachable,
                 fmt::format("no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "
                             "or add the keys to profile '{}' in '{}'",
                             printable(name), printable(path)));

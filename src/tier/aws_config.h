@@ -23,7 +23,7 @@ struct AwsConfig {
 };
 
 /// `variable` returns an environment variable, or "" if it is unset. Variables take precedence
-/// over the file. Errc::kDenied without credentials, Errc::kUsage for an invalid value.
+/// over the file. Errc::kUnreachable without credentials, Errc::kUsage for an invalid value.
 [[nodiscard]] Result<AwsConfig> load_aws_config(
     const std::function<std::string(const char* name)>& variable);
 

@@ -64,7 +64,7 @@ Result<std::string> normalize_store_url(std::string_view url) {
 Result<std::unique_ptr<ObjectStore>> open_object_store(const std::string& url) {
   TRY_ASSIGN(const std::string checked, normalize_store_url(url));
   if (checked.starts_with(kFileScheme))
-    return make_file_store(posix_fs(), checked.substr(kFileScheme.size()));
+    return make_file_store(log_dir_fs(), checked.substr(kFileScheme.size()));
   const auto [bucket, prefix] = split_s3_url(checked);
   return make_s3_store(bucket, prefix);
 }

@@ -91,7 +91,7 @@ S3Failure s3_failure(const S3Request& request, const S3Response& response,
   if (status == 401 || status == 403 ||
       is({"AccessDenied", "ExpiredToken", "InvalidToken", "TokenRefreshRequired",
           "AuthorizationHeaderMalformed"}))
-    return as(Errc::kDenied);
+    return as(Errc::kUnreachable);
   if (status == 416) return as(Errc::kCorrupt);
   if (status == 501) return as(Errc::kUnsupported);
   if (status >= 500 || status == 408 || status == 429 || status / 100 == 2 ||

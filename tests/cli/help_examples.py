@@ -10,6 +10,9 @@ from pathlib import Path
 SETUP = """
 seq 200 >app.log
 spool produce events app.log
+spool topics tier "file://$PWD/store"
+spool topics alter events -c remote.storage.enable=true
+spool topics offload events --roll
 spool produce users -k alice --value 1 --config-topic cleanup.policy=compact
 spool consume events -g billing -c 5
 spool reset-offsets -g billing -g audit -t events --to-offset 10 --execute
@@ -38,6 +41,7 @@ def run_example(example, fixture):
     with tempfile.TemporaryDirectory(dir=fixture.parent) as name:
         cwd = Path(name)
         subprocess.run(["cp", "-a", f"{fixture}/.", name], check=True)
+        example = example.replace("s3://my-bucket/spool", f"file://{cwd}/store")
         if " -b 127.0.0.1:9092" in example:
             with shell("exec spool serve -q --listen 127.0.0.1:0 --print-address", cwd) as broker:
                 try:

@@ -15,6 +15,9 @@ GETTERS = {
     "compression.lz4.level": "compression_level",
     "compression.zstd.level": "compression_level",
     "message.timestamp.type": "log_append_time",
+    "remote.log.copy.disable": "remote_copy_disabled",
+    "remote.log.delete.on.disable": "remote_delete_on_disable",
+    "remote.storage.enable": "remote_storage",
     "segment.ms": "roll_ms",
 }
 code = "".join(path.read_text() for top in ("lib", "src/broker", "src/cluster")

@@ -26,9 +26,7 @@ TEST(BrokerConfig, EachHasAValidDefaultAndAText) {
   }
   for (const TopicConfigDef& def : topic_config_defs()) {
     EXPECT_FALSE(broker::config_text(def.name).empty()) << def.name;
-    EXPECT_EQ(broker::no_effect_reason(def.name).empty(),
-              def.use == ConfigUse::kLog || def.use == ConfigUse::kReplicas)
-        << def.name;
+    EXPECT_EQ(broker::no_effect_reason(def.name).empty(), def.use != ConfigUse::kNone) << def.name;
   }
 }
 

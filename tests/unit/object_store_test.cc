@@ -153,7 +153,7 @@ class AwsConfigTest : public ::testing::Test {
 };
 
 TEST_F(AwsConfigTest, ReadsTheSelectedProfile) {
-  EXPECT_EQ(store_errc(load()), Errc::kDenied);
+  EXPECT_EQ(store_errc(load()), Errc::kUnreachable);
   write_credentials();
   EXPECT_EQ(load().value().secret_access_key, "a/b=");
   EXPECT_EQ(load().value().session_token, "");
@@ -162,8 +162,9 @@ TEST_F(AwsConfigTest, ReadsTheSelectedProfile) {
   EXPECT_EQ(other.access_key_id, "id2");
   EXPECT_EQ(other.session_token, "t2");
   EXPECT_EQ(other.region, "eu-west-1");
-  EXPECT_EQ(store_errc(load({{"AWS_PROFILE", "absent"}})), Errc::kDenied);
-  EXPECT_EQ(store_errc(load({{"AWS_SHARED_CREDENTIALS_FILE", home_ / "absent"}})), Errc::kDenied);
+  EXPECT_EQ(store_errc(load({{"AWS_PROFILE", "absent"}})), Errc::kUnreachable);
+  EXPECT_EQ(store_errc(load({{"AWS_SHARED_CREDENTIALS_FILE", home_ / "absent"}})),
+            Errc::kUnreachable);
 }
 
 TEST_F(AwsConfigTest, PrefersVariablesAndNeverMixesCredentials) {
@@ -176,7 +177,7 @@ TEST_F(AwsConfigTest, PrefersVariablesAndNeverMixesCredentials) {
   EXPECT_EQ(config.access_key_id, "e");
   EXPECT_EQ(config.session_token, "");
   EXPECT_EQ(config.region, "us-west-2");
-  EXPECT_EQ(store_errc(load({{"AWS_ACCESS_KEY_ID", "e"}})), Errc::kDenied);
+  EXPECT_EQ(store_errc(load({{"AWS_ACCESS_KEY_ID", "e"}})), Errc::kUnreachable);
 }
 
 TEST_F(AwsConfigTest, RejectsInvalidValues) {

@@ -133,7 +133,7 @@ TEST_F(SlicesTest, IndexesMayBeMissingOrLie) {
   }
 }
 
-TEST_F(SlicesTest, ASegmentThatIsGoneIsNotFoundUntilTheListIsReadAgain) {
+TEST_F(SlicesTest, ASegmentThatIsGoneIsNotFoundAndNeverSkipped) {
   fill(200);
   const Appender::End end = appender->end();
   const auto segments = must(list_partition(fast_fs(), place.dir)).segments;
@@ -144,7 +144,8 @@ TEST_F(SlicesTest, ASegmentThatIsGoneIsNotFoundUntilTheListIsReadAgain) {
   ASSERT_FALSE(gone);
   EXPECT_EQ(gone.error().code, Errc::kNotFound);
   slices.forget();
-  EXPECT_EQ(header(must(slices.find(Offset(0), 1000, true, end))).base_offset, segments[1]);
+  EXPECT_FALSE(slices.find(Offset(0), 1000, true, end));  // it may have been offloaded
+  EXPECT_EQ(header(must(slices.find(segments[1], 1000, true, end))).base_offset, segments[1]);
 }
 
 TEST_F(SlicesTest, ACorruptBaseOffsetIsNeverSentAndOtherBatchesStayReadable) {

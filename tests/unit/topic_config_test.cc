@@ -145,16 +145,10 @@ TEST(TopicConfigDefs, ThrottledReplicasAreKept) {
   }
 }
 
-TEST(TopicConfigDefs, TieredStorageIsRefused) {
+TEST(TopicConfigDefs, BooleansAcceptTrue) {
   for (const std::string_view name :
-       {"remote.storage.enable", "remote.log.copy.disable", "remote.log.delete.on.disable"}) {
-    EXPECT_TRUE(valid(name, "false"));
-    EXPECT_FALSE(valid(name, "true"));
-    EXPECT_FALSE(valid(name, "True"));
-  }
-  EXPECT_EQ(reason("remote.storage.enable", "true"),
-            "topic config 'remote.storage.enable': 'true' is not supported: spool has no tiered "
-            "storage");
+       {"remote.storage.enable", "remote.log.copy.disable", "remote.log.delete.on.disable"})
+    EXPECT_TRUE(valid(name, "True"));
   EXPECT_TRUE(valid("preallocate", "true"));
   EXPECT_TRUE(valid("unclean.leader.election.enable", "true"));
 }

@@ -4,11 +4,13 @@
 
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/server_options.h"
+#include "backend/directory/tier_admin.h"
 #include "client/local_server.h"
 #include "kafka/messages/metadata.h"
 #include "log/lookup.h"
 #include "quorum/vote_file.h"
 #include "store/log_dir.h"
+#include "store/tier_file.h"
 
 namespace spool {
 namespace {
@@ -32,6 +34,21 @@ Result<void> read_broker_metadata(const LogEnv& env, ClusterDescription& out) {
           p.replica_nodes, p.isr_nodes, p.leader_id, Epoch(p.leader_epoch)};
   }
   return {};
+}
+
+bool has_objects(Store& store, const TopicInfo& topic) {
+  return topic.ours && topic.config.uses_store() &&
+         store.env().fs.stat(join_path(store.root(), kTierFile));
+}
+
+/// Deletes the objects of records that are no longer part of the log.
+Result<void> delete_objects(Store& store, const PartitionPlace& place) {
+  const auto done = TierAdmin(store).offload(place, TierAdmin::Kind::kCleanUp);
+  if (done) return {};
+  return fail(done.error().code,
+              fmt::format("{}: the records are deleted, but their objects remain until the next "
+                          "offload: {}",
+                          place.name(), done.error().message()));
 }
 
 }  // namespace
@@ -96,6 +113,7 @@ Result<void> DirectoryAdmin::create_topic(const std::string& name, std::int32_t 
                                           bool validate_only) {
   if (replicas != 1 && replicas != -1)
     return fail(Errc::kUsage, "a directory holds only one replica");
+  TRY(check_tier_change(store_.env(), {}, config));
   if (validate_only) return store_.may_create(name);
   // A topic that is created locally keeps its records by default.
   if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
@@ -109,12 +127,18 @@ Result<void> DirectoryAdmin::create_topic(const std::string& name, std::int32_t 
 
 Result<TopicInfo> DirectoryAdmin::alter_topic(TopicInfo topic, const TopicChange& change,
                                               bool validate_only) {
-  return validate_only ? store_.alter_topic(topic.name, change, true)
-                       : changes_.alter(topic.name, change);
+  if (validate_only) return store_.alter_topic(topic.name, change, true);
+  TRY_ASSIGN(const TopicInfo after, changes_.alter(topic.name, change));
+  if (topic.config.remote_storage() && !after.config.remote_storage())
+    for (const PartitionId p : after.partitions)
+      TRY(delete_objects(store_, store_.place(after, p)));
+  return after;
 }
 
 Result<void> DirectoryAdmin::delete_topic(const TopicInfo& topic, bool validate_only) {
-  return validate_only ? store_.may_delete(topic) : changes_.remove(topic);
+  if (validate_only) return store_.may_delete(topic);
+  TRY(changes_.remove(topic));
+  return has_objects(store_, topic) ? TierAdmin(store_).purge() : Result<void>();
 }
 
 Result<PerPartition<PartitionDescription>> DirectoryAdmin::describe_partitions(
@@ -124,6 +148,8 @@ Result<PerPartition<PartitionDescription>> DirectoryAdmin::describe_partitions(
     PartitionDescription log{LogRange{view.log_start, view.log_end},
                              std::ssize(view.files.segments)};
     if (with_sizes) log.bytes = partition_bytes(store_.env(), place, view);
+    log.local_start = std::max(view.local_start, view.log_start);
+    if (view.remote) log.remote_bytes = view.remote->bytes();
     return log;
   };
   PerPartition<PartitionDescription> out;
@@ -150,8 +176,12 @@ Result<PerPartition<TrimResult>> DirectoryAdmin::delete_records(
   PerPartition<TrimResult> out;
   for (const auto& [p, offset] : before) {
     const PartitionPlace place = store_.place(topic, p);
-    out.emplace(p, validate_only ? plan_trim(store_.env(), place, offset, below)
-                                 : changes_.trim(place, offset, below));
+    auto trimmed = validate_only ? plan_trim(store_.env(), place, offset, below)
+                                 : changes_.trim(place, offset, below);
+    if (trimmed && !validate_only && has_objects(store_, topic))
+      if (const auto deleted = delete_objects(store_, place); !deleted)
+        trimmed = fail(deleted.error());
+    out.emplace(p, std::move(trimmed));
   }
   return out;
 }

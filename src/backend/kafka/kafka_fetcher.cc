@@ -345,7 +345,7 @@ KafkaFetcher::MaybeBatch KafkaFetcher::next_batch(Offset end) {
     } else if (auto batch = fetch_native(std::min(end, last_stable))) {
       if (*batch) return batch;
     } else if (client_ == Client::kNativeOptional && batch.error().code != Errc::kDeleted &&
-               pending_signal() == 0) {
+               pending_signal() == 0 && !(native_ && native_->store_failed())) {
       reads_.fast_path_ = false;
     } else {
       error_ = batch.error().code == Errc::kCancelled ? interrupted() : batch.error();

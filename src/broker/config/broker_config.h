@@ -56,7 +56,7 @@ struct BrokerConfigDef {
 /// Why a topic or broker config that is validated and stored has no effect; empty if it has one.
 [[nodiscard]] std::string_view no_effect_reason(std::string_view name);
 /// A warning for each config that is set in `config` and has no effect.
-[[nodiscard]] std::vector<std::string> no_effect_warnings(const TopicConfig& config);
+[[nodiscard]] std::vector<std::string> no_effect_warnings(const TopicConfig& config, bool tiered);
 
 /// The entries of a comma-separated value, in lower case. Kafka's class names for the built-in
 /// assignors become "uniform" and "range".

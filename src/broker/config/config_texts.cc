@@ -33,8 +33,10 @@ constexpr std::array kTexts = std::to_array<Text>({
     {"index.interval.bytes", "Approximate number of log bytes per index entry."},
     {"leader.replication.throttled.replicas",
      "Leaders that throttle followers outside the ISR, as PARTITION:BROKER or *."},
-    {"local.retention.bytes", "No effect: tiered storage is not supported."},
-    {"local.retention.ms", "No effect: tiered storage is not supported."},
+    {"local.retention.bytes",
+     "The size above which offloaded segments leave the local disk; -2: retention.bytes."},
+    {"local.retention.ms",
+     "The age at which offloaded segments leave the local disk; -2: retention.ms."},
     {"max.compaction.lag.ms", "Maximum time that a record stays uncompacted."},
     {"max.message.bytes", "Maximum size of a record batch, after compression."},
     {"message.timestamp.after.max.ms",
@@ -48,9 +50,11 @@ constexpr std::array kTexts = std::to_array<Text>({
     {"min.compaction.lag.ms", "Minimum time that a record stays uncompacted."},
     {"min.insync.replicas", "Minimum ISR size for a write with acks=all."},
     {"preallocate", "No effect: segment files grow as records are appended."},
-    {"remote.log.copy.disable", "No effect: tiered storage is not supported."},
-    {"remote.log.delete.on.disable", "No effect: tiered storage is not supported."},
-    {"remote.storage.enable", "No effect: tiered storage is not supported."},
+    {"remote.log.copy.disable", "Stops uploads; offloaded segments stay readable."},
+    {"remote.log.delete.on.disable",
+     "Allows turning off remote.storage.enable, which deletes the offloaded segments."},
+    {"remote.storage.enable",
+     "Offloads closed segments to the store that 'spool topics tier' sets."},
     {"retention.bytes",
      "Partition size above which the oldest segments are deleted; -1: no limit."},
     {"retention.ms", "Age at which segments are deleted; -1: no limit."},
@@ -135,11 +139,15 @@ std::string_view no_effect_reason(std::string_view name) {
   return text.substr(kNoEffect.size(), text.size() - kNoEffect.size() - 1);  // without the period
 }
 
-std::vector<std::string> no_effect_warnings(const TopicConfig& config) {
+std::vector<std::string> no_effect_warnings(const TopicConfig& config, bool tiered) {
   std::vector<std::string> out;
   for (const auto& entry : config.values())
     if (const std::string_view reason = no_effect_reason(entry.first); !reason.empty())
       out.push_back(fmt::format("config '{}' has no effect in spool: {}", entry.first, reason));
+  for (const char* name : {"local.retention.bytes", "local.retention.ms"})
+    if (config.is_set(name) && !tiered)
+      out.push_back(
+          fmt::format("config '{}' has no effect without remote.storage.enable=true", name));
   return out;
 }
 

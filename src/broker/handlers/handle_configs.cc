@@ -13,6 +13,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/listeners.h"
 #include "broker/security/access.h"
+#include "broker/tier/tier_service.h"
 
 namespace spool::broker {
 
@@ -128,7 +129,8 @@ void alter_topic(const Context& context, Resource& r, bool validate_only) {
     TopicConfig set;
     for (const auto& [name, value] : change.set)
       set.keep(name, value);
-    for (const std::string& warning : no_effect_warnings(set))
+    for (const std::string& warning :
+         no_effect_warnings(set, *changed && (*changed)->info.config.remote_storage()))
       context.broker.log(fmt::format("topic '{}': {}", r.name, warning));
   }
   if (done) return;
@@ -259,13 +261,17 @@ void alter_all(const Context& context, std::vector<Resource> resources, bool val
       alter_broker(context, r, validate_only);
     } else if (r.error == ErrorCode::kNone && r.type == kafka::kGroupResource) {
       alter_group(context.broker, r, validate_only);
+    } else if (r.error == ErrorCode::kNone && r.type == kafka::kTierResource && !validate_only &&
+               context.broker.is_local(*context.connection)) {
+      r.message = context.broker.tier().answer_command(r.name);
     } else if (r.error == ErrorCode::kNone) {
       r.refuse(ErrorCode::kInvalidRequest, "only topic, group and broker configs can be altered");
     }
     typename Response::Resource row;
     row.error_code = r.error;
     row.error_message.reset();
-    if (r.error != ErrorCode::kNone) row.error_message = r.message;
+    if (r.error != ErrorCode::kNone || r.type == kafka::kTierResource)
+      row.error_message = r.message;
     row.resource_type = r.type;
     row.resource_name = r.name;
     out.responses.push_back(std::move(row));

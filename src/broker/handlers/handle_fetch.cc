@@ -11,6 +11,7 @@
 #include "broker/security/access.h"
 #include "broker/security/security_service.h"
 #include "broker/security/throttle.h"
+#include "broker/tier/tier_service.h"
 
 namespace spool::broker {
 
@@ -20,13 +21,23 @@ using kafka::ErrorCode;
 
 constexpr std::int64_t kSliceMax = std::int64_t{1} << 30;
 constexpr std::int64_t kBacklogBytesMin = std::int64_t{4} << 20;
+/// Clients may take an empty response for a gap in the log, so a fetch that waits for the store
+/// gets this much more time, and then an error that they retry.
+constexpr std::int64_t kRemoteWaitMs = 5000;
 
 /// Of a log that does not read.
 ErrorCode code_for_reader(Errc code) {
   if (code == Errc::kOutOfRange) return ErrorCode::kOffsetOutOfRange;
   if (code == Errc::kCorrupt) return ErrorCode::kCorruptMessage;
+  if (code == Errc::kTimeout) return ErrorCode::kReplicaNotAvailable;
   if (code == Errc::kUnsupported) return ErrorCode::kUnsupportedForMessageFormat;
   return ErrorCode::kKafkaStorageError;
+}
+
+std::int64_t record_bytes(const wire::Records& records) {
+  if (const auto* slice = std::get_if<wire::FileSlice>(&records)) return slice->bytes;
+  const auto* bytes = std::get_if<Bytes>(&records);
+  return bytes != nullptr ? std::ssize(*bytes) : 0;
 }
 
 /// A fetch until it is answered. In its loop's thread.
@@ -43,13 +54,17 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     kafka::FetchResponse response;
     std::vector<std::pair<FetchPart*, FetchPart::Told>> told;  ///< of each row
     std::vector<FetchPart*> with_records;
-    std::vector<Slice> slices;  ///< of the rows with records, in order
+    std::vector<Slice> slices;                        ///< of the rows with local records, in order
+    std::vector<std::shared_ptr<const void>> remote;  ///< owns the offloaded records
     std::int64_t bytes = 0;
     bool failed = false;  ///< a partition has an error, which is told at once
   };
+  [[nodiscard]] std::int64_t now_ms() const { return context_.connection->loop().now_ms(); }
   void authorize();
   [[nodiscard]] Found look();
-  [[nodiscard]] Row read(FetchPart& part, std::int64_t& budget, std::vector<Slice>& slices);
+  [[nodiscard]] Row read(FetchPart& part, std::int64_t budget, Found& found);
+  [[nodiscard]] Result<void> read_records(const FetchPart& part, std::int64_t bytes_max, Row& row,
+                                          Found& found);
   [[nodiscard]] bool is_news(const FetchPart& part, const Row& row) const;
   static void add(Found& found, FetchPart& part, Row row);
   [[nodiscard]] bool ends_backlog(std::int64_t bytes);
@@ -69,6 +84,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   bool committed_ = false;
   bool as_replica_ = false;
   bool answered_ = false;
+  /// Set while offloaded records are being loaded: RemoteFetches::loads() before they were.
+  std::optional<std::uint64_t> loading_;
   std::optional<net::Loop::TimerId> timer_;
   /// Given to the partitions; called by whoever appends.
   std::shared_ptr<std::function<void()>> tell_;
@@ -128,7 +145,44 @@ void Fetch::begin() {
             [self = shared_from_this()] { self->look_and_answer(); });
 }
 
-Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, std::vector<Slice>& slices) {
+Result<void> Fetch::read_records(const FetchPart& part, std::int64_t bytes_max, Row& row,
+                                 Found& found) {
+  // One batch is given whatever the limits say, or a large one would never be.
+  const bool whole_first = found.bytes == 0;
+  auto slice = part.partition->read(part.offset, bytes_max, whole_first, committed_);
+  if (const Bounds now = slice ? Bounds() : part.partition->bounds();
+      !slice && part.offset >= now.start && part.offset < now.local_start) {
+    RemoteFetches& fetches = context_.broker.tier().fetches();
+    const std::uint64_t loads = fetches.loads();
+    TRY_ASSIGN(const auto remote,
+               fetches.read(part.partition, part.offset, bytes_max, whole_first));
+    if (!remote && now_ms() >= until_ms_ + kRemoteWaitMs) return fail(Errc::kTimeout, {});
+    if (!remote) {
+      loading_ = loading_.value_or(loads);
+      return {};
+    }
+    if (!remote->local) {
+      row.records = remote->bytes;
+      found.remote.push_back(remote->keep);
+      if (committed_)
+        for (const AbortedEntry& e : remote->aborted)
+          row.aborted_transactions->push_back({e.producer_id, e.first.value()});
+      return {};
+    }
+    slice =
+        part.partition->read(*remote->local, bytes_max, whole_first, committed_).value_or(Slice{});
+  }
+  if (!slice && slice.error().code != Errc::kOutOfRange)
+    context_.broker.log(slice.error().message());
+  if (!slice) return fail(slice.error());
+  if (slice->bytes == 0) return {};
+  row.records = wire::FileSlice{slice->file->descriptor(), slice->position,
+                                static_cast<std::uint32_t>(slice->bytes), slice->file};
+  found.slices.push_back(std::move(*slice));
+  return {};
+}
+
+Fetch::Row Fetch::read(FetchPart& part, std::int64_t budget, Found& found) {
   Row out;
   out.partition_index = part.index;
   out.records = Bytes{};
@@ -169,30 +223,21 @@ Fetch::Row Fetch::read(FetchPart& part, std::int64_t& budget, std::vector<Slice>
   }
   const std::int64_t bytes_max =
       std::clamp<std::int64_t>(std::min(part.bytes_max, budget), 0, kSliceMax);
-  // One batch is given whatever the limits say, or a large one would never be.
-  auto slice = part.partition->read(part.offset, bytes_max, slices.empty(), committed_);
-  if (!slice) {
-    out.error_code = code_for_reader(slice.error().code);
-    if (out.error_code != ErrorCode::kOffsetOutOfRange)
-      context_.broker.log(slice.error().message());
+  if (committed_) out.aborted_transactions.emplace();  // for local records, filled by validate()
+  if (const auto read = read_records(part, bytes_max, out, found); !read) {
+    out.error_code = code_for_reader(read.error().code);
+    out.aborted_transactions.reset();
     return out;
   }
   out.high_watermark = bounds.end.value();
   out.last_stable_offset = bounds.stable.value();
   out.log_start_offset = bounds.start.value();
-  if (committed_) out.aborted_transactions.emplace();  // filled by validate()
-  if (slice->bytes == 0) return out;
-  out.records = wire::FileSlice{slice->file->descriptor(), slice->position,
-                                static_cast<std::uint32_t>(slice->bytes), slice->file};
-  budget -= slice->bytes;
-  slices.push_back(std::move(*slice));
   return out;
 }
 
 bool Fetch::is_news(const FetchPart& part, const Row& row) const {
   if (!changes_ || row.error_code != ErrorCode::kNone) return true;
-  return std::holds_alternative<wire::FileSlice>(row.records) ||
-         row.high_watermark != part.told.high_watermark ||
+  return record_bytes(row.records) > 0 || row.high_watermark != part.told.high_watermark ||
          row.log_start_offset != part.told.log_start;
 }
 
@@ -217,10 +262,12 @@ Fetch::Found Fetch::look() {
   Found found;
   found.response.session_id = session_->id();
   std::int64_t budget = max_bytes_;
+  loading_.reset();
   for (FetchPart& part : session_->parts()) {
-    Row row = read(part, budget, found.slices);
-    if (const auto* slice = std::get_if<wire::FileSlice>(&row.records)) {
-      found.bytes += slice->bytes;
+    Row row = read(part, budget, found);
+    if (const std::int64_t bytes = record_bytes(row.records); bytes > 0) {
+      found.bytes += bytes;
+      budget -= bytes;
       found.with_records.push_back(&part);
       // Each keeps a file open until it is sent; the others come first the next time.
       if (context_.broker.topics().few_descriptors()) budget = 0;
@@ -236,7 +283,7 @@ Fetch::Found Fetch::look() {
 /// Counts the `bytes` found, and tells whether the consumer has just caught up after a backlog.
 /// librdkafka reports the end of a partition only on an empty response, so that one is not delayed.
 bool Fetch::ends_backlog(std::int64_t bytes) {
-  if (timer_ || min_bytes_ > 1) return false;
+  if (timer_ || min_bytes_ > 1 || (loading_ && bytes == 0)) return false;
   FetchSessions& sessions = context_.broker.fetch_sessions();
   if (bytes == 0) return sessions.take_backlog(context_.connection.get()) >= kBacklogBytesMin;
   sessions.add_backlog(context_.connection.get(), bytes);
@@ -246,16 +293,20 @@ bool Fetch::ends_backlog(std::int64_t bytes) {
 void Fetch::look_and_answer() {
   if (answered_ || context_.connection->closed()) return;
   Found found = look();
-  net::Loop& loop = context_.connection->loop();
   const bool caught_up = ends_backlog(found.bytes);
-  if (found.bytes >= min_bytes_ || caught_up || found.failed || session_->parts().empty() ||
-      loop.now_ms() >= until_ms_ || context_.broker.ends())
+  const bool awaits_store = loading_ && found.bytes == 0;
+  // Offloaded records are handed out once, so they cannot wait for min_bytes.
+  const bool enough = found.bytes >= min_bytes_ || !found.remote.empty() || caught_up;
+  if (((enough || now_ms() >= until_ms_) && !awaits_store) || found.failed ||
+      session_->parts().empty() || context_.broker.ends())
     return answer(std::move(found));
   if (!timer_)
-    timer_ = loop.after(until_ms_ - loop.now_ms(), [self = shared_from_this()] {
-      self->timer_.reset();
-      if (!self->answered_ && !self->context_.connection->closed()) self->answer(self->look());
-    });
+    timer_ = context_.connection->loop().after(
+        until_ms_ + (now_ms() >= until_ms_ ? kRemoteWaitMs : 0) - now_ms(),
+        [self = shared_from_this()] {
+          self->timer_.reset();
+          self->look_and_answer();
+        });
   wait();
 }
 
@@ -271,6 +322,7 @@ void Fetch::wait() {
       });
   for (const FetchPart& p : session_->parts())
     if (p.partition) p.partition->when_more(p.seen, tell_);
+  if (loading_) context_.broker.tier().fetches().when_loaded(*loading_, tell_);
 }
 
 /// Ends each row before its first corrupt batch, and lists the aborted transactions that overlap
@@ -280,16 +332,18 @@ void Fetch::validate(Found& found) {
   auto next_part = found.with_records.begin();
   for (auto& topic : found.response.responses)
     for (Row& row : topic.partitions) {
+      if (record_bytes(row.records) == 0) continue;
+      const FetchPart& part = **next_part++;
       auto* const records = std::get_if<wire::FileSlice>(&row.records);
       if (records == nullptr) continue;
-      const FetchPart& part = **next_part++;
+      const Offset from = std::max(part.offset, slice->segment);
       Offset end;
       records->bytes = static_cast<std::uint32_t>(sendable_bytes(*slice++, &end));
       if (!row.aborted_transactions) continue;
       for (const AbortedEntry& e : part.partition->aborted(part.offset, end))
         row.aborted_transactions->push_back({e.producer_id, e.first.value()});
-      // Retention may have dropped entries since the read. The client's next fetch is out of range.
-      if (part.partition->bounds().start > part.offset) row.records = Bytes{};
+      // Retention may have dropped entries since the read. The client will fetch again.
+      if (part.partition->bounds().local_start > from) row.records = Bytes{};
     }
 }
 
@@ -299,8 +353,8 @@ void Fetch::count(const Found& found) {
   for (const auto& topic : found.response.responses)
     for (const Row& row : topic.partitions) {
       const FetchPart* part = found.told[at++].first;
-      if (const auto* slice = std::get_if<wire::FileSlice>(&row.records); slice && part->partition)
-        part->partition->traffic().bytes_out += slice->bytes;
+      if (const std::int64_t bytes = record_bytes(row.records); bytes > 0)
+        part->partition->traffic().bytes_out += bytes;
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "broker/handlers/handlers.h"
 #include "broker/security/access.h"
+#include "broker/tier/tier_service.h"
 #include "cluster/lineage.h"
 #include "log/epochs.h"
 #include "log/lookup.h"
@@ -37,8 +38,9 @@ Result<std::vector<EpochStart>> epochs_of(const LogEnv& env, Partition& partitio
   TRY_ASSIGN(auto epochs, read_epochs(env.fs, partition.place().dir));
   // One that was never written to has no file that says it.
   const Bounds bounds = partition.bounds();
-  if (epochs.empty()) epochs.push_back({bounds.epoch, bounds.start});
-  return epochs;
+  if (epochs.empty()) epochs.push_back({bounds.epoch, bounds.local_start});
+  const RemoteLogPtr remote = partition.remote();
+  return remote ? remote->with_epochs(epochs, bounds.local_start) : epochs;
 }
 
 /// The epoch of the record at `offset`, or that comes there.
@@ -64,9 +66,10 @@ Result<RecordTime> newest_record(const LogEnv& env, const PartitionPlace& place,
 
 Result<void> find_time(const Context& context, const Question& q, Offset end,
                        kafka::ListOffsetsResponse::Partition& out) {
-  const LogEnv& env = context.broker.store().env();
+  const RemoteLogPtr remote = q.partition->remote();
+  const LogEnv& env = remote ? context.broker.tier().env() : context.broker.store().env();
   const PartitionPlace& place = q.partition->place();
-  TRY_ASSIGN(const PartitionView view, view_partition(env, place));
+  TRY_ASSIGN(const PartitionView view, view_partition(env, place, remote));
   if (q.timestamp == kafka::kMaxTimestamp) {
     TRY_ASSIGN(const RecordTime newest, newest_record(env, place, view));
     if (newest.offset >= end) return {};  // clients do not see it yet
@@ -125,20 +128,27 @@ kafka::ListOffsetsResponse::Partition list_one(const Context& context, const Que
   const bool settles = out.error_code == ErrorCode::kOffsetNotAvailable;
   if (settles && q.timestamp != kafka::kLatestTimestamp) out.error_code = ErrorCode::kNone;
   if (out.error_code != ErrorCode::kNone) return out;
+  const auto at = [&](Offset offset) {
+    out.offset = offset.value();
+    out.leader_epoch = epoch_at(context.broker.store().env(), *q.partition, offset).value_or(-1);
+    return out;
+  };
+  const RemoteLogPtr remote = q.partition->remote();
+  const bool offloaded = remote && !remote->segments.empty();
   switch (q.timestamp) {
     case kafka::kLatestTimestamp:
       out.offset = (committed ? bounds.stable : bounds.end).value();
       out.leader_epoch = bounds.epoch.value();
       return out;
     case kafka::kEarliestTimestamp:
+      return at(bounds.start);
     case kafka::kEarliestLocalTimestamp:
-      out.offset = bounds.start.value();
-      out.leader_epoch =
-          epoch_at(context.broker.store().env(), *q.partition, bounds.start).value_or(-1);
-      return out;
+      return at(std::max(bounds.start, bounds.local_start));
     case kafka::kLatestTieredTimestamp:
+      return offloaded ? at(remote->end() - 1) : out;
     case kafka::kEarliestPendingUpload:
-      return out;  // nothing is tiered: -1
+      if (!q.partition->place().config.tier.enabled) return out;
+      return at(offloaded ? std::max(remote->end(), bounds.start) : bounds.start);
     default:
       break;
   }
@@ -148,7 +158,9 @@ kafka::ListOffsetsResponse::Partition list_one(const Context& context, const Que
   }
   if (const auto found = find_time(context, q, committed ? bounds.stable : bounds.end, out);
       !found) {
-    out.error_code = kafka::error_code_of(found.error());
+    const bool store_failed = remote && found.error().code != Errc::kCorrupt;
+    out.error_code =
+        store_failed ? ErrorCode::kKafkaStorageError : kafka::error_code_of(found.error());
     context.broker.log(found.error().message());
   } else if (settles && out.offset < 0) {
     out.error_code = ErrorCode::kOffsetNotAvailable;
@@ -192,6 +204,15 @@ std::vector<std::shared_ptr<Partition>> ends_of(const std::vector<TopicQuestions
   return out;
 }
 
+bool may_read_store(const std::vector<TopicQuestions>& topics) {
+  for (const TopicQuestions& t : topics)
+    for (const Question& q : t.questions)
+      if (q.partition && q.epoch < 0 && (q.timestamp >= 0 || q.timestamp == kafka::kMaxTimestamp) &&
+          q.partition->remote())
+        return true;
+  return false;
+}
+
 /// Opens what is asked about, then answers from a worker: times are looked for on the disk.
 template <class Answer>
 void ask(const Context& context, std::vector<TopicQuestions> topics, Answer answer) {
@@ -199,12 +220,14 @@ void ask(const Context& context, std::vector<TopicQuestions> topics, Answer answ
   for (const TopicQuestions& t : topics)
     for (const Question& q : t.questions)
       partitions.push_back(q.partition);
-  when_open(
-      context, Use::kRead, std::move(partitions), [context, topics = std::move(topics), answer] {
-        when_shown(context, ends_of(topics), [context, topics, answer] {
-          context.broker.workers().run([context, topics, answer] { answer(context, topics); });
-        });
-      });
+  when_open(context, Use::kRead, std::move(partitions),
+            [context, topics = std::move(topics), answer] {
+              when_shown(context, ends_of(topics), [context, topics, answer] {
+                const auto job = [context, topics, answer] { answer(context, topics); };
+                if (may_read_store(topics)) return context.broker.tier().fetches().run(job);
+                context.broker.workers().run(job);
+              });
+            });
 }
 
 }  // namespace

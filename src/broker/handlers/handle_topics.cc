@@ -9,6 +9,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/security/access.h"
 #include "store/internal_topics.h"
+#include "store/tier_file.h"
 
 namespace spool::broker {
 
@@ -185,16 +186,20 @@ void handle(const Context& context, const kafka::CreateTopicsRequest& request) {
     }
     topics.push_back(std::move(row));
   }
-  context.broker.metadata().run(
-      [context, topics = std::move(topics), only = request.validate_only]() mutable {
-        const bool local = context.broker.is_local(*context.connection);
-        context.broker.metadata().create_topics(topics, only, local);
-        for (const NewTopic& t : topics)
-          if (!only && t.error == ErrorCode::kNone)
-            for (const std::string& warning : no_effect_warnings(t.config))
-              context.broker.log(fmt::format("topic '{}': {}", t.name, warning));
-        answer_created(context, topics);
-      });
+  context.broker.metadata().run([context, topics = std::move(topics),
+                                 only = request.validate_only]() mutable {
+    const bool local = context.broker.is_local(*context.connection);
+    for (NewTopic& t : topics)
+      if (const auto allowed = check_tier_change(context.broker.store().env(), {}, t.config);
+          !allowed && t.error == ErrorCode::kNone)
+        t.refuse(ErrorCode::kInvalidConfig, allowed.error().message());
+    context.broker.metadata().create_topics(topics, only, local);
+    for (const NewTopic& t : topics)
+      if (!only && t.error == ErrorCode::kNone)
+        for (const std::string& warning : no_effect_warnings(t.config, t.config.remote_storage()))
+          context.broker.log(fmt::format("topic '{}': {}", t.name, warning));
+    answer_created(context, topics);
+  });
 }
 
 void handle(const Context& context, const kafka::DeleteTopicsRequest& request) {

@@ -97,7 +97,8 @@ Result<void> Partition::open_now_if_written() {
 /// Needs both mutexes.
 void Partition::begin_without_files() {
   end_ = Appender::End();
-  on_disk_ = log_start_ = Offset(0);
+  on_disk_ = log_start_ = start_ = Offset(0);
+  remote_.reset();
   slices_.emplace(env_, place_);
   producers_.unload();
   if (replicas_) know_end();
@@ -184,8 +185,14 @@ Result<void> Partition::open_now() {
 }
 
 Result<void> Partition::look_at_start() {
-  TRY_ASSIGN(const PartitionView view, view_partition(env_, place_));
-  log_start_ = view.log_start;
+  if (replicated_remote_ && env_.fs.stat(place_.dir) &&
+      read_remote_log(env_, place_, replicated_remote_) != replicated_remote_)
+    TRY(write_remote_log(env_, place_, *replicated_remote_));
+  TRY_ASSIGN(const PartitionView view,
+             view_partition(env_, place_, replicated_remote_ ? replicated_remote_ : remote_));
+  log_start_ = view.local_start;
+  start_ = view.log_start;
+  remote_ = view.remote;
   producers_.drop_aborted_before_start();
   return {};
 }
@@ -233,7 +240,7 @@ Appended Partition::place(MutableBytes batch) {
   note_placed(placed, before);
   out.base = done->base;
   out.upto = done->last + 1;
-  out.log_start = log_start_;
+  out.log_start = start_;
   out.epoch = placed.header.leader_epoch;
   if (placed.header.append_time()) out.append_time_ms = placed.header.max_timestamp.value();
   return out;
@@ -243,7 +250,7 @@ Appended Partition::appended() {
   const std::lock_guard guard(mutex_);
   if (!appender_ && !parked_) return refused_as_closed();
   Appended out;
-  out.log_start = log_start_;
+  out.log_start = start_;
   out.upto = end_.next_offset;
   out.epoch = end_.epoch;
   return out;
@@ -389,15 +396,19 @@ void Partition::sync_all() {
 
 Bounds Partition::bounds() {
   const std::lock_guard guard(mutex_);
-  return {log_start_, stable().next_offset, shown().next_offset,
-          replicas_ ? Epoch(replicas_->state().leader_epoch) : end_.epoch};
+  return {start_,
+          stable().next_offset,
+          shown().next_offset,
+          replicas_ ? Epoch(replicas_->state().leader_epoch) : end_.epoch,
+          log_start_,
+          end_.segment};
 }
 
 Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_first,
                               bool committed) {
   const std::lock_guard guard(mutex_);
   if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
-  if (offset < log_start_ || offset > end_.next_offset)
+  if (offset < std::max(start_, log_start_) || offset > end_.next_offset)
     return fail(Errc::kOutOfRange,
                 fmt::format("offset {} is out of range ({} to {})", offset.value(),
                             log_start_.value(), end_.next_offset.value()));
@@ -432,9 +443,8 @@ Result<Offset> Partition::trim(std::optional<Offset> target) {
     const Offset limit = shown().next_offset;
     if (!target) target = limit;
     if (*target < Offset(0) || *target > limit)
-      return fail(Errc::kOutOfRange,
-                  fmt::format("offset {} is out of range ({} to {})", target->value(),
-                              log_start_.value(), limit.value()));
+      return fail(Errc::kOutOfRange, fmt::format("offset {} is out of range ({} to {})",
+                                                 target->value(), start_.value(), limit.value()));
     place = place_;
   }
   TRY(trim_partition(env_, place, *target, TrimBelowStart::kNothing));
@@ -455,7 +465,7 @@ Result<Offset> Partition::trimmed() {
   producers_.locate_open_transactions();
   // Nothing is left that says who wrote it.
   if (end_.segment == end_.next_offset) producers_.save_snapshot(end_.segment);
-  return log_start_;
+  return start_;
 }
 
 Result<void> Partition::end_segment() {
@@ -501,6 +511,7 @@ void Partition::configure(PartitionPlace place, const TopicConfig& config) {
     flush_messages_ = config.flush_messages();
     flush_changed = std::exchange(flush_ms_, config.flush_ms()) != config.flush_ms();
     if (flush_changed) flush_scheduled_ = false;
+    if (!appender_ && remote_) (void)look_at_start();  // tiering may have been turned off
     if (!appender_) return;
   }
   (void)open_now();  // else the one that was open goes on under the configs before

@@ -25,6 +25,7 @@
 #include "broker/partition/descriptors.h"
 #include "broker/partition/producer_state.h"
 #include "broker/partition/replica_state.h"
+#include "log/remote_log.h"
 
 namespace spool::broker {
 
@@ -34,6 +35,8 @@ struct Bounds {
   Offset stable;  ///< the last stable offset
   Offset end;     ///< the high watermark: of the log, where no other node has it
   Epoch epoch;
+  Offset local_start;  ///< records from `start` up to here are only in the store
+  Offset segment;      ///< the base offset of the active segment
 };
 
 /// Thread-safe.
@@ -114,7 +117,13 @@ class Partition : public std::enable_shared_from_this<Partition> {
     const std::lock_guard guard(mutex_);
     return end_.next_offset;
   }
-  /// From `offset` on, at most up to the last stable offset with `committed`. Errc::kOutOfRange.
+  /// The manifest of the offloaded segments; may be null.
+  [[nodiscard]] RemoteLogPtr remote() const {
+    const std::lock_guard guard(mutex_);
+    return remote_;
+  }
+  /// From `offset` on, at most up to the last stable offset with `committed`. Errc::kOutOfRange,
+  /// also for offloaded records.
   [[nodiscard]] Result<Slice> read(Offset offset, std::int64_t bytes_max, bool whole_first,
                                    bool committed);
   /// Aborted transactions that a reader of [from, to) must know of.
@@ -160,6 +169,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   /// Nothing is taken or told from now on, until lead(). Before anything else.
   /// `lost`, from any thread: the disk lost what this node led with, so that another one has to.
   void replicate(NodeId me, std::function<void()> lost);
+  /// Adopts the manifest in the cluster's metadata, and writes it once there is a folder.
+  [[nodiscard]] Result<void> set_remote(RemoteLogPtr log);
   /// What the disk says of the high watermark. Before it is opened.
   void know_high(Offset high);
   /// What it is to say.
@@ -256,7 +267,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   std::int64_t used_ms_ = 0;  ///< when files were used last, of a clock that never steps
   std::optional<Slices> slices_;
   Appender::End end_;
-  Offset log_start_;
+  Offset log_start_;  ///< of the local log, which is all that replication and producers deal with
+  Offset start_;      ///< in either tier
+  RemoteLogPtr remote_;
+  RemoteLogPtr replicated_remote_;
   std::int64_t tell_again_ms_ = 0;  ///< rate limit for logging failed appends
   Offset on_disk_;
   bool syncing_ = false;

@@ -57,6 +57,12 @@ Appender::End Partition::end_at(Offset offset) {
   return {slice->segment, slice->position, next, end_.epoch};
 }
 
+Result<void> Partition::set_remote(RemoteLogPtr log) {
+  const std::lock_guard guard(mutex_);
+  replicated_remote_ = std::move(log);
+  return slices_ ? look_at_start() : Result<void>();
+}
+
 void Partition::know_high(Offset high) {
   const std::lock_guard guard(mutex_);
   replicas_->set_checkpoint(high);
@@ -122,16 +128,21 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
     const std::lock_guard one(open_mutex_);
     const Epoch epoch(state.leader_epoch);
     std::shared_ptr<Appender> appender;
+    Offset offloaded_end;
     {
       const std::lock_guard guard(mutex_);
+      if (replicated_remote_) offloaded_end = replicated_remote_->end();
       replicas_->step_down();  // of an epoch before: nothing is appended under that any more
       if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
     }
     // The epoch is written down where there are records.
-    if (log_end() > Offset(0) && !has_log()) TRY(open_now());
+    if (std::max(log_end(), offloaded_end) > Offset(0) && !has_log()) TRY(open_now());
     {
       const std::lock_guard guard(mutex_);
       appender = appender_;
+      // After an unclean election the store can have more than this replica.
+      if (appender && end_.next_offset < offloaded_end) TRY(begin_anew(offloaded_end, true));
+      if (offloaded_end > Offset(0)) TRY(look_at_start());
     }
     if (appender) TRY(appender->lead(epoch));
     const std::lock_guard guard(mutex_);
@@ -274,7 +285,7 @@ std::optional<ReplicaAsk> Partition::ask(std::function<void(bool soon)> later) {
       out.offset = end;
       out.last = cluster::epoch_before(r.epochs(), end);
       out.high = r.high().next_offset;
-      out.start = log_start_;
+      out.start = start_;
       return out;
     }
     if (!r.follows()) end = Offset(-1);
@@ -452,12 +463,15 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     }
     out.diverging = cluster::diverging(r.epochs(), end_.next_offset, asked.offset, asked.last);
     if (out.diverging) return out;
+    out.log_start = start_;
     r.follower_starts_at(follower, asked.start);
     if (r.leader()->fetched(follower, life, asked.offset, now_ms))
       raise_high(r.leader()->high(), later);
     out.high = r.leader()->high();
     if (bytes_max > 0) slice = slices_->find(asked.offset, bytes_max, true, end_);
-    if (descriptors_.few()) slices_->forget();
+    const bool deleted = !slice && slice.error().code == Errc::kNotFound;
+    if (deleted || descriptors_.few()) slices_->forget();
+    if (deleted && look_at_start()) slice = Slice{};  // the follower asks again
   }
   run_all(later);
   if (!slice) {

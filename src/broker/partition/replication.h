@@ -62,6 +62,8 @@ struct ReplicaNews {
   Offset asked;
   kafka::ErrorCode error = kafka::ErrorCode::kNone;
   Offset high{0};
+  /// With an error or `diverging`, where the leader's local log starts, so that a new replica
+  /// copies no offloaded records.
   Offset log_start{0};
   std::optional<cluster::EpochEnd> diverging;  ///< instead of records: cut the log first
   std::string records;                         ///< whole batches, and perhaps a part of one

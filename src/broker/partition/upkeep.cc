@@ -185,7 +185,7 @@ Result<void> Upkeep::expire(const TopicInfo& kept, Partition& partition, Partiti
   }
   const LogEnv& env = broker_.store().env();
   PartitionPlace place = upkeep_place(broker_.store(), kept, number);
-  std::int64_t age = place.config.retention_ms;
+  std::int64_t age = place.config.idle_roll_ms();
   if (kept.config.compacts()) {
     const std::int64_t lag = kept.config.max_compaction_lag_ms();
     if (lag != std::numeric_limits<std::int64_t>::max()) age = age < 0 ? lag : std::min(age, lag);

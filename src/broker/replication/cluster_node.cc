@@ -9,6 +9,7 @@
 #include "broker/broker.h"
 #include "broker/listeners.h"
 #include "broker/security/replicated_security.h"
+#include "broker/tier/tier_service.h"
 #include "io/atomic_file.h"
 #include "quorum/vote_file.h"
 
@@ -188,6 +189,10 @@ Result<void> ClusterNode::start(const net::Address& address) {
                     server_->serve(from, request, std::move(reply));
                   });
   channel_->serve(peer::Kind::kForward, answers_);
+  channel_->serve(peer::Kind::kTier,
+                  [this](NodeId, const std::string& request, const peer::Channel::Reply& reply) {
+                    reply(broker_.tier().answer_node(request));
+                  });
   channel_->serve(peer::Kind::kKnown,
                   [this](NodeId, const std::string& request, peer::Channel::Reply reply) {
                     tell_when_known(request, std::move(reply));
@@ -305,11 +310,14 @@ Result<std::optional<std::string>> ClusterNode::first_image() {
   }
   const auto secured = security_->first_records();
   const ConfigValues groups = broker_.settings().group_configs();
-  if (all.topics.empty() && secured.empty() && groups.empty()) return std::optional<std::string>();
+  TRY_ASSIGN(const auto tiered, broker_.tier().replicated().first_records());
+  if (all.topics.empty() && secured.empty() && groups.empty() && tiered.empty())
+    return std::optional<std::string>();
   const ConfigValues defaults = broker_.settings().changed(true);
   all.configs =
       cluster::broker_config_records(cluster::kNobody, {defaults.begin(), defaults.end()});
   all.configs.insert(all.configs.end(), secured.begin(), secured.end());
+  all.configs.insert(all.configs.end(), tiered.begin(), tiered.end());
   for (auto& record :
        cluster::broker_config_records(cluster::kGroupConfigs, {groups.begin(), groups.end()}))
     all.configs.push_back(std::move(record));
@@ -348,6 +356,7 @@ void ClusterNode::stop() {
   fetcher_->stop();
   channel_->serve(peer::Kind::kReplicaFetch, {});
   channel_->serve(peer::Kind::kForward, {});
+  channel_->serve(peer::Kind::kTier, {});
   channel_->serve(peer::Kind::kKnown, {});
   roles_.stop();
   // Whoever waits for the disks of others hears that it was in vain: those that follow here too.
@@ -355,6 +364,7 @@ void ClusterNode::stop() {
   for (const TopicPtr& topic : broker_.topics().all())
     for (const auto& p : topic->partitions)
       if (p) (void)p->follow(nobody);
+  broker_.tier().stop();  // its thread may be waiting for the controller
   patient_.stop();
   duties_thread_.stop();
   control_->stop();

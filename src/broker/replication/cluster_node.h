@@ -100,8 +100,9 @@ class ClusterNode : private quorum::StateMachine {
   [[nodiscard]] std::optional<std::string> default_of(std::string_view config) const;
 
   /// Asks another node, which has `answer_by`. Neither may wait for anything.
-  void forward(NodeId to, std::string request, std::int64_t timeout_ms, peer::Channel::Done done) {
-    channel_->call(to, peer::Kind::kForward, std::move(request), timeout_ms, std::move(done));
+  void forward(NodeId to, std::string request, std::int64_t timeout_ms, peer::Channel::Done done,
+               peer::Kind kind = peer::Kind::kForward) {
+    channel_->call(to, kind, std::move(request), timeout_ms, std::move(done));
   }
   /// Before start().
   void answer_by(peer::Channel::Handler handler) { answers_ = std::move(handler); }

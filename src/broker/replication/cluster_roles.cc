@@ -7,6 +7,7 @@
 #include "broker/broker.h"
 #include "broker/group/group_service.h"
 #include "broker/replication/cluster_node.h"
+#include "broker/tier/tier_service.h"
 
 namespace spool::broker {
 
@@ -53,6 +54,11 @@ void ClusterNode::act() {
   if (current) apply_broker_configs(*now);
   const bool all = current && mirror(*now);
   const bool stuck = !failures_.empty();
+  if (current) {
+    if (const auto applied = broker_.tier().replicated().apply(*now); !applied)
+      failed(applied.error().message());
+    broker_.tier().start_if_configured();
+  }
   take_roles(*now);
   if (current) tell_logs(*now);
   take_duties(*now);

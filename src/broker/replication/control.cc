@@ -9,6 +9,7 @@
 #include "cluster/config_records.h"
 #include "cluster/pack.h"
 #include "cluster/security_records.h"
+#include "cluster/tier_records.h"
 
 namespace spool::broker {
 
@@ -204,6 +205,14 @@ Decision Control::run(const ControlAsk& ask, ControlTold& told) {
       const auto update = body_of<cluster::SecurityUpdate>(ask, good);
       if (!good) break;
       return update_security(c, update);
+    }
+    case ControlOp::kUpdateTier: {
+      auto update = body_of<cluster::TierUpdate>(ask, good);
+      if (!good) break;
+      if (update.applies_to(c.draft())) return c.set_configs(std::move(update.records));
+      return {ErrorCode::kInvalidUpdateVersion,
+              "the leader or the tiered storage metadata has changed; try again",
+              {}};
     }
     case ControlOp::kElect: {
       const auto b = body_of<ElectAsk>(ask, good);

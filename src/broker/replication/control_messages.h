@@ -22,6 +22,7 @@ enum class ControlOp : std::uint8_t {
   kReassign = 9,         ///< ReassignAsk
   kTellLogs = 10,        ///< cluster::LogsTold
   kUpdateSecurity = 11,  ///< cluster::SecurityUpdate; INVALID_UPDATE_VERSION if it is stale
+  kUpdateTier = 12,      ///< cluster::TierUpdate
 };
 
 struct ControlAsk {

@@ -11,6 +11,8 @@ inline constexpr std::int8_t kBrokerResource = 4;
 inline constexpr std::int8_t kBrokerLoggerResource = 8;
 inline constexpr std::int8_t kClientMetricsResource = 16;
 inline constexpr std::int8_t kGroupResource = 32;
+/// Not Kafka's, and accepted only on `spool.sock`; see tier/broker_request.h.
+inline constexpr std::int8_t kTierResource = 127;
 
 struct DescribeConfigsRequest {
   static constexpr wire::Api kApi = api_of(ApiKey::kDescribeConfigs);

@@ -1,0 +1,139 @@
+#include "tier/owner.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "log/cluster_member.h"
+#include "tier/layout.h"
+
+namespace spool::tier {
+
+/// The birth time is preferred to the device number, which can change when a disk is attached.
+Result<std::string> directory_identity(const LogEnv& env) {
+  struct statx st{};
+  if (::statx(AT_FDCWD, env.root.c_str(), 0, STATX_INO | STATX_BTIME, &st) != 0)
+    return fail(system_error(errno, fmt::format("cannot stat '{}'", env.root)));
+  if ((st.stx_mask & STATX_BTIME) != 0 && st.stx_btime.tv_sec != 0)
+    return fmt::format("{} {}.{:09}", st.stx_ino, st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
+  return fmt::format("{} {}:{}", st.stx_ino, st.stx_dev_major, st.stx_dev_minor);
+}
+
+Result<TierFile> claim_store(const LogEnv& env) {
+  TRY_ASSIGN(TierFile file, require_tier_file(env));
+  TRY_ASSIGN(const std::string identity, directory_identity(env));
+  if (file.identity == identity) return file;
+  if (is_cluster_node(env))
+    return fail(Errc::kConflict, "this node is a copy, and the cluster has no new owner ID yet");
+  return change_owner(env, "is a copy");
+}
+
+Result<TierFile> change_owner(const LogEnv& env, std::string_view why) {
+  TRY_ASSIGN(const TierFile before, require_tier_file(env));
+  TRY_ASSIGN(const std::string identity, directory_identity(env));
+  TRY_ASSIGN(TierFile after, update_tier_file(env, [&](TierFile& file) {
+               if (file.owner == before.owner)
+                 file = {file.url, Uuid::random().text(), identity, {}};
+             }));
+  env.notice(fmt::format("'{}' {}: it now offloads to '{}/{}', and only reads '{}/{}'", env.root,
+                         why, after.url, after.owner, before.url, before.owner));
+  return after;
+}
+
+Result<void> prepare_store(const LogEnv& env, const std::string& url,
+                           const std::vector<RemoteLogPtr>& manifests) {
+  TRY_ASSIGN(const auto store, open_object_store(url));
+  std::array<std::byte, 1> byte{};
+  for (const RemoteLogPtr& log : manifests) {
+    if (!log || log->segments.empty()) continue;
+    const std::string key = log->segments.back().key(kLogSuffix);
+    const auto read = store->read(key, 0, byte, stop_of(env));
+    if (read) continue;
+    const Errc code = read.error().code;
+    return fail(code == Errc::kNotFound ? Errc::kConflict : code,
+                fmt::format("the store must have the segments that are already offloaded; copy "
+                            "them there first: {}",
+                            read.error().message()));
+  }
+  // A directory without the marker cannot be read, so the write is what reports a real problem.
+  if (const auto read = store->read(kStoreMarker, 0, byte, stop_of(env)); !read) {
+    if (read.error().code == Errc::kUnreachable && !url.starts_with("file:")) return read;
+    TRY(write_text(env, *store, kStoreMarker, "spool store 1\n"));
+  }
+  const std::string probe = "spool.probe-" + Uuid::random().text();
+  TRY(write_text(env, *store, probe, "\n"));
+  TRY(store->remove({probe}, stop_of(env)));
+  TRY(store->list(probe, stop_of(env)));
+  TRY(store->list_uploads(probe, stop_of(env)));
+  return {};
+}
+
+Result<void> set_store(Store& store, const std::string& url, bool take_over) {
+  const LogEnv& env = store.env();
+  TRY(env.locks.begin());  // fails if a broker has the directory
+  TRY_ASSIGN(const auto before, read_tier_file(env));
+  if (take_over) TRY(require_tier_file(env));
+  std::vector<RemoteLogPtr> manifests;
+  TRY_ASSIGN(const auto topics, store.list_topics());
+  if (!before || before->url != url)
+    for (const TopicInfo& topic : topics)
+      for (const PartitionId p : topic.partitions)
+        manifests.push_back(read_remote_log(env, store.place(topic, p)).value_or(nullptr));
+  TRY(prepare_store(env, url, manifests));
+  TRY_ASSIGN(const std::string identity, directory_identity(env));
+  TRY(update_tier_file(env, [&](TierFile& file) {
+    if (file.owner.empty() || take_over) file.identity = identity;
+    if (file.owner.empty()) file.owner = Uuid::random().text();
+    file.url = url;
+  }));
+  return {};
+}
+
+/// Polls, because a broker's threads must notice env.stop without a signal.
+Result<DirLocks::ByteLock> lock_objects(const LogEnv& env, std::string_view topic) {
+  for (;;) {
+    TRY_ASSIGN(auto lock, env.locks.try_byte(fmt::format("offload {}", topic)));
+    if (lock) return *std::move(lock);
+    TRY(env.go_on());
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
+}
+
+Result<void> purge_topic(const LogEnv& env, const TierFile& file, std::string_view topic) {
+  TRY_ASSIGN(const auto lock, lock_objects(env, topic));
+  TRY_ASSIGN(const auto store, open_object_store(file.url));
+  auto done = remove_objects(env, *store, fmt::format("{}/{}/", file.owner, topic),
+                             [](const ParsedKey&) { return true; });
+  if (!done)
+    done.error().context =
+        fmt::format("topic '{}' is deleted, but its objects remain until the next offload: {}",
+                    topic.substr(0, topic.find('/')), done.error().context);
+  return done;
+}
+
+Result<void> purge_deleted(const LogEnv& env) {
+  TRY_ASSIGN(const auto listed, read_tier_file(env));
+  if (!listed || listed->deleted.empty()) return {};
+  TRY_ASSIGN(const TierFile file, claim_store(env));
+  std::vector<std::string> gone = file.deleted;
+  {
+    // A topic is listed before it leaves the catalogue, and its deletion may have failed.
+    TRY_ASSIGN(const auto operation, env.locks.begin());
+    TRY_ASSIGN(const auto byte, env.locks.lock_byte("topics"));
+    TRY_ASSIGN(const Catalogue catalogue, read_catalogue(env.fs, env.root));
+    for (const CatalogueEntry& topic : catalogue.topics)
+      std::erase(gone, topic_path(topic.name, topic.id));
+  }
+  for (const std::string& topic : gone) {
+    TRY(purge_topic(env, file, topic));
+    TRY(update_tier_file(env, [&](TierFile& now) { std::erase(now.deleted, topic); }));
+  }
+  return {};
+}
+
+}  // namespace spool::tier

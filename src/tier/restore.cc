@@ -1,0 +1,181 @@
+#include "tier/restore.h"
+
+#include <algorithm>
+#include <map>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "log/appender.h"
+#include "log/cluster_member.h"
+#include "log/lookup.h"
+#include "log/remove_segments.h"
+#include "tier/layout.h"
+#include "tier/owner.h"
+
+namespace spool::tier {
+
+namespace {
+
+struct Candidate {
+  std::string owner;
+  PartitionId partition;
+  StoredManifest manifest;
+};
+using Candidates = std::map<std::string, std::vector<Candidate>>;  ///< by topic name
+
+/// The newest manifest of each owner for each partition.
+Result<Candidates> find_candidates(ObjectStore& store, const RestoreOptions& options) {
+  const auto& topics = options.topics;
+  TRY_ASSIGN(const auto objects, store.list("", options.stop));
+  std::map<std::string, const ObjectStore::Object*> newest;
+  for (const ObjectStore::Object& object : objects)
+    if (const auto key = parse_key(object.key);
+        key && key->folder.empty() && (topics.empty() || topics.contains(std::string(key->topic))))
+      newest[object.key.substr(0, object.key.rfind('/'))] = &object;
+  Candidates out;
+  for (const auto& [prefix, object] : newest) {
+    const ParsedKey key = *parse_key(object->key);
+    TRY_ASSIGN(StoredManifest manifest, read_stored(store, *object, options.stop));
+    out[std::string(key.topic)].push_back(
+        {std::string(key.owner), key.partition, std::move(manifest)});
+  }
+  return out;
+}
+
+/// A copy has manifests only for the partitions that it has changed, so the others come from the
+/// next best owner.
+RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& options) {
+  const auto sort_for = [&all](const std::string& owner) {
+    std::ranges::sort(all, std::greater<>(), [&owner](const Candidate& c) {
+      return std::pair(c.owner == owner, c.manifest.written);
+    });
+  };
+  sort_for(options.owner);
+  RestorePlan::Topic out{all.front().manifest.topic, all.front().owner, {}};
+  sort_for(out.owner);
+  std::set<std::string> others;
+  std::map<PartitionId, RemoteLogPtr> logs;
+  for (const Candidate& c : all) {
+    if (c.owner != out.owner) others.insert(c.owner);
+    if (c.manifest.topic.id == out.entry.id && c.partition.value() < out.entry.partitions)
+      logs.emplace(c.partition, c.manifest.log);
+  }
+  for (const auto& [id, log] : logs)
+    out.partitions.push_back({id, log});
+  if (options.owner.empty() && !others.empty())
+    options.notice(
+        fmt::format("several directories have offloaded topic '{}': using {}, which wrote "
+                    "last; --owner can select {}",
+                    out.entry.name, out.owner, fmt::join(others, ", ")));
+  return out;
+}
+
+/// The manifest comes last, and marks the partition as done.
+Result<void> restore_partition(const LogEnv& env, const PartitionPlace& place,
+                               const RemoteLog& log) {
+  if (env.fs.stat(join_path(place.dir, kRemoteLogFile))) return {};
+  TRY_ASSIGN(const PartitionView view, view_partition(env, place));
+  if (view.log_end > view.log_start && view.log_start != log.end())
+    return fail(Errc::kConflict,
+                fmt::format("cannot restore {}: it already has records", place.name()));
+  const auto epochs = log.with_epochs({}, log.end());
+  Appender appender(env, place);
+  TRY(appender.begin_at(log.end()));
+  if (view.log_end == view.log_start && !epochs.empty())
+    TRY(appender.lead(epochs.back().epoch + 1));
+  TRY(cut_epochs(env, place, log.end()));
+  return write_remote_log(env, place, log);
+}
+
+}  // namespace
+
+Result<RestorePlan> plan_restore(const RestoreOptions& options) {
+  TRY_ASSIGN(const auto store, open_object_store(options.url));
+  auto found = find_candidates(*store, options);
+  // A running owner has just replaced a manifest.
+  for (int attempt = 0; attempt < 3 && !found && found.error().code == Errc::kNotFound; ++attempt)
+    found = find_candidates(*store, options);
+  if (!found) return fail(found.error());
+  RestorePlan plan;
+  std::set<std::string> missing = options.topics;
+  for (auto& [name, candidates] : *found) {
+    RestorePlan::Topic topic = choose(candidates, options);
+    if (!options.owner.empty() && topic.owner != options.owner) continue;
+    missing.erase(name);
+    plan.topics.push_back(std::move(topic));
+  }
+  if (plan.topics.empty() || !missing.empty())
+    return fail(
+        Errc::kNotFound,
+        fmt::format("'{}' has no offloaded {}{}", options.url,
+                    missing.empty() ? "topics" : fmt::format("topic '{}'", *missing.begin()),
+                    options.owner.empty() ? "" : " of owner " + options.owner));
+  const auto other_owner = [&](const auto& topic) { return topic.owner != plan.topics[0].owner; };
+  if (options.take_over && std::ranges::any_of(plan.topics, other_owner))
+    return fail(Errc::kUsage, "the topics have several owners, so --take-over needs --owner");
+  return plan;
+}
+
+Result<void> restore(Store& store, const RestoreOptions& options, const RestorePlan& plan) {
+  const LogEnv& env = store.env();
+  TRY_ASSIGN(const auto operation, env.locks.begin());
+  TRY_ASSIGN(const auto before, read_tier_file(env));
+  if (before && before->url != options.url)
+    return fail(Errc::kConflict,
+                fmt::format("'{}' uses the store '{}'; restore into a new directory", env.root,
+                            before->url));
+  for (const RestorePlan::Topic& topic : plan.topics)
+    if (const auto there = store.find_topic(topic.entry.name); there && there->id != topic.entry.id)
+      return fail(Errc::kExists, fmt::format("topic '{}' already exists", topic.entry.name));
+  TRY_ASSIGN(const std::string identity, directory_identity(env));
+  TRY(update_tier_file(env, [&](TierFile& file) {
+    if (options.take_over) file = {options.url, plan.topics.front().owner, identity, {}};
+    if (file.owner.empty()) file = {options.url, Uuid::random().text(), identity, {}};
+  }));
+  for (const RestorePlan::Topic& topic : plan.topics) {
+    const CatalogueEntry& entry = topic.entry;
+    auto info = store.find_topic(entry.name);
+    if (!info) info = store.adopt_topic(entry.name, entry.id, entry.partitions, entry.config);
+    if (!info) return fail(info.error());
+    const auto allow_gaps = store.place(*info, PartitionId(0)).allow_gaps;
+    if (!entry.dense && allow_gaps) TRY(allow_gaps());
+    for (const RestorePlan::Partition& partition : topic.partitions)
+      TRY(restore_partition(env, store.place(*info, partition.id), *partition.log));
+  }
+  return {};
+}
+
+Result<void> repair_manifest(const LogEnv& env, const PartitionPlace& place, bool apply,
+                             std::vector<RepairStep>& steps) {
+  const auto local = read_remote_log(env, place);
+  if (!local && local.error().code != Errc::kCorrupt) return fail(local.error());
+  // A node rewrites the file from the cluster's metadata when it starts.
+  if ((local && (*local || !place.config.tier.enabled)) || is_cluster_node(env)) return {};
+  const auto files = list_partition(env.fs, place.dir);
+  if (!files || files->segments.empty()) return {};
+  const std::string path = join_path(place.dir, kRemoteLogFile);
+  TRY_ASSIGN(const TierFile file, require_tier_file(env));
+  TRY_ASSIGN(const auto store, open_object_store(file.url));
+  TRY_ASSIGN(const auto object, newest_manifest(env, *store, partition_prefix(file.owner, place)));
+  if (!object) {
+    if (!local)
+      steps.push_back({path, 0, Offset(-1), Offset(-1),
+                       "stays: the store has no copy under this directory's owner ID; use 'spool "
+                       "topics restore' with a new directory",
+                       false});
+    return {};
+  }
+  TRY_ASSIGN(const StoredManifest stored, read_stored(*store, *object, stop_of(env)));
+  RemoteLog log = *stored.log;
+  // The directory is an old backup. A lower revision makes the next offload change the owner ID.
+  if (log.end() > files->segments.back()) {
+    std::erase_if(log.segments, [&](const auto& s) { return s.end > files->segments.front(); });
+    log.start = std::min(log.start, files->segments.front());
+    --log.revision;
+  }
+  steps.push_back({path, 0, Offset(-1), Offset(-1), "is replaced by the copy in the store", true});
+  return apply ? write_remote_log(env, place, log) : Result<void>();
+}
+
+}  // namespace spool::tier

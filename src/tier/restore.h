@@ -1,0 +1,45 @@
+#pragma once
+/// Rebuilds topics and manifests from what a store holds.
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "log/repair.h"
+#include "store/store.h"
+
+namespace spool::tier {
+
+struct RestoreOptions {
+  std::string url;
+  std::set<std::string> topics;  ///< empty: all
+  std::string owner;             ///< empty: for each topic, the one that wrote last
+  bool take_over = false;  ///< continue under the owner's ID, so that its objects can be deleted
+  std::function<void(const std::string&)> notice;
+  std::function<bool()> stop;
+};
+
+struct RestorePlan {
+  struct Partition {
+    PartitionId id;
+    RemoteLogPtr log;
+  };
+  struct Topic {
+    CatalogueEntry entry;
+    std::string owner;
+    std::vector<Partition> partitions;  ///< those that have offloaded something
+  };
+  std::vector<Topic> topics;
+};
+
+/// Only reads the store. Errc::kNotFound if it has no such topics.
+[[nodiscard]] Result<RestorePlan> plan_restore(const RestoreOptions& options);
+/// Writes nothing to the store. Running it again completes an interrupted restore.
+[[nodiscard]] Result<void> restore(Store& store, const RestoreOptions& options,
+                                   const RestorePlan& plan);
+
+/// Replaces a damaged or missing manifest with the store's copy, or only plans that.
+[[nodiscard]] Result<void> repair_manifest(const LogEnv& env, const PartitionPlace& place,
+                                           bool apply, std::vector<RepairStep>& steps);
+
+}  // namespace spool::tier
