@@ -1,5 +1,7 @@
 #include "backend/worker.h"
 
+#include "base/signals_blocked.h"
+
 namespace spool {
 
 Worker::~Worker() {
@@ -15,7 +17,10 @@ void Worker::run(std::function<void()> job) {
   {
     const std::lock_guard guard(mutex_);
     jobs_.push_back(std::move(job));
-    if (!thread_.joinable()) thread_ = std::thread([this] { loop(); });
+    if (!thread_.joinable()) {
+      const SignalsBlocked blocked;
+      thread_ = std::thread([this] { loop(); });
+    }
   }
   given_.notify_one();
 }

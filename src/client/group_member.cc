@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/signals_blocked.h"
 #include "client/group_calls.h"
 #include "kafka/messages/coordinator.h"
 #include "kafka/messages/groups.h"
@@ -46,13 +47,8 @@ GroupMember::GroupMember(Options options, std::vector<std::string> topics)
       control_fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       patient_until_ms_(std::numeric_limits<std::int64_t>::max()),
       topics_(std::move(topics)) {
-  // Signals are for the thread that handles them.
-  sigset_t all;
-  sigset_t before;
-  ::sigfillset(&all);
-  ::pthread_sigmask(SIG_SETMASK, &all, &before);
+  const SignalsBlocked blocked;
   thread_ = std::thread([this] { run(); });
-  ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
 }
 
 GroupMember::~GroupMember() {

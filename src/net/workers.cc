@@ -2,11 +2,13 @@
 
 #include <utility>
 
+#include "base/signals_blocked.h"
 #include "net/short_turns.h"
 
 namespace spool::net {
 
 Workers::Workers(std::size_t threads) {
+  const SignalsBlocked blocked;
   for (std::size_t i = 0; i < threads; ++i)
     threads_.emplace_back([this] { work(); });
 }
