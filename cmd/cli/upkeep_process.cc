@@ -11,8 +11,6 @@
 #include <unistd.h>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "cli/context.h"
 #include "store/upkeep.h"
 
@@ -92,11 +90,7 @@ void compact_in_background(const LogEnv& env, const PartitionPlace& place) {
   const std::lock_guard guard(mutex);
   const auto [at, first] = asked().try_emplace({env.root, place.topic, place.partition.value()});
   Asked& a = at->second;
-  if (first) {
-    if (const auto why = upkeep_failure(env, place); why && env.notice)
-      env.notice(fmt::format("{}: the last {} failed: {}", place.name(),
-                             place.config.tier.enabled ? "offload" : "compaction", *why));
-  }
+  if (first) report_upkeep_failure(env, place);
   const std::int64_t now = steady_ms();
   a.kept = runs(a) || (!first && now - a.started_ms < kUpkeepMs);
   if (a.kept) return;

@@ -6,12 +6,9 @@
 #include <fmt/format.h>
 
 #include "backend/directory/directory_admin.h"
+#include "backend/directory/keep_up.h"
 #include "cli/progress.h"
-#include "store/gaps.h"
 #include "store/internal_topics.h"
-#include "store/upkeep.h"
-#include "tier/offload.h"
-#include "tier/owner.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
 
@@ -29,7 +26,6 @@ class Compactor {
 
  private:
   [[nodiscard]] Result<void> take(const TopicInfo& topic);
-  void note(const TopicInfo& topic, PartitionId partition, const Error& error);
   [[nodiscard]] Result<void> keep_up(const TopicInfo& topic, PartitionId partition);
   [[nodiscard]] Result<void> add_plan(const TopicInfo& topic, PartitionId partition);
   [[nodiscard]] int print_plan() const;
@@ -55,46 +51,25 @@ Result<void> Compactor::add_plan(const TopicInfo& topic, PartitionId partition) 
 }
 
 Result<void> Compactor::keep_up(const TopicInfo& topic, PartitionId partition) {
-  const PartitionPlace place = upkeep_place(store_, topic, partition);
-  // Of a broker's log only what the broker itself would remove.
-  if (topic.ours) TRY(end_if_expired(store_.env(), place));
-  TRY_ASSIGN(const Expired expired, expire(store_.env(), place));
-  if (expired.segments > 0 && call_.common.verbose)
-    say(fmt::format("{}: retention deleted {} segments of {} bytes", place.name(), expired.segments,
-                    expired.bytes));
-  if (topic.ours && topic.config.uses_store()) {
-    TRY(tier::offload_partition(store_.env(), place, {.unless_queued = call_.args.has("if-due")}));
-    TRY(leave_upkeep_failure(store_.env(), place, {}));
-    TRY(tier::purge_deleted(store_.env()));
-  }
-  if (!topic.config.compacts()) return {};
   CompactOptions options;
   options.when_due = call_.args.has("if-due");
-  // Of a broker's log only what the broker itself would compact.
-  options.end_segment = topic.ours && !options.when_due;
   options.progress = [this](std::int64_t done, std::int64_t total) {
     progress_.update(done, 0, {done, total});
   };
-  TRY_ASSIGN(const Compacted done, compact(store_.env(), place, compact_rules(topic), options));
+  TRY_ASSIGN(const KeptUp kept, spool::keep_up(store_, topic, partition, options));
   progress_.clear();
-  if (topic.ours && (done.passes > 0 || !options.when_due))
-    TRY(leave_upkeep_failure(store_.env(), place, {}));
-  if (call_.common.verbose)
+  if (!call_.common.verbose) return {};
+  const std::string name = fmt::format("{}-{}", topic.name, partition.value());
+  const auto& [expired, done] = kept;
+  if (expired.segments > 0)
+    say(fmt::format("{}: retention deleted {} segments of {} bytes", name, expired.segments,
+                    expired.bytes));
+  if (topic.config.compacts())
     say(fmt::format(
-        "{}: {} records were removed; compacted {} segments of {} bytes into {} of {} bytes",
-        place.name(), done.records_removed, done.segments_before, done.bytes_before,
-        done.segments_after, done.bytes_after));
+        "{}: {} records were removed; compacted {} segments of {} bytes into {} of {} bytes", name,
+        done.records_removed, done.segments_before, done.bytes_before, done.segments_after,
+        done.bytes_after));
   return {};
-}
-
-/// For whoever asks next, since nobody may be watching. Where even that fails, they meet the cause
-/// themselves.
-void Compactor::note(const TopicInfo& topic, PartitionId partition, const Error& error) {
-  const Errc code = error.code;
-  if (!topic.ours || code == Errc::kCancelled || code == Errc::kConflict || code == Errc::kServed ||
-      code == Errc::kDeleted)
-    return;
-  (void)leave_upkeep_failure(store_.env(), upkeep_place(store_, topic, partition), error.message());
 }
 
 Result<void> Compactor::take(const TopicInfo& found) {
@@ -116,16 +91,12 @@ Result<void> Compactor::take(const TopicInfo& found) {
       TRY(add_plan(found, p));
     return {};
   }
-  TopicInfo topic = found;
-  if (topic.ours && topic.config.compacts()) {
-    TRY_ASSIGN(topic, allow_gaps(store_, found));
-  }
+  TRY_ASSIGN(const TopicInfo topic, prepare_upkeep(store_, found));
   Result<void> result;
   for (const PartitionId p : partitions) {
     auto done = keep_up(topic, p);
     progress_.clear();
     if (done) continue;
-    note(topic, p, done.error());
     const Errc code = done.error().code;
     if (code == Errc::kCancelled || code == Errc::kConflict || code == Errc::kServed) return done;
     if (!result) (void)report_error(result.error());  // the one before; the last is the caller's

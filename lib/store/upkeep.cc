@@ -79,4 +79,10 @@ std::optional<std::string> upkeep_failure(const LogEnv& env, const PartitionPlac
   return sentence;
 }
 
+void report_upkeep_failure(const LogEnv& env, const PartitionPlace& place) {
+  if (const auto why = upkeep_failure(env, place); why && env.notice)
+    env.notice(fmt::format("{}: the last {} failed: {}", place.name(),
+                           place.config.tier.enabled ? "offload" : "compaction", *why));
+}
+
 }  // namespace spool

@@ -40,5 +40,7 @@ inline constexpr const char* kUpkeepFile = "spool.upkeep";
 /// What was left; nullopt where nothing was, or it does not read.
 [[nodiscard]] std::optional<std::string> upkeep_failure(const LogEnv& env,
                                                         const PartitionPlace& place);
+/// Passes that, if there is any, to env.notice.
+void report_upkeep_failure(const LogEnv& env, const PartitionPlace& place);
 
 }  // namespace spool
