@@ -22,7 +22,7 @@ constexpr std::int64_t kBlockBytes = std::int64_t{64} << 10;
 constexpr std::int64_t kCacheBytes = std::int64_t{6} << 20;
 /// Read-ahead starts after this many bytes in a row, and covers at most as many as were read.
 constexpr std::int64_t kSequentialBytes = std::int64_t{2} << 20;
-constexpr std::int64_t kAheadBytesTotal = std::int64_t{24} << 20;
+constexpr std::int64_t kAheadBytesTotal = std::int64_t{32} << 20;
 constexpr std::int64_t kAheadRequests = 4;
 /// Readers step back by up to this much, to start at a batch boundary.
 constexpr std::size_t kTailBytes = std::size_t{256} << 10;
@@ -241,8 +241,9 @@ class StoreSource final : public SegmentSource {
 }  // namespace
 
 SegmentSource& segment_source() {
-  static StoreSource source;
-  return source;
+  // Never destroyed: a program may exit while it reads, or in a forked child without the threads.
+  static auto* const source = new StoreSource;
+  return *source;
 }
 
 }  // namespace spool::tier

@@ -118,7 +118,7 @@ class Bench:
         reader, writer = os.pipe()
         with open(stdin or os.devnull, "rb") as i, open(stdout or os.devnull, "wb") as o:
             child = subprocess.Popen(
-                ["sh", "-c", f'exec "$@" 9>&{writer}', "sh", self.compiled("peak"), *argv],
+                ["bash", "-c", f'exec "$@" 9>&{writer}', "sh", self.compiled("peak"), *argv],
                 stdin=i, stdout=o, env=self.environ, pass_fds=[writer])
             os.close(writer)
             with os.fdopen(reader) as pipe:

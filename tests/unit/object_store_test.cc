@@ -27,7 +27,7 @@ std::optional<Errc> store_errc(const Result<T>& result) {
 
 TEST(StoreUrl, RemovesTrailingSlashes) {
   EXPECT_EQ(normalize_store_url("s3://bucket/").value(), "s3://bucket");
-  EXPECT_EQ(normalize_store_url("s3://a.b/x y/%&é//").value(), "s3://a.b/x y/%&é");
+  EXPECT_EQ(normalize_store_url("s3://a.b/x y/%&\u00e9//").value(), "s3://a.b/x y/%&\u00e9");
   EXPECT_EQ(normalize_store_url("file:///mnt/cold/").value(), "file:///mnt/cold");
 }
 
@@ -208,7 +208,7 @@ TEST(S3Xml, DecodesElementsAndEntities) {
           .value();
   EXPECT_EQ(root.name, "R");
   EXPECT_EQ(root.children.size(), 3U);
-  EXPECT_EQ(root["K"], " &lt;\"é😀");
+  EXPECT_EQ(root["K"], " &lt;\"\u00e9\U0001f600");
   EXPECT_EQ(root["absent"], "");
   EXPECT_EQ(parse_xml("<a>" + xml_escape("<&>\"'") + "</a>").value().text, "<&>\"'");
 }
