@@ -11,7 +11,10 @@ set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+include(GNUInstallDirs)
 
+string(COMPARE NOTEQUAL ${CMAKE_SOURCE_DIR} ${PROJECT_SOURCE_DIR} is_subproject)
+option(SPOOL_LIBRARY_ONLY "Build libspool without the program and its broker" ${is_subproject})
 option(SPOOL_WERROR "Treat warnings as errors (CI does)" OFF)
 set(SPOOL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them")
 
@@ -28,11 +31,8 @@ endif()
 
 find_package(Threads REQUIRED)
 find_package(PkgConfig REQUIRED)
-find_package(CLI11 REQUIRED)
 find_package(fmt REQUIRED)
 find_package(tl-expected REQUIRED)
-find_package(simdjson REQUIRED)
-find_package(date REQUIRED)
 find_package(Snappy REQUIRED)
 find_package(ZLIB REQUIRED)
 # Only its headers: the library is opened by nodes that talk TLS.
@@ -42,14 +42,8 @@ pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 pkg_check_modules(ISAL REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
-pkg_check_modules(RE2 REQUIRED re2)
-# Only its header: the library is opened by the commands that ask a cluster.
-pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
 # Only its headers: the library is opened by the first HTTP request.
 find_path(CURL_INCLUDE_DIR curl/curl.h REQUIRED)
-# Versions before 0.22.1 lose committed entries. Linked statically: it must be the one that was tested.
-pkg_check_modules(RAFT REQUIRED raft>=0.22.1)
-find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
 
 # Sets `out` to those of the given flags that this compiler supports for this architecture.
 include(CheckCXXCompilerFlag)
@@ -159,6 +153,37 @@ file(GLOB SPOOL_TIER_SOURCES CONFIGURE_DEPENDS src/tier/*.cc)
 add_library(spool_tier STATIC ${SPOOL_TIER_SOURCES})
 target_link_libraries(spool_tier PUBLIC spool_net PRIVATE spool_flags fmt::fmt Threads::Threads)
 
+# client: asking a server.
+file(GLOB SPOOL_CLIENT_SOURCES CONFIGURE_DEPENDS src/client/*.cc)
+add_library(spool_client STATIC ${SPOOL_CLIENT_SOURCES})
+target_link_libraries(spool_client PUBLIC spool_security
+  PRIVATE spool_flags fmt::fmt Threads::Threads)
+
+# directory: the backend interfaces, and their implementation for a directory. It reads a node's
+# vote file, which needs no consensus library.
+add_library(spool_vote_file STATIC src/quorum/vote_file.cc)
+target_link_libraries(spool_vote_file PUBLIC spool_wire PRIVATE spool_flags fmt::fmt)
+file(GLOB SPOOL_DIRECTORY_SOURCES CONFIGURE_DEPENDS src/backend/*.cc src/backend/directory/*.cc)
+add_library(spool_directory STATIC ${SPOOL_DIRECTORY_SOURCES})
+target_link_libraries(spool_directory PUBLIC spool_client spool_tier
+  PRIVATE spool_vote_file spool_flags fmt::fmt Threads::Threads)
+spool_fewer_checks(spool_client spool_directory)
+
+add_subdirectory(src/api)
+if(SPOOL_LIBRARY_ONLY)
+  return()
+endif()
+
+find_package(CLI11 REQUIRED)
+find_package(simdjson REQUIRED)
+find_package(date REQUIRED)
+pkg_check_modules(RE2 REQUIRED re2)
+# Only its header: the library is opened by the commands that ask a cluster.
+pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
+# Versions before 0.22.1 lose committed entries. Linked statically: it must be the one that was tested.
+pkg_check_modules(RAFT REQUIRED raft>=0.22.1)
+find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
+
 # peer: what the nodes of a cluster say to each other.
 file(GLOB SPOOL_PEER_SOURCES CONFIGURE_DEPENDS src/peer/*.cc)
 add_library(spool_peer STATIC ${SPOOL_PEER_SOURCES})
@@ -180,15 +205,10 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
 endif()
 target_link_libraries(spool_consensus PRIVATE ${RAFT_ARCHIVE})
 file(GLOB SPOOL_QUORUM_SOURCES CONFIGURE_DEPENDS src/quorum/*.cc)
+list(FILTER SPOOL_QUORUM_SOURCES EXCLUDE REGEX "/vote_file\\.cc$")
 add_library(spool_quorum STATIC ${SPOOL_QUORUM_SOURCES})
-target_link_libraries(spool_quorum PUBLIC spool_peer
+target_link_libraries(spool_quorum PUBLIC spool_peer spool_vote_file
   PRIVATE spool_consensus spool_flags fmt::fmt Threads::Threads)
-
-# client: asking a server.
-file(GLOB SPOOL_CLIENT_SOURCES CONFIGURE_DEPENDS src/client/*.cc)
-add_library(spool_client STATIC ${SPOOL_CLIENT_SOURCES})
-target_link_libraries(spool_client PUBLIC spool_security
-  PRIVATE spool_flags fmt::fmt Threads::Threads)
 
 # remote: any Kafka cluster, through librdkafka.
 file(GLOB SPOOL_REMOTE_SOURCES CONFIGURE_DEPENDS src/remote/*.cc)
@@ -203,10 +223,11 @@ add_library(spool_registry STATIC ${SPOOL_REGISTRY_SOURCES})
 target_link_libraries(spool_registry PUBLIC spool_remote
   PRIVATE spool_flags fmt::fmt simdjson::simdjson)
 
-# backend: the interfaces that commands use, for a directory and for a Kafka cluster.
+# backend: the implementation for a Kafka cluster, and what works on both.
 file(GLOB_RECURSE SPOOL_BACKEND_SOURCES CONFIGURE_DEPENDS src/backend/*.cc)
+list(REMOVE_ITEM SPOOL_BACKEND_SOURCES ${SPOOL_DIRECTORY_SOURCES})
 add_library(spool_backend STATIC ${SPOOL_BACKEND_SOURCES})
-target_link_libraries(spool_backend PUBLIC spool_remote spool_tier
+target_link_libraries(spool_backend PUBLIC spool_directory spool_remote
   PRIVATE spool_quorum spool_security spool_flags fmt::fmt Threads::Threads)
 
 # cluster: what several servers agree on and how one partition is replicated; pure decisions.
@@ -240,9 +261,9 @@ spool_precompile(spool_cmd <algorithm> <functional> <map> <optional> <string> <v
   <fmt/format.h> <tl/expected.hpp>)
 add_executable(spool cmd/main.cc)
 target_link_libraries(spool PRIVATE spool_cmd spool_flags)
-spool_fewer_checks(spool_client spool_remote spool_backend spool_cluster spool_broker spool_cmd)
+add_dependencies(spool spool_shared)  # so that this target is enough for `cmake --install`
+spool_fewer_checks(spool_remote spool_backend spool_cluster spool_broker spool_cmd)
 
-include(GNUInstallDirs)
 install(TARGETS spool RUNTIME)
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright)
 foreach(section 1 5 7 8)
@@ -283,13 +304,16 @@ set(CPACK_DEBIAN_PACKAGE_DESCRIPTION
 "Topics, partitions, offsets, keys and headers, kept in a directory in the
 format of Apache Kafka's own log. Shell pipelines append records and read
 them back, many processes at the same time; no daemon runs. Logs that a
-broker wrote can be read, and appended to while the broker is stopped.")
+broker wrote can be read, and appended to while the broker is stopped.
+Includes libspool, the C library for such directories, with its header.")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_PRE_BUILD_SCRIPTS ${PROJECT_SOURCE_DIR}/.packaging/deb.cmake)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION utils)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS
   "libavro23, libcurl4, libpcre2-8-0, libprotobuf32, librdkafka1, libssl3")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

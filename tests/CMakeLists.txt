@@ -53,6 +53,23 @@ gtest_discover_tests(spool_unit DISCOVERY_TIMEOUT 60 TEST_FILTER "-*Threads.*"
 gtest_discover_tests(spool_unit DISCOVERY_TIMEOUT 60 TEST_FILTER "${spool_threads}"
   TEST_LIST spool_unit_threads PROPERTIES LABELS threads TIMEOUT 120)
 
+# libspool.so as a program uses it.
+add_executable(spool_api_unit api/api_test.cc)
+add_dependencies(spool_api_unit spool)
+target_compile_options(spool_api_unit PRIVATE -O0 -U_FORTIFY_SOURCE)
+target_compile_definitions(spool_api_unit PRIVATE SPOOL_PROGRAM="$<TARGET_FILE:spool>")
+target_include_directories(spool_api_unit PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(spool_api_unit PRIVATE spool::spool spool_flags GTest::gtest_main
+  GTest::gmock fmt::fmt)
+spool_fewer_checks(spool_api_unit)
+gtest_discover_tests(spool_api_unit DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES
+  PROPERTIES LABELS threads TIMEOUT 200)
+find_package(SQLite3)
+if(SQLite3_FOUND AND NOT SPOOL_SANITIZE)
+  add_executable(spool_library_bench bench/library.c)
+  target_link_libraries(spool_library_bench PRIVATE spool::spool SQLite::SQLite3)
+endif()
+
 # Every message of the Kafka protocol in every version. Nothing there has threads.
 if(NOT SPOOL_SANITIZE STREQUAL "thread")
   file(GLOB SPOOL_WIRE_CASES CONFIGURE_DEPENDS wire/support/*.cc)
@@ -214,10 +231,12 @@ if(NOT SPOOL_SANITIZE)
   set_property(TEST lint.options lint.completions APPEND PROPERTY
     ENVIRONMENT "SPOOL=$<TARGET_FILE:spool>")
   add_test(NAME package.deb COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/package.sh)
-  set_tests_properties(package.deb PROPERTIES
+  add_test(NAME package.library COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/api/installed.sh)
+  set_tests_properties(package.deb package.library PROPERTIES
     LABELS package
     TIMEOUT 120
     SKIP_RETURN_CODE 77
+    RESOURCE_LOCK install_manifest
     WORKING_DIRECTORY ${CMAKE_BINARY_DIR})
   # clang-tidy keeps both cores busy by itself and takes seconds a file.
   set_tests_properties(lint.tidy PROPERTIES LABELS "lint;tidy" TIMEOUT 1800 PROCESSORS 2)

@@ -40,6 +40,11 @@ quietly() {
 same() {
 	diff "$1" "$2" || fail "$3 has more (>) or less (<) than it should"
 }
+cached() {
+	sed -n "s/^$1:[A-Z]*=//p" CMakeCache.txt
+}
+type=$(cached CMAKE_BUILD_TYPE | tr '[:upper:]' '[:lower:]')
+version=$(./spool --version)
 # wanted ZSH-DIRECTORY SUFFIX-OF-PAGES: a line a file, below the prefix.
 wanted() {
 	echo bin/spool
@@ -48,7 +53,13 @@ wanted() {
 	echo share/fish/vendor_completions.d/spool.fish
 	echo "share/zsh/$1/_spool"
 	echo lib/systemd/system/spool.service
-	for page in "$source"/man/*.[1578]; do
+	echo include/spool/spool.h
+	for name in libspool.so libspool.so.0 "libspool.so.${version#spool }" pkgconfig/spool.pc \
+		cmake/spool/spool-config.cmake "cmake/spool/spool-config-$type.cmake" \
+		cmake/spool/spool-config-version.cmake; do
+		echo "$(cached CMAKE_INSTALL_LIBDIR)/$name"
+	done
+	for page in "$source"/man/*.[13578]; do
 		echo "share/man/man${page##*.}/${page##*/}$2"
 	done
 }
@@ -60,7 +71,7 @@ wanted site-functions '' | sort >"$out/want"
 same "$out/want" "$out/has" 'cmake --install'
 [ -z "$(find "$out/local" -mindepth 1 ! -path '*/bin/spool' -type f ! -perm 644)" ] || fail 'modes of files'
 cmp "$source/LICENSE" "$out/local/share/doc/spool/copyright"
-version=$("$out/local/bin/spool" --version)
+[ "$("$out/local/bin/spool" --version)" = "$version" ] || fail 'the program of cmake --install'
 
 # Without what finds the libraries there is no package.
 cmake=$(command -v cmake)
@@ -82,6 +93,7 @@ same "$out/want" "$out/has" 'the package'
 awk '
 	$1 ~ /^d/ { want = "drwxr-xr-x" }
 	$1 !~ /^d/ { want = $6 ~ /\/bin\// ? "-rwxr-xr-x" : "-rw-r--r--" }
+	$1 ~ /^l/ { want = "lrwxrwxrwx" }
 	$1 != want || $2 != "root/root" { print; bad = 1 }
 	END { exit bad }' "$out/list" || fail 'owner or mode in the package'
 
@@ -100,7 +112,7 @@ field Depends | grep -q libc6 || fail 'the package names no libraries'
 mkdir "$out/x"
 dpkg-deb -x "$deb" "$out/x"
 share=$out/x/usr/share
-for page in "$source"/man/*.[1578]; do
+for page in "$source"/man/*.[13578]; do
 	gzip -dc "$share/man/man${page##*.}/${page##*/}.gz" | cmp - "$page"
 done
 gzip -dc "$share/doc/spool/changelog.gz" | head -n 1 | grep -qF "spool ($(field Version)) " ||
@@ -160,9 +172,9 @@ root=$out/root
 mkdir -p "$root/var/lib/dpkg/info" "$root/var/lib/dpkg/updates"
 : >"$root/var/lib/dpkg/status"
 : >"$root/var/lib/dpkg/available"
-quietly dpkg --root="$root" --force-depends -i "$deb"
+quietly dpkg --root="$root" --force-script-chrootless --force-depends -i "$deb"
 works "$root"
-quietly dpkg --root="$root" --purge spool
+quietly dpkg --root="$root" --force-script-chrootless --purge spool
 left=$(find "$root" -name '*spool*')
 [ -z "$left" ] || fail "the package leaves behind: $left"
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/record_limit.h"
 #include "cli/config_values.h"
 #include "cli/offset_spec.h"
 #include "format/escapes.h"
@@ -17,10 +18,6 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kInt32Max = std::numeric_limits<std::int32_t>::max();
-/// What was stored must read: a batch is not decompressed beyond kDecompressedBytesMax, and a key
-/// and headers of the command line come on top.
-constexpr std::int64_t kRecordBytesMax = std::int64_t{250} << 20;
-static_assert(kRecordBytesMax + (std::int64_t{4} << 20) < std::int64_t{kDecompressedBytesMax});
 constexpr std::int64_t kBatchOptionMax = std::int64_t{64} << 20;
 
 Result<void> read_codec(const std::string& text, ProduceOptions& out) {
@@ -81,7 +78,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   }
   if (const auto n = args.value("max-record-bytes")) {
     TRY_ASSIGN(const std::int64_t bytes, parse_size_bytes(*n));
-    if (bytes < 1 || bytes > kRecordBytesMax)
+    if (bytes < 1 || bytes > std::int64_t{kRecordBytesMax})
       return fail(Errc::kUsage, fmt::format("--max-record-bytes takes 1 to {}", kRecordBytesMax));
     out.record_bytes_max = static_cast<std::size_t>(bytes);
   }

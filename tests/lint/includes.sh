@@ -46,6 +46,7 @@ BEGIN {
 	may["src/backend/kafka"] = clients "src/remote "
 	may["src/backend/security"] = clients "src/quorum src/remote src/backend/directory src/backend/kafka "
 	may["src/backend/replica_admin"] = may["src/backend/security"]
+	may["src/api"] = lib "src/backend src/backend/directory "
 	cmd = lib "src/backend cmd cmd/endpoint cmd/files cmd/schema "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory src/tier "

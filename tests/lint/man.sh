@@ -11,6 +11,6 @@ said=$(mktemp)
 trap 'rm -f "$said"' EXIT
 for page in $pages; do
 	mandoc -T lint -W style "$page" 2>&1 || true
-done | { grep -vE 'STYLE: referenced manual not found: Xr spool' || true; } >"$said"
+done | { grep -vE 'STYLE: referenced manual not found: Xr (lib)?spool' || true; } >"$said"
 cat "$said"
 [ ! -s "$said" ]

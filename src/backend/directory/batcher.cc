@@ -200,7 +200,7 @@ bool Batcher::take_in(Lane& lane, std::size_t before, std::int32_t records) {
   } else if (open_bytes_ > kOpenBytesMax && !send_oldest()) {
     return false;
   }
-  return !options_.report || wait_for_reports();
+  return !options_.report || !batch_done_ || wait_for_reports();
 }
 
 /// Batches are kept for their reports: where those are taken slowly, the input waits.
