@@ -94,6 +94,7 @@ Result<void> Reader::move(std::int32_t partition, const Locate& locate) {
   for (const auto& [p, offset] : targets) {
     p->close();
     p->sought = offset;
+    p->end_when_sought = p->fetcher->high_watermark;
   }
   unstarted_ = true;
   return {};
@@ -174,23 +175,38 @@ Result<void> Reader::start_partitions() {
     TRY_ASSIGN(committed, consumer_->committed(names, true));
   }
   TRY(consumer_->load_offsets(fetchers_of(closed), {.last_stable = true}));
+  PartitionOffsets starts;
   for (Partition* p : closed) {
-    const Fetcher& log = *p->fetcher;
     const auto found = committed.find(p->at());
     p->committed = found == committed.end() ? std::nullopt : std::optional(found->second);
-    Offset from = p->sought.value_or(p->committed.value_or(std::max(p->start, log.log_start)));
-    if (from < log.log_start || from > log.high_watermark) {
-      const Offset reset = from > log.log_start && reset_to_end_ ? log.last_stable : log.log_start;
-      directory_->notify(fmt::format("{}: offset {} is not in the log; reading starts at {}",
-                                     p->name(), from.value(), reset.value()));
-      from = reset;
-    }
+    const Offset from = choose_start(*p);
     TRY(p->open(from, Access::kInterleaved, partitions_.size()));
-    p->start = from;
-    p->sought.reset();
+    if (!std::exchange(p->begun, true)) p->start = from;
+    if (grouped_ && reset_to_end_ && !p->committed) starts[p->at()] = p->start;
   }
   unstarted_ = false;
-  return {};
+  if (starts.empty()) return {};
+  // Otherwise the next owner would start at a later end, and skip the records between.
+  const auto done = consumer_->commit(starts, {});
+  for (const auto& [at, offset] : starts) {
+    if (done) partitions_.at(at.partition).committed = offset;
+    partitions_.at(at.partition).uncommitted = !done;
+  }
+  return done || done.error().code == Errc::kRebalancing ? Result<void>() : done;
+}
+
+Offset Reader::choose_start(Partition& p) {
+  const Fetcher& log = *p.fetcher;
+  std::optional<Offset> from = std::exchange(p.sought, std::nullopt);
+  // A standby member does not rewind a group that has since passed the end that it saw.
+  if (!from || (p.committed > p.end_when_sought && p.committed <= log.high_watermark))
+    from = p.committed;
+  if (!from) return std::max(p.start, log.log_start);
+  if (*from >= log.log_start && *from <= log.high_watermark) return *from;
+  const Offset reset = *from > log.log_start && reset_to_end_ ? log.last_stable : log.log_start;
+  directory_->notify(fmt::format("{}: offset {} is not in the log; reading starts at {}", p.name(),
+                                 from->value(), reset.value()));
+  return reset;
 }
 
 /// Takes the next record from the partitions in turn, one batch at a time.
@@ -206,10 +222,10 @@ Result<bool> Reader::next_batch() {
     if (next == partitions_.end()) next = partitions_.begin();
     Partition& p = next->second;
     if (!p.is_open() || (!p.fetcher->ready && p.between_batches())) continue;
+    last_turn_ = next->first;  // also after an error, so that the others get their turns
     TRY_ASSIGN(const bool found, p.next());
     if (found) {
       current_ = &p;
-      last_turn_ = next->first;
       return true;
     }
     if (partitions_.size() > kOpenPartitionsMax) p.park();
@@ -297,6 +313,8 @@ Result<void> Reader::check_group() const {
 Result<bool> Reader::commit(Producer* transaction) {
   TRY(check_group());
   for (const std::int64_t deadline = steady_ms() + kServerSilenceMs;;) {
+    TRY(follow_group());
+    if (wake_ && (unstarted_ || revoking_)) wake_->wake();
     if (transaction != nullptr && lost_records_) return false;
     TRY(start_partitions());
     PartitionOffsets offsets;
@@ -317,8 +335,6 @@ Result<bool> Reader::commit(Producer* transaction) {
     if (done.error().code != Errc::kRebalancing || steady_ms() > deadline)
       return fail(done.error());
     (void)::poll(nullptr, 0, kCommitRetryMs);
-    if (wake_) wake_->wake();
-    TRY(follow_group());
   }
 }
 
@@ -327,6 +343,7 @@ void Reader::rewind() {
   for (auto& [id, p] : partitions_) {
     p.close();
     p.uncommitted = false;
+    if (p.begun) p.sought.reset();
   }
   unstarted_ = true;
   lost_records_ = false;

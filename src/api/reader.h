@@ -47,8 +47,10 @@ class Reader {
     using PartitionReader::PartitionReader;
     bool owned = false;
     bool revoking = false;
-    bool uncommitted = false;         ///< it has returned a record since the last commit
-    std::optional<Offset> sought;     ///< where it starts next
+    bool begun = false;            ///< it has been open
+    bool uncommitted = false;      ///< it has returned a record since the last commit
+    std::optional<Offset> sought;  ///< where it starts next
+    Offset end_when_sought;
     std::optional<Offset> committed;  ///< as far as this reader knows
   };
   using Locate = std::function<Result<Offset>(Fetcher&)>;
@@ -60,6 +62,7 @@ class Reader {
   [[nodiscard]] bool release_revoked();
   void release(Partition& partition);
   [[nodiscard]] Result<void> start_partitions();
+  [[nodiscard]] Offset choose_start(Partition& partition);
   [[nodiscard]] Result<int> wait_for_record(int timeout_ms);
   [[nodiscard]] Result<bool> next_batch();
   void show_record();

@@ -93,8 +93,15 @@ Result<void> Writer::append(const char* topic, std::int32_t partition, const spo
   }
   const auto named =
       partition == SPOOL_ANY_PARTITION ? std::nullopt : std::optional(PartitionId(partition));
-  TRY_ASSIGN(const PartitionId chosen, topic_->assign(converted, named, {}));
-  if (!topic_->send(chosen, converted)) return fail_for_good();
+  const auto chosen = topic_->assign(converted, named, {});
+  if (!chosen) {
+    if (chosen.error().code != Errc::kInvalid || (!converted.key && topic_->needs_key()))
+      return fail(chosen.error());
+    return fail(Errc::kNotFound,
+                fmt::format("topic '{}' had no partition {} when this writer first used it", topic,
+                            partition));
+  }
+  if (!topic_->send(*chosen, converted)) return fail_for_good();
   ++appended_;
   return {};
 }
@@ -119,6 +126,7 @@ Result<void> Writer::flush() {
 }
 
 Result<Writer::Stored> Writer::last_stored() {
+  if (transactional_) return fail(Errc::kUsage, "a transactional writer reports no offsets");
   if (!status_) return fail(status_.error());
   const Stored last = stored();
   if (appended_ > 0 && last.count == appended_) return last;

@@ -222,7 +222,7 @@ TEST_P(ApiThreads, RejectsBadCallsAndStaysUsable) {
   FAILS(spool_reader_open(dir_, "t", 0, List{"group="}, &no_reader), SPOOL_MISUSE, "group id");
   const Writer to = writer({"create=false"});
   FAILS(append(to, "missing", "x"), SPOOL_NOT_FOUND, "missing");
-  FAILS(append(to, "t", "x", 1), SPOOL_BAD_RECORD, "no partition 1");
+  FAILS(append(to, "t", "x", 1), SPOOL_NOT_FOUND, "no partition 1");
   FAILS(append(to, "t", std::string(2000, 'x')), SPOOL_BAD_RECORD, "max.message.bytes");
   FAILS(append(to, "keyed", "x"), SPOOL_BAD_RECORD, "no key");
   spool_record record{};
@@ -324,6 +324,45 @@ TEST_P(ApiThreads, GroupResumesAtItsCommit) {
   EXPECT_EQ(take(from, 3), (Texts{"a", "b", "c"}));
 }
 
+TEST_P(ApiThreads, GroupThatStartsAtTheEndSkipsNothingLater) {
+  produce("t", {"old"});
+  const List settings{"group=g", "reset=latest"};
+  EXPECT_EQ(take(reader("t", settings)), Texts{});
+  produce("t", {"new"});
+  EXPECT_EQ(take(reader("t", settings), 1), Texts{"new"});
+}
+
+TEST_P(ApiThreads, OldSeekDoesNotRewindTheGroup) {
+  produce("t", {"a"});
+  Reader active = reader("t", {"group=g"});
+  EXPECT_EQ(take(active, 1), Texts{"a"});
+  produce("t", {"b"});
+  const Reader standby = reader("t", {"group=g"});
+  OK(spool_seek(standby.get(), 0, SPOOL_OFFSET_END));
+  produce("t", {"c", "d"});
+  OK(spool_seek(active.get(), 0, 3));
+  OK(spool_commit(active.get()));
+  active.reset();
+  EXPECT_EQ(committed("t"), 3);
+  EXPECT_EQ(take(standby, 1), Texts{"d"});
+}
+
+TEST_P(ApiThreads, DamageInOnePartitionDoesNotStopTheOthers) {
+  if (GetParam()) stop_broker();
+  OK(spool_topic_create(dir_, "t", 2, nullptr));
+  produce("t", {"damaged"}, 0);
+  produce("t", {"later"}, 0);
+  produce("t", {"whole"}, 1);
+  const std::string segment = root_ + "/t-0/00000000000000000000.log";
+  std::string content = slurp(segment);
+  spew(segment, content.replace(content.find("damaged"), 1, "D"));
+  const Reader from = reader("t");
+  const spool_record* record = nullptr;
+  FAILS(spool_read(from.get(), 0, &record), SPOOL_DAMAGED, "t-0");
+  EXPECT_EQ(take(from, 1), Texts{"whole"});
+  FAILS(spool_read(from.get(), 0, &record), SPOOL_DAMAGED, "t-0");
+}
+
 TEST_P(ApiThreads, MembersThatCommitOnAgainSeeEachRecordOnce) {
   OK(spool_topic_create(dir_, "t", 2, nullptr));
   produce("t", {"a0", "a1", "a2"}, 0);
@@ -369,6 +408,9 @@ TEST_P(ApiThreads, TransactionStoresRecordsAndOffsetsTogether) {
   };
   process("a");
   FAILS(spool_flush(to.get()), SPOOL_MISUSE, "spool_txn_commit");
+  OK(spool_seek(from.get(), 0, 1));
+  process("b");
+  OK(spool_seek(from.get(), 0, SPOOL_OFFSET_END));
   OK(spool_txn_abort(to.get(), from.get()));
   EXPECT_EQ(committed("in"), -1);
   process("a");

@@ -12,6 +12,8 @@
  *             time. A child of fork() must not use or close its parent's handles, and holds the
  *             parent's locks until it execs or exits.
  * Durability. A function that changes the directory returns when the change is on disk.
+ * Blocking.   A call may wait for locks, for a tiered topic's store, or up to two minutes for a
+ *             broker that does not answer. No timeout argument shortens those waits.
  * Settings.   A list of settings is NULL, or an array of "name=value" strings that ends with NULL.
  *             An unknown name or value is SPOOL_MISUSE.
  */
@@ -61,8 +63,8 @@ typedef struct spool_header {
   spool_bytes value;
 } spool_header;
 
-/* spool_append() does not look at the last three members, so a record that was read can be
- * appended as it is. */
+/* This structure never grows. spool_append() ignores the last three members, so it accepts a record
+ * that was read. */
 typedef struct spool_record {
   spool_bytes key;
   spool_bytes value; /* null is a tombstone */
@@ -147,8 +149,10 @@ int spool_writer_open(spool_dir* dir, const char* const* settings, spool_writer*
 /* Copies a record into the writer's buffer, and blocks while that is full. The record is NOT
  * durable, and may be invisible to readers, until spool_flush() or spool_txn_commit() succeeds.
  * Records of one partition are stored in the order of the calls. SPOOL_ANY_PARTITION hashes the key
- * as Kafka's Java client does, among the partitions that the topic had when the writer first used
- * it. A record may have up to 250 MiB.
+ * as Kafka's Java client does. A record may have up to 250 MiB.
+ *
+ * A writer knows a topic as it was when the writer first used it. Open another writer after adding
+ * partitions, or after deleting the topic and creating it again.
  *
  * A rejected record or a missing topic leaves the writer usable. After a failure to store, this and
  * all later calls on the writer fail, and a leading part of each partition's unflushed records may
@@ -160,11 +164,12 @@ int spool_append(spool_writer* writer, const char* topic, int32_t partition,
 int spool_flush(spool_writer* writer);
 
 /* After spool_flush(), sets *partition and *offset to where the last appended record is stored.
- * SPOOL_NOT_FOUND if there is none, or if it was not flushed. */
+ * SPOOL_NOT_FOUND if there is none, or if it was not flushed. Not for transactional writers. */
 int spool_last_offset(spool_writer* writer, int32_t* partition, int64_t* offset);
 
 /* Atomically stores the records that a transactional writer holds. Unless `reader` is NULL, the
- * transaction includes its spool_commit(); it must be of the same directory.
+ * transaction includes its spool_commit(); it must be of the same directory. A transaction can
+ * include the offsets of one reader only.
  *
  * Unless the result is SPOOL_OK or SPOOL_MISUSE, it then acts as spool_txn_abort(). SPOOL_AGAIN
  * means that a rebalance took records from the reader and nothing was stored: continue reading.
@@ -187,15 +192,17 @@ int spool_writer_close(spool_writer* writer);
  *
  *   group=NAME                 starts at the group's committed offsets; members that read all
  *                              partitions share them; needs a writable spool_dir
- *   reset=earliest|latest      where to start without a committed offset; default: earliest
+ *   reset=earliest|latest      where to start without a committed offset; default: earliest;
+ *                              with latest, a member commits its start at once
  *   isolation=read_committed|read_uncommitted   the first is the default
  */
 int spool_reader_open(spool_dir* dir, const char* topic, int32_t partition,
                       const char* const* settings, spool_reader** reader);
 
 /* Moves to `offset`, SPOOL_OFFSET_START or SPOOL_OFFSET_END in one or all of the reader's
- * partitions. An offset outside the log is SPOOL_NOT_FOUND, and nothing moves. A group member
- * applies it to a partition that it does not own when it gets that partition. */
+ * partitions. An offset outside the log is SPOOL_NOT_FOUND, and nothing moves. For a partition
+ * that another member owns, it takes effect when this reader gets the partition, unless the group
+ * has by then passed the present end of the log. */
 int spool_seek(spool_reader* reader, int32_t partition, int64_t offset);
 
 /* As spool_seek(), to the first record with at least this timestamp, or else to the end. */
@@ -205,10 +212,14 @@ int spool_seek_time(spool_reader* reader, int32_t partition, int64_t timestamp);
  * one partition come in order. The reader owns *record and all that it points to, until the next
  * call that takes the reader. *record is NULL unless the result is SPOOL_OK.
  *
- * SPOOL_END: the time is up and all records have been read. Later calls return new ones.
+ * SPOOL_END: the time is up, and all records have been read except those that an open transaction
+ * hides. Later calls return new ones.
  * SPOOL_AGAIN: a signal handler ran, or the group is rebalancing. The next call may give up
  * partitions, so commit what has been processed first. A member must call this regularly, because
- * other members wait for it in a rebalance. */
+ * other members wait for it in a rebalance. Before a member starts a partition, it waits up to 70
+ * seconds for a transaction that its previous owner left open.
+ * SPOOL_DAMAGED: later calls read the other partitions, and repeat the error until the reader seeks
+ * past the damage. */
 int spool_read(spool_reader* reader, int timeout_ms, const spool_record** record);
 
 /* Returns a descriptor for poll(), select() or epoll. When it is readable, call spool_read() with
@@ -216,9 +227,12 @@ int spool_read(spool_reader* reader, int timeout_ms, const spool_record** record
  * owns it: do not read or close it. */
 int spool_reader_fd(spool_reader* reader);
 
-/* Commits the group's offsets after the records that spool_read() has returned. Nothing else
- * commits, not even closing. SPOOL_AGAIN: a rebalance took some partitions first, and their new
- * owner gets the uncommitted records again; the others are committed. */
+/* Commits the reader's position in the partitions that it owns: after the last record that
+ * spool_read() returned, or at a later seek. A new member may own none until spool_read() returns
+ * SPOOL_OK or SPOOL_END. Closing does not commit.
+ *
+ * SPOOL_AGAIN: a rebalance took some partitions first, and their new owner gets the uncommitted
+ * records again; the others are committed. */
 int spool_commit(spool_reader* reader);
 
 /* Sets *offset to a group's committed offset. SPOOL_NOT_FOUND if it has none. */
