@@ -113,7 +113,7 @@ Result<int> topics_restore(TopicsCall& call) {
                                .notice = common.notice,
                                .stop = common.stop};
   TRY_ASSIGN(options.url, tier::normalize_store_url(call.words.front()));
-  TRY_ASSIGN(const tier::RestorePlan plan, tier::plan_restore(options));
+  TRY_ASSIGN(tier::RestorePlan plan, tier::plan_restore(options));
   if (!call.args.has("dry-run")) {
     TRY(call.open(Intent::kCreate));
     TRY(tier::restore(*call.backend->store(), options, plan));

@@ -38,7 +38,7 @@ std::string leftover(std::string_view name) {
     return "bytes that recovery or repair removed from the log and saved";
   if (name.starts_with("spool.salvaged-")) return "truncated bytes that repair has salvaged";
   if (name.starts_with("spool.bad-")) return "a damaged file that repair replaced and kept";
-  if (name == "spool.upkeep") return "the reason why the last compaction or offload failed";
+  if (name == "spool.upkeep") return "the reason why the last compaction failed, or an offload";
   if (name.ends_with(".tmp")) return "a temporary file left by an interrupted write";
   if (name.ends_with(".swap")) return "an unfinished compaction; 'spool topics repair' finishes it";
   if (name.ends_with(".cleaned")) return "the output of a failed compaction";

@@ -32,8 +32,10 @@ Result<RemoteReport> verify_remote(const LogEnv& env, const PartitionPlace& plac
                                         [&](Bytes piece) { progress.bytes += std::ssize(piece); });
       if (checked || checked.error().code == Errc::kNotFound) continue;
       if (checked.error().code != Errc::kCorrupt) return fail(checked.error());
-      out.findings.push_back(damage_at(segment.key(suffix), 0, segment.base, segment.end - 1,
-                                       checked.error().message()));
+      out.findings.push_back(damage_at(
+          segment.key(suffix), 0, segment.base, segment.end - 1,
+          checked.error().message() +
+              "; repair cannot fix this: put the object back, or trim the topic past it"));
     }
     if (view.remote_segment(segment.base) == nullptr) continue;
     out.batches += segment.batches;

@@ -21,6 +21,13 @@ struct Candidate {
   std::string owner;
   PartitionId partition;
   StoredManifest manifest;
+
+  /// A copy that was only opened or trimmed has nothing that its original lacks.
+  [[nodiscard]] bool has_uploaded() const {
+    return std::ranges::any_of(manifest.log->segments, [this](const RemoteSegment& segment) {
+      return segment.folder.starts_with(owner + '/');
+    });
+  }
 };
 using Candidates = std::map<std::string, std::vector<Candidate>>;  ///< by topic name
 
@@ -48,7 +55,7 @@ Result<Candidates> find_candidates(ObjectStore& store, const RestoreOptions& opt
 RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& options) {
   const auto sort_for = [&all](const std::string& owner) {
     std::ranges::sort(all, std::greater<>(), [&owner](const Candidate& c) {
-      return std::pair(c.owner == owner, c.manifest.written);
+      return std::tuple(c.owner == owner, c.has_uploaded(), c.manifest.written);
     });
   };
   sort_for(options.owner);
@@ -65,8 +72,8 @@ RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& opt
     out.partitions.push_back({id, log});
   if (options.owner.empty() && !others.empty())
     options.notice(
-        fmt::format("several directories have offloaded topic '{}': using {}, which wrote "
-                    "last; --owner can select {}",
+        fmt::format("several directories have offloaded topic '{}': using {}, which uploaded last; "
+                    "--owner can select {}, and --dry-run shows its offsets",
                     out.entry.name, out.owner, fmt::join(others, ", ")));
   return out;
 }
@@ -74,7 +81,6 @@ RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& opt
 /// The manifest comes last, and marks the partition as done.
 Result<void> restore_partition(const LogEnv& env, const PartitionPlace& place,
                                const RemoteLog& log) {
-  if (env.fs.stat(join_path(place.dir, kRemoteLogFile))) return {};
   TRY_ASSIGN(const PartitionView view, view_partition(env, place));
   if (view.log_end > view.log_start && view.log_start != log.end())
     return fail(Errc::kConflict,
@@ -85,7 +91,10 @@ Result<void> restore_partition(const LogEnv& env, const PartitionPlace& place,
   if (view.log_end == view.log_start && !epochs.empty())
     TRY(appender.lead(epochs.back().epoch + 1));
   TRY(cut_epochs(env, place, log.end()));
-  return write_remote_log(env, place, log);
+  TRY(write_remote_log(env, place, log));
+  // From now on a missing manifest is damage.
+  return replace_file(env.fs, join_path(place.dir, kRemoteSyncedFile), "", env.file_mode,
+                      Durability::kNone);
 }
 
 }  // namespace
@@ -117,7 +126,7 @@ Result<RestorePlan> plan_restore(const RestoreOptions& options) {
   return plan;
 }
 
-Result<void> restore(Store& store, const RestoreOptions& options, const RestorePlan& plan) {
+Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& plan) {
   const LogEnv& env = store.env();
   TRY_ASSIGN(const auto operation, env.locks.begin());
   TRY_ASSIGN(const auto before, read_tier_file(env));
@@ -133,15 +142,23 @@ Result<void> restore(Store& store, const RestoreOptions& options, const RestoreP
     if (options.take_over) file = {options.url, plan.topics.front().owner, identity, {}};
     if (file.owner.empty()) file = {options.url, Uuid::random().text(), identity, {}};
   }));
-  for (const RestorePlan::Topic& topic : plan.topics) {
+  for (RestorePlan::Topic& topic : plan.topics) {
     const CatalogueEntry& entry = topic.entry;
     auto info = store.find_topic(entry.name);
     if (!info) info = store.adopt_topic(entry.name, entry.id, entry.partitions, entry.config);
     if (!info) return fail(info.error());
     const auto allow_gaps = store.place(*info, PartitionId(0)).allow_gaps;
     if (!entry.dense && allow_gaps) TRY(allow_gaps());
-    for (const RestorePlan::Partition& partition : topic.partitions)
-      TRY(restore_partition(env, store.place(*info, partition.id), *partition.log));
+    for (RestorePlan::Partition& partition : topic.partitions) {
+      const PartitionPlace place = store.place(*info, partition.id);
+      TRY_ASSIGN(const RemoteLogPtr there, read_remote_log(env, place));
+      if (!there) TRY(restore_partition(env, place, *partition.log));
+      if (there && std::exchange(partition.log, there)->end() > there->end())
+        options.notice(
+            fmt::format("{} was restored before and lacks the store's newer records; "
+                        "restore into a new directory to get them",
+                        place.name()));
+    }
   }
   return {};
 }

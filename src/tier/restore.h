@@ -13,7 +13,7 @@ namespace spool::tier {
 struct RestoreOptions {
   std::string url;
   std::set<std::string> topics;  ///< empty: all
-  std::string owner;             ///< empty: for each topic, the one that wrote last
+  std::string owner;             ///< empty: for each topic, the one that uploaded last
   bool take_over = false;  ///< continue under the owner's ID, so that its objects can be deleted
   std::function<void(const std::string&)> notice;
   std::function<bool()> stop;
@@ -34,9 +34,9 @@ struct RestorePlan {
 
 /// Only reads the store. Errc::kNotFound if it has no such topics.
 [[nodiscard]] Result<RestorePlan> plan_restore(const RestoreOptions& options);
-/// Writes nothing to the store. Running it again completes an interrupted restore.
-[[nodiscard]] Result<void> restore(Store& store, const RestoreOptions& options,
-                                   const RestorePlan& plan);
+/// Writes nothing to the store. Running it again completes an interrupted restore. A
+/// partition that was restored before stays as it is, and `plan` then gets its manifest.
+[[nodiscard]] Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& plan);
 
 /// Replaces a damaged or missing manifest with the store's copy, or only plans that.
 [[nodiscard]] Result<void> repair_manifest(const LogEnv& env, const PartitionPlace& place,
