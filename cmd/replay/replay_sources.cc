@@ -70,6 +70,13 @@ Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
   // Records that keep their times have none of the log.
   if (!options_.timestamps_now && !options_.verbatim) config.erase("message.timestamp.type");
   auto made = target_->create_topic(name, partitions, config);
+  if (!made && made.error().code == Errc::kUsage && config.remote_storage()) {
+    for (const TopicConfigDef& def : topic_config_defs())
+      if (def.use == ConfigUse::kTiered) config.erase(def.name);
+    made = target_->create_topic(name, partitions, config);
+    if (made && !common_.quiet)
+      say(fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
+  }
   if (!made && made.error().code == Errc::kExists) return target_->find_topic(name);
   return made;
 }

@@ -227,6 +227,29 @@ def test_restore(root):
     original.fails(4, "already exists", "topics", "restore", url)
 
 
+def test_restore_drill(root):
+    log, url = offloaded(root), f"file://{root}/store"
+    drill = Directory(root / "drill")
+    drill.run("topics", "restore", url)
+    log.run("topics", "offload", "--roll")
+    again = drill.call("topics", "restore", url, "--format", "json")
+    assert json.loads(again.stdout)[0]["end_offset"] == 300 and "lacks the store's newer" in again.stderr
+    shutil.copytree(drill.path, root / "lost")
+    (root / "lost" / "t-0" / "spool.remote").unlink()
+    Directory(root / "lost").fails(6, "spool.remote", "consume", "t")
+    drill.run("topics", "offload")
+    real = Directory(root / "real")
+    real.run("topics", "restore", url)
+    assert real.run("consume", "t") == lines(0, 310)
+
+
+def test_replay_to_a_directory_without_a_store(root):
+    log = offloaded(root)
+    for name, flags in ("verbatim", ["--verbatim"]), ("plain", ["--speed", "max"]):
+        log.run("replay", "t", "--to-dir", root / name, *flags)
+        assert Directory(root / name).run("consume", "t") == lines(0, 310)
+
+
 def test_copies_leave_the_original_alone(root):
     log = offloaded(root)
     before = files_in(root / "store")
