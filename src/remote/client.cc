@@ -471,6 +471,13 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
     return e == RD_KAFKA_RESP_ERR__TRANSPORT || e == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
            (e > 0 && kafka::is_retriable(static_cast<kafka::ErrorCode>(e)));
   };
+  const auto lookup_error = [&](rd_kafka_resp_err_t e, std::string_view subject,
+                                std::string_view message) {
+    if (e != RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR) return error_of(rd_, e, subject, message);
+    Error error = error_of(rd_, e, subject, "the broker cannot read its disk or tiered storage");
+    error.code = Errc::kUnreachable;
+    return error;
+  };
   passing = code == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION || may_pass(code);
   // The partitions are known to be there: what librdkafka does not know is who leads them.
   if (code == RD_KAFKA_RESP_ERR__TIMED_OUT && gives_up())
@@ -478,12 +485,12 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   else if (code == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION)
     problem = Error{Errc::kUnreachable, 0, "cannot list offsets: a partition has no leader now"};
   else if (code != RD_KAFKA_RESP_ERR_NO_ERROR)
-    problem = error_of(rd_, code, "cannot list offsets", last_problem());
+    problem = lookup_error(code, "cannot list offsets", last_problem());
   for (int i = 0; i < list->cnt && !problem; ++i) {
     const rd_kafka_topic_partition_t& p = list->elems[i];
     const TopicPartition at{p.topic, PartitionId(p.partition)};
     if (p.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-      problem = error_of(rd_, p.err, fmt::format("{}-{}", p.topic, p.partition));
+      problem = lookup_error(p.err, fmt::format("{}-{}", p.topic, p.partition), {});
       passing = may_pass(p.err);
     } else if (p.offset < 0) {
       beyond.emplace_back(at, kAtEnd);

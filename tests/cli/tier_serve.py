@@ -117,12 +117,17 @@ def test_store_down_and_damaged(root):
     for native in ("auto", "off") if HAS_LIBRDKAFKA else ():
         done = over_network(server, "consume", "t", "--timeout", "1s", native=native)
         assert done.returncode in (7, 124) and done.stdout == "", done
+    for flags in (["-f"], ["-n", "150"], ["--from", "1970-01-01T00:00:42Z"]) if HAS_LIBRDKAFKA else ():
+        done = over_network(server, "consume", "t", *flags, native="auto")
+        assert done.returncode == 7 and "tiered storage" in done.stderr, done
     (root / "unmounted").rename(root / "store")
     until("the broker to retry", lambda: log.local_segments() == [201])
     next((root / "store" / log.manifest()[1][2]).glob("*.log")).unlink()
     until("the error", lambda: Client(server).fetch("t", 100, wait_ms=60_000)[0] == CORRUPT_MESSAGE)
     for native in ("auto", "off") if HAS_LIBRDKAFKA else ():
-        done = over_network(server, "consume", "t", native=native)
+        # A failure from the outage can still be delivered for a moment.
+        done = until("the store", lambda n=native: (d := over_network(server, "consume", "t", native=n)).returncode != 7
+                     and d)
         assert done.returncode == 6 and lines(0, 100).startswith(done.stdout), done
     stop(server)
 

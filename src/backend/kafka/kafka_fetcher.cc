@@ -25,6 +25,8 @@ constexpr std::int32_t kFirstFetchBytes = std::int32_t{64} << 10;
 constexpr int kFetchTickMs = 100;
 /// A new leader may not know for this long how far its log reaches.
 constexpr std::int64_t kShortLogMs = 30'000;
+/// How long librdkafka may return none of the records that exist before the cause is looked for.
+constexpr std::int64_t kProbeMs = 5000;
 /// How far -n searches back in a partition for records that are out of timestamp order.
 constexpr std::int64_t kWidenMax = 100'000;
 constexpr std::size_t kScanPeers = 16;
@@ -151,7 +153,7 @@ Result<void> KafkaReads::poll_native_ends() {
 Result<void> KafkaReads::poll() {
   if (options_.follow && options_.batch_headers) TRY(poll_native_ends());
   for (const auto& [number, f] : open_)
-    if (f->short_since_ms_ >= 0) f->ready = true;
+    if (f->short_since_ms_ >= 0 || f->probe_due()) f->ready = true;
   if (!shared_ || !make_room()) return {};
   shared_->clear_wake();
   auto last = open_.end();
@@ -225,6 +227,7 @@ void KafkaFetcher::close() {
 void KafkaFetcher::enqueue(Bytes batch) {
   queue_.emplace_back().append(batch);
   queued_bytes_ += batch.size();
+  active_ms_ = steady_ms();
 }
 
 bool KafkaFetcher::backlogged() const {
@@ -247,6 +250,27 @@ Result<void> KafkaFetcher::start_librdkafka() {
   if (reads_.known_topics_.emplace(at.topic, reader).second) (void)reads_.watch.deleted(0);
   TRY(reader->start(at, fetched_, number_, merged));
   reader_ = reader;
+  active_ms_ = steady_ms();
+  return {};
+}
+
+bool KafkaFetcher::probe_due() const {
+  return reader_ != nullptr && !at_eof_ && fetched_ < last_stable && reads_.fast_path_ &&
+         reads_.pipelining_ == nullptr &&
+         steady_ms() >= std::max(active_ms_ + kProbeMs, reads_.next_probe_ms_);
+}
+
+/// librdkafka silently retries for ever when the broker's tiered storage is down. One native fetch
+/// tells; its other problems are left to librdkafka.
+Result<void> KafkaFetcher::probe_store() {
+  reads_.backend_.set_native_optional();
+  if (const auto topic = reads_.backend_.native_topic(at.topic)) {
+    remote::RawBatches probe(**topic, at.partition, fetched_, fetched_ + 1, kFirstFetchBytes,
+                             false);
+    if (const auto batch = probe.next(); !batch && probe.store_failed()) return fail(batch.error());
+  }
+  active_ms_ = steady_ms();
+  reads_.next_probe_ms_ = active_ms_ + kProbeMs;
   return {};
 }
 
@@ -256,6 +280,7 @@ Result<void> KafkaFetcher::fetch_librdkafka(Offset end) {
   const auto& timeout = reads_.options_.timeout_ms;
   for (const std::int64_t since = steady_ms(); queue_.empty() && !error_ && fetched_ < end;) {
     if (at_eof_ && end != kNoLimit) TRY(check_short_log());
+    if (probe_due()) TRY(probe_store());
     if (access_ != Access::kMerged) return {};
     if (pending_signal() != 0 || (timeout && steady_ms() - since > *timeout))
       return fail(interrupted());

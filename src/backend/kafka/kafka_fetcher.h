@@ -42,12 +42,6 @@ class KafkaReads {
  private:
   friend class KafkaFetcher;
 
-  /// From 2.4 on, librdkafka may corrupt its metadata cache and crash when a topic's id changes
-  /// (seen in 2.8; librdkafka issue 4964). Such an instance is replaced once one of its topics is
-  /// deleted.
-  [[nodiscard]] inline bool caches_topic_ids(const remote::Client& client) {
-    return client.rd().version() >= 0x020400ff;
-  }
   [[nodiscard]] Result<remote::Reader*> open(std::unique_ptr<remote::Reader>& reader,
                                              std::size_t peers, int wait_ms);
   [[nodiscard]] Result<void> poll_native_ends();
@@ -66,6 +60,7 @@ class KafkaReads {
   bool fast_path_;                      ///< until it fails once
   KafkaFetcher* pipelining_ = nullptr;  ///< has a native fetch outstanding; the others wait
   std::int64_t next_ends_ms_ = 0;
+  std::int64_t next_probe_ms_ = 0;
   std::optional<TopicPartition> throttled_;  ///< librdkafka may have paused it for a full queue
   std::int64_t wake_ms_ = 0;
   Decompressor decompressor_;
@@ -107,6 +102,8 @@ class KafkaFetcher final : public Fetcher {
   [[nodiscard]] bool backlogged() const;
   [[nodiscard]] Result<void> skip_deleted();
   [[nodiscard]] Result<void> check_short_log();
+  [[nodiscard]] bool probe_due() const;
+  [[nodiscard]] Result<void> probe_store();
   [[nodiscard]] Error interrupted() const;
   [[nodiscard]] Result<std::int64_t> scan(Offset from, Offset to, RecordTimes& times);
 
@@ -127,6 +124,7 @@ class KafkaFetcher final : public Fetcher {
   std::int64_t stalled_since_ms_ = 0;  ///< since when the backlog has not moved; 0: it just did
   std::optional<Error> error_;         ///< follows the queue
   bool at_eof_ = false;
+  std::int64_t active_ms_ = 0;        ///< of the last start, received batch or probe
   std::int64_t short_since_ms_ = -1;  ///< since when the leader has had less than it once had
 
   Buffer current_;

@@ -108,6 +108,10 @@ Result<std::optional<RemoteFetches::Records>> RemoteFetches::read(
              (c->first == wanted || (c->loaded && c->first < wanted && wanted < c->end));
     });
   };
+  // The store may be back since a fetch failed whose client has left.
+  chunks_.remove_if([](const auto& c) {
+    return c->loaded && c->error && steady_ms() - c->used_ms > kEvictAfterMs;
+  });
   const auto at = find(offset);
   if (at == chunks_.end()) {
     if (chunks_.size() >= kRemoteChunksMax) drop_older(kEvictAfterMs);
