@@ -21,7 +21,7 @@ struct TopicsAction {
   std::string_view name;
   Result<int> (*run)(TopicsCall& call) = nullptr;
   int (*run_on_files)(const TopicsCall& call) = nullptr;
-  bool needs_files = run_on_files != nullptr;
+  bool needs_files = false;
 };
 
 constexpr auto kTopicsActions = std::to_array<TopicsAction>({
@@ -33,11 +33,11 @@ constexpr auto kTopicsActions = std::to_array<TopicsAction>({
     {"delete", topics_delete},
     {"trim", topics_trim},
     {"offsets", topics_offsets},
-    {"verify", nullptr, topics_verify},
-    {"repair", nullptr, topics_repair},
-    {"compact", nullptr, topics_compact},
+    {"verify", nullptr, topics_verify, true},
+    {"repair", nullptr, topics_repair, true},
+    {"compact", nullptr, topics_compact, true},
     {"abort", topics_abort},
-    {"dump", nullptr, topics_dump},
+    {"dump", nullptr, topics_dump, true},
     {"tier", topics_tier, nullptr, true},
     {"offload", topics_offload, nullptr, true},
     {"restore", topics_restore, nullptr, true},
