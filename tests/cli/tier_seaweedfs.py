@@ -5,12 +5,13 @@ import os
 import sys
 
 import tier_s3
+import tier_s3_kills
 from s3 import FaultProxy, SeaweedFS
 from tier_s3 import Bucket
 from tiered import run_tests
 
 test_round_trip = tier_s3.test_round_trip
-test_killed_during_upload = tier_s3.test_killed_during_upload
+test_killed_during_upload = tier_s3_kills.test_killed_during_upload
 
 
 def test_wrong_secret(root, s3, proxy):

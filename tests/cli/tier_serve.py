@@ -45,8 +45,9 @@ def test_clients_see_one_log(root):
     log.run("produce", "t", stdin=lines(300, 5300, 1000))
     until("the broker to offload", lambda: len(log.local_segments()) == 1)
     local_start = log.local_segments()[0]
-    assert [list_offset(server, what) for what in (EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, 150_000)] == [
-        (0, 0), (0, local_start), (0, local_start - 1), (0, 150)]
+    until("the local start", lambda: list_offset(server, EARLIEST_LOCAL) == (0, local_start))
+    assert [list_offset(server, what) for what in (EARLIEST, LATEST_TIERED, 150_000)] == [
+        (0, 0), (0, local_start - 1), (0, 150)]
     assert epoch_end(server, "t", 0) == (0, 5300)
     for native in ("auto", "off") if HAS_LIBRDKAFKA else ():
         assert over_network(server, "consume", "t", native=native).stdout == lines(0, 300) + lines(300, 5300, 1000)
@@ -93,6 +94,7 @@ def test_transactions(root):
     assert bad.write("t", [b"aborted too"])[0] == 0 and bad.end(False) == 0 and good.end(True) == 0
     until("the broker to offload", lambda: log.local_segments() == [2])
     stop(server)
+    log.run("topics", "offload")  # the broker may have stopped before it copied the manifest
     restored = Directory(root / "restored")
     restored.run("topics", "restore", f"file://{root}/store")
     for directory in log, restored:
