@@ -7,7 +7,10 @@
 #include <future>
 #include <list>
 #include <map>
+#include <memory>
 #include <mutex>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/buffer.h"
 #include "net/workers.h"
@@ -19,10 +22,10 @@ namespace spool::tier {
 namespace {
 
 constexpr std::int64_t kBlockBytes = std::int64_t{64} << 10;
-constexpr std::int64_t kCacheBytes = std::int64_t{6} << 20;
+constexpr std::int64_t kCacheBytes = std::int64_t{5} << 20;
 /// Read-ahead starts after this many bytes in a row, and covers at most as many as were read.
 constexpr std::int64_t kSequentialBytes = std::int64_t{2} << 20;
-constexpr std::int64_t kAheadBytesTotal = std::int64_t{32} << 20;
+constexpr std::int64_t kAheadBytesTotal = std::int64_t{28} << 20;
 constexpr std::int64_t kAheadRequests = 4;
 /// Readers step back by up to this much, to start at a batch boundary.
 constexpr std::size_t kTailBytes = std::size_t{256} << 10;
@@ -39,6 +42,17 @@ struct Extent {
   }
 };
 using ExtentPtr = std::shared_ptr<Extent>;
+
+/// Frees a buffer and returns its pages to the system. malloc would keep them in the arena of
+/// each thread that has ever read ahead.
+void release(Buffer& buffer) {
+  const auto page = static_cast<std::size_t>(::getpagesize());
+  void* start = buffer.mutable_bytes().data();
+  std::size_t size = buffer.size();
+  if (std::align(page, page, start, size) != nullptr)
+    ::madvise(start, size - size % page, MADV_DONTNEED);
+  buffer = Buffer();
+}
 
 /// One store, and the recently read parts of its objects, which never change.
 class CachedStore {
@@ -174,7 +188,8 @@ class RangeReader final : public SegmentSource::Reader {
       if (pool_.bytes + bytes > kAheadBytesTotal || (bytes < kBlockBytes && at + bytes < size_))
         break;
       pool_.bytes += bytes;
-      const auto extent = std::make_shared<Extent>(Extent{at, std::move(spare_)});
+      if (std::ssize(spare_) != bytes) release(spare_);
+      const auto extent = std::make_shared<Extent>(Extent{at, std::exchange(spare_, Buffer())});
       extent->bytes.reserve(static_cast<std::size_t>(bytes));
       extent->bytes.resize(static_cast<std::size_t>(bytes));
       const auto task = std::make_shared<std::packaged_task<Result<void>()>>(
@@ -182,11 +197,12 @@ class RangeReader final : public SegmentSource::Reader {
       ahead_.push_back({extent, task->get_future().share()});
       pool_.workers.run([task] { (*task)(); });
     }
-    spare_ = Buffer();
+    release(spare_);
   }
 
   void retire_front() {
     pool_.bytes -= std::ssize(ahead_.front().extent->bytes);
+    release(spare_);
     spare_ = std::move(ahead_.front().extent->bytes);
     ahead_.pop_front();
   }
@@ -197,7 +213,7 @@ class RangeReader final : public SegmentSource::Reader {
     for (; !ahead_.empty(); retire_front())
       ahead_.front().done.wait();
     abandoned_ = false;
-    spare_ = Buffer();
+    release(spare_);
   }
 
   CachedStore& store_;
