@@ -177,7 +177,9 @@ endif()
 find_package(CLI11 REQUIRED)
 find_package(simdjson REQUIRED)
 find_package(date REQUIRED)
-pkg_check_modules(RE2 REQUIRED re2)
+# Not through pkg-config, which takes minutes to resolve RE2's dependencies on Abseil.
+find_path(RE2_INCLUDE_DIR re2/re2.h REQUIRED)
+find_library(RE2_LIBRARY re2 REQUIRED)
 # Only its header: the library is opened by the commands that ask a cluster.
 pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
 # Versions before 0.22.1 lose committed entries. Linked statically: it must be the one that was tested.
@@ -240,9 +242,9 @@ file(GLOB_RECURSE SPOOL_BROKER_SOURCES CONFIGURE_DEPENDS src/broker/*.cc)
 add_library(spool_broker STATIC ${SPOOL_BROKER_SOURCES})
 target_link_libraries(spool_broker PUBLIC spool_net spool_cluster spool_quorum spool_security
   spool_tier PRIVATE spool_flags fmt::fmt Threads::Threads)
-# Newer versions of RE2 list most of Abseil; every library that is loaded slows down each start.
-target_include_directories(spool_broker SYSTEM PRIVATE ${RE2_INCLUDE_DIRS})
-target_link_libraries(spool_broker PRIVATE ${RE2_LINK_LIBRARIES})
+target_include_directories(spool_broker SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
+target_link_libraries(spool_broker PRIVATE ${RE2_LIBRARY})
+# Every library that is loaded slows down each start.
 target_link_options(spool_broker INTERFACE LINKER:--as-needed)
 spool_precompile(spool_broker <algorithm> <functional> <map> <optional> <string> <variant> <vector>
   <fmt/format.h> <tl/expected.hpp>)
@@ -315,7 +317,7 @@ set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS
-  "libavro23, libcurl4, libpcre2-8-0, libprotobuf32, librdkafka1, libssl3")
+  "libavro24 | libavro23, libcurl4, libpcre2-8-0, libprotobuf32, librdkafka1, libssl3")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 include(CPack)
 
