@@ -1,6 +1,7 @@
 #include "io/read_ahead.h"
 
 #include <cstring>
+#include <system_error>
 
 namespace spool {
 
@@ -17,14 +18,19 @@ void ReadAhead::start(std::int64_t at, std::size_t room, std::size_t bytes) {
   buffer_.reserve(room + bytes);
   buffer_.resize(room + bytes);
   under_way_ = true;
-  executor_.run([this] {
+  const auto read = [this] {
     const auto got = file_->read_at(buffer_.mutable_bytes().subspan(room_), at_);
     got_ = got ? *got : 0;
     // Told with the lock held: the user may destroy this as soon as it sees it.
     const std::lock_guard guard(mutex_);
     under_way_ = false;
     done_.notify_one();
-  });
+  };
+  try {
+    executor_.run(read);
+  } catch (const std::system_error&) {  // no thread is available
+    read();
+  }
 }
 
 bool ReadAhead::take(std::int64_t at, Bytes before, Buffer& into, std::size_t& used) {

@@ -67,20 +67,25 @@ void Directory::schedule_upkeep(const LogEnv& env, const PartitionPlace& place) 
   const TopicPartition at{place.topic, place.partition};
   if (const std::lock_guard guard(scheduled_mutex_); !scheduled_.insert(at).second) return;
   report_upkeep_failure(env, place);
-  upkeep_.run([this, at] {
+  const auto attempt = [this, at](const auto& step) {
     try {
-      (void)run_upkeep(at);  // keep_up() records a failure, and the next segment tries again
+      step();
     } catch (const std::exception& e) {
+      unschedule(at);
       notify(fmt::format("compaction or offloading of '{}' failed: {}", at.topic, e.what()));
     }
-  });
+  };
+  // keep_up() records a failure, and the next segment tries again.
+  attempt([&] { upkeep_.run([=, this] { attempt([&] { (void)run_upkeep(at); }); }); });
+}
+
+void Directory::unschedule(const TopicPartition& at) {
+  const std::lock_guard guard(scheduled_mutex_);
+  scheduled_.erase(at);
 }
 
 Result<void> Directory::run_upkeep(const TopicPartition& at) {
-  {
-    const std::lock_guard guard(scheduled_mutex_);
-    scheduled_.erase(at);
-  }
+  unschedule(at);
   TRY_ASSIGN(const auto store, Store::open_for_writing(store_options(), root_, false));
   TRY_ASSIGN(TopicInfo topic, store->find_topic(at.topic));
   TRY(may_keep_up(topic));

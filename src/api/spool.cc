@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <new>
+#include <system_error>
 
 #include <fmt/format.h>
 
@@ -67,7 +68,9 @@ int result_of(const Result<bool>& result) {
 
 int report_exception(const std::exception& exception) {
   try {
-    last_error = exception.what();
+    const auto* const system = dynamic_cast<const std::system_error*>(&exception);
+    const bool thread = system && system->code() == std::errc::resource_unavailable_try_again;
+    last_error = fmt::format("{}{}", thread ? "cannot start a thread: " : "", exception.what());
   } catch (const std::bad_alloc&) {
     last_error = "out of memory";  // short enough to need none
   }

@@ -16,11 +16,11 @@ Worker::~Worker() {
 void Worker::run(std::function<void()> job) {
   {
     const std::lock_guard guard(mutex_);
-    jobs_.push_back(std::move(job));
     if (!thread_.joinable()) {
       const SignalsBlocked blocked;
-      thread_ = std::thread([this] { loop(); });
+      thread_ = std::thread([this] { loop(); });  // if this throws, the job never runs
     }
+    jobs_.push_back(std::move(job));
   }
   given_.notify_one();
 }

@@ -7,6 +7,7 @@
 #include <limits>
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <system_error>
 #include <unistd.h>
 #include <utility>
 
@@ -48,14 +49,22 @@ GroupMember::GroupMember(Options options, std::vector<std::string> topics)
       patient_until_ms_(std::numeric_limits<std::int64_t>::max()),
       topics_(std::move(topics)) {
   const SignalsBlocked blocked;
-  thread_ = std::thread([this] { run(); });
+  if (news_fd_ < 0 || control_fd_ < 0) {
+    set(State::kFailed, system_error(errno, "cannot create an eventfd"));
+    return;
+  }
+  try {
+    thread_ = std::thread([this] { run(); });
+  } catch (const std::system_error& e) {
+    set(State::kFailed, system_error(e.code().value(), "cannot start a thread"));
+  }
 }
 
 GroupMember::~GroupMember() {
   stop_ = true;
   patient_until_ms_ = 0;
   ring(control_fd_);
-  thread_.join();
+  if (thread_.joinable()) thread_.join();
   ::close(news_fd_);
   ::close(control_fd_);
 }

@@ -275,7 +275,7 @@ def test_beside_a_member_of_the_network(root):
     alone = subprocess.run([SPOOL, "consume", "-d", log, "t", "-g", "g", "-p", "1"],
                            capture_output=True, check=False)
     equal((alone.returncode, alone.stdout), (4, b""))
-    assert b"with -p cannot join them" in alone.stderr, alone.stderr
+    assert b"chosen partitions cannot join them" in alone.stderr, alone.stderr
     writer.write(40, server)
     mine = [n for n in writer.all() if int(n) % 4 < 2]
     eventually("its own share", lambda: len(a.lines()) >= len(mine))

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <numeric>
 #include <sys/eventfd.h>
+#include <system_error>
 #include <unistd.h>
 
 #include "backend/signals.h"
@@ -92,11 +93,20 @@ Batcher::Batcher(AppenderCache& appenders, Options options)
     : appenders_(appenders), options_(std::move(options)) {
   wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wake_fd_ < 0) error_ = system_error(errno, "cannot create an eventfd");
-  append_thread_ = std::thread([this] { append_loop(); });
-  sync_thread_ = std::thread([this] { sync_loop(); });
+  try {
+    append_thread_ = std::thread([this] { append_loop(); });
+    sync_thread_ = std::thread([this] { sync_loop(); });
+  } catch (const std::system_error&) {
+    shut_down();
+    throw;
+  }
 }
 
 Batcher::~Batcher() {
+  shut_down();
+}
+
+void Batcher::shut_down() {
   {
     const std::lock_guard guard(mutex_);
     stop_ = true;

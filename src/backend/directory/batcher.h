@@ -152,6 +152,7 @@ class Batcher {
   [[nodiscard]] Result<std::shared_ptr<client::PartitionWriter>> appender_of(const Lane& lane);
   void renew_operation();
   [[nodiscard]] Result<void> create_queued(Lane& first);
+  void shut_down();
   void append_loop();
   void sync_loop();
   [[nodiscard]] Result<void> open_now(const Lane& lane);

@@ -146,7 +146,7 @@ Result<void> GroupSeat::refuse_among_members() {
   if (count == 0) return {};
   return fail(Errc::kConflict,
               fmt::format("group '{}' has {} member{} on the broker serving '{}', and a consumer "
-                          "with -p cannot join them; use another group",
+                          "of chosen partitions cannot join them; use another group",
                           group_, count, count == 1 ? "" : "s", store_.root()));
 }
 
@@ -440,8 +440,8 @@ Result<void> GroupSeat::refused(const Names& names, ErrorCode error, const Topic
     case ErrorCode::kGroupIdNotFound:
       if (is_static_)
         return fail(Errc::kConflict,
-                    fmt::format("subscribing members joined group '{}', so a consumer with -p can "
-                                "no longer commit; use another group",
+                    fmt::format("subscribing members joined group '{}', so a consumer of chosen "
+                                "partitions can no longer commit; use another group",
                                 group_));
       // Of a member the next heartbeat tells the same.
       if (names.phase == Phase::kBetween) lose();

@@ -1,6 +1,7 @@
 #include "backend/directory/io_pool.h"
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
 #include "backend/signals.h"
@@ -23,10 +24,13 @@ std::vector<Result<void>> IoPool::run(std::size_t count, const Task& task) {
   Job job{task, std::vector<Result<void>>(count)};
   std::unique_lock guard(mutex_);
   if (count >= kTasksPerThread) {
-    while (threads_.size() < std::min(count / kTasksPerThread, kIoThreadsMax))
-      threads_.emplace_back([this] { work(); });
     jobs_.push_back(&job);
     queued_.notify_all();
+    try {
+      while (threads_.size() < std::min(count / kTasksPerThread, kIoThreadsMax))
+        threads_.emplace_back([this] { work(); });
+    } catch (const std::system_error&) {  // NOLINT(bugprone-empty-catch): this thread does the rest
+    }
   }
   while (job.started < count)
     run_next(job, guard);
