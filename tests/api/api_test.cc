@@ -8,6 +8,7 @@
 #include <set>
 #include <spawn.h>
 #include <spool/spool.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <thread>
 
@@ -427,6 +428,20 @@ TEST_P(ApiThreads, TransactionStoresRecordsAndOffsetsTogether) {
   EXPECT_EQ(take(reader("y")), Texts{"a"});
 }
 
+TEST_P(ApiThreads, OnlyReadUncommittedSeesAnOpenTransaction) {
+  OK(spool_topic_create(dir_, "t", 1, nullptr));
+  const Writer to = writer({"transactional=true"});
+  const std::string value(100'000, 'v');
+  for (int n = 0; n < 40; ++n)  // enough that the writer stores some before the commit
+    OK(append(to, "t", value));
+  EXPECT_EQ(take(reader("t", {"isolation=read_uncommitted"}), 1), Texts{value});
+  const Reader from = reader("t", {"isolation=read_committed"});
+  EXPECT_EQ(take(from).size(), 0);
+  OK(spool_txn_abort(to.get(), nullptr));
+  produce("t", {"after"});
+  EXPECT_EQ(take(from, 1), Texts{"after"});
+}
+
 TEST_P(ApiThreads, RebalanceAbortsATransactionThatMissedItsChance) {
   OK(spool_topic_create(dir_, "in", 2, nullptr));
   produce("in", {"a"}, 0);
@@ -510,6 +525,74 @@ TEST_P(ApiThreads, LeavesSignalsToTheProgram) {
     ::sigaction(number, nullptr, &action);
     EXPECT_TRUE(action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN) << number;
   }
+}
+
+/// While it exists no thread can start, because no stack of the default size can be mapped.
+struct NoThreads {
+  NoThreads() {
+    ::pthread_getattr_default_np(&usual);
+    pthread_attr_t huge;
+    ::pthread_attr_init(&huge);
+    ::pthread_attr_setstacksize(&huge, std::size_t{1} << 60);
+    ::pthread_setattr_default_np(&huge);
+  }
+  ~NoThreads() {
+    ::pthread_setattr_default_np(&usual);
+    ::pthread_attr_destroy(&usual);
+  }
+  pthread_attr_t usual{};
+};
+
+TEST_P(ApiThreads, WorksOrFailsWhenNoThreadCanStart) {
+  OK(spool_topic_create(dir_, "t", 32, List{"cleanup.policy=compact", "segment.bytes=1048576"}));
+  const Writer to = writer();
+  const NoThreads from_now_on;
+  spool_writer* second = nullptr;
+  FAILS(spool_writer_open(dir_, nullptr, &second), SPOOL_ERROR, "cannot start a thread");
+  const std::string value(100'000, 'v');
+  for (int n = 0; n < 72; ++n) {
+    const std::string key = std::to_string(n);
+    spool_record record{};
+    record.key = bytes(key);
+    record.value = bytes(value);
+    OK(spool_append(to.get(), "t", n < 32 ? n : 0, &record));
+  }
+  OK(spool_flush(to.get()));
+  EXPECT_EQ(take(reader("t", {}, 0)).size(), 41);
+  const Reader member = reader("t", {"group=g"});
+  const spool_record* record = nullptr;
+  EXPECT_EQ(spool_read(member.get(), 60'000, &record), GetParam() ? SPOOL_ERROR : SPOOL_OK);
+}
+
+TEST_P(ApiThreads, ReportsTheLimitOnOpenFiles) {
+  produce("t", {"a"});
+  const auto copy_one = [&](const std::string& group) {
+    spool_writer* to = nullptr;
+    spool_reader* from = nullptr;
+    const spool_record* record = nullptr;
+    int result = spool_writer_open(dir_, nullptr, &to);
+    if (result == SPOOL_OK) result = spool_reader_open(dir_, "t", -1, List{group.c_str()}, &from);
+    if (result == SPOOL_OK) result = std::min(spool_reader_fd(from), SPOOL_OK);
+    if (result == SPOOL_OK) result = spool_read(from, 60'000, &record);
+    if (result == SPOOL_OK) result = spool_append(to, "copy", 0, record);
+    if (result == SPOOL_OK) result = spool_flush(to);
+    if (result == SPOOL_OK) result = spool_commit(from);
+    std::string error = result == SPOOL_OK ? "" : spool_errmsg();
+    spool_reader_close(from);
+    spool_writer_close(to);
+    return error;
+  };
+  EXPECT_EQ(copy_one("group=first"), "");
+  rlimit usual{};
+  ::getrlimit(RLIMIT_NOFILE, &usual);
+  std::string error = "none yet";
+  for (rlimit low{3, usual.rlim_max}; !error.empty() && low.rlim_cur < 100; ++low.rlim_cur) {
+    ::setrlimit(RLIMIT_NOFILE, &low);
+    error = copy_one("group=g" + std::to_string(low.rlim_cur));
+    ::setrlimit(RLIMIT_NOFILE, &usual);
+    EXPECT_THAT(error, testing::AnyOf("", HasSubstr("open files"))) << low.rlim_cur;
+  }
+  EXPECT_EQ(error, "");
 }
 
 TEST_P(ApiThreads, TellsOfRecordsThatWereDeletedBeforeTheyWereRead) {

@@ -61,6 +61,8 @@ cc -std=c99 -Wall -Wextra -Wpedantic -Werror jobs.c -o jobs $(pkg-config --cflag
 cmake_app 'find_package(spool 0.1 REQUIRED)' "-DCMAKE_PREFIX_PATH=$out/prefix"
 export LD_LIBRARY_PATH="$lib"
 
+prints "$(pkg-config --modversion spool)" python3 -c 'from ctypes import *
+print(CFUNCTYPE(c_char_p)(("spool_version", CDLL("libspool.so.0")))().decode())'
 prints 'a b' ./jobs a b
 seq 4 | spool produce jobs
 prints 1 spool consume jobs -g workers -c 1

@@ -1,0 +1,23 @@
+#!/bin/sh
+# Checks HEAD on every supported platform, in Debian roots that it creates in DIR. Needs root,
+# debootstrap, 20 GB and several hours.
+set -eu
+dir=${1:?usage: tests/platforms/all.sh DIR}
+root=$(dirname "$0")/root.sh
+
+for release in bookworm trixie; do
+	sh "$root" "$release" "$dir/$release" sh -euc '
+		sh tests/quickstart.sh
+		CI=true sh tests/ci.sh
+		cd build/release
+		cpack'
+	sh "$root" "$release" "$dir/$release-package" true
+	cp "$dir/$release"/spool/build/release/spool_*.deb "$dir/$release-package/spool.deb"
+	sh "$root" "$release" "$dir/$release-package" sh tests/platforms/package.sh /spool.deb
+done
+sh "$root" trixie "$dir/trixie" sh -euc '
+	apt-get install -y --no-install-recommends clang-19
+	CC=clang-19 CXX=clang++-19 cmake --preset release -B build/clang -DBUILD_TESTING=OFF
+	cmake --build build/clang -j 2
+	SPOOL=build/clang/spool sh tests/cli/readme.sh'
+sh "$root" trixie "$dir/arm64" sh tests/platforms/arm64.sh
