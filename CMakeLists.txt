@@ -83,7 +83,9 @@ endif()
 if(SPOOL_SANITIZE)
   target_compile_options(spool_flags INTERFACE
     -fsanitize=${SPOOL_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
-  target_link_options(spool_flags INTERFACE -fsanitize=${SPOOL_SANITIZE})
+  # UBSan's tables need millions of relocations, which would double the time that a command takes.
+  target_link_options(spool_flags INTERFACE -fsanitize=${SPOOL_SANITIZE}
+    $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(spool_flags INTERFACE
     -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -D_GLIBCXX_ASSERTIONS ${SPOOL_HARDENING})
