@@ -55,7 +55,7 @@ gtest_discover_tests(spool_unit DISCOVERY_TIMEOUT 60 TEST_FILTER "${spool_thread
 
 # libspool.so as a program uses it.
 add_executable(spool_api_unit api/api_test.cc)
-add_dependencies(spool_api_unit spool)
+add_dependencies(spool_api_unit spool golden)
 target_compile_options(spool_api_unit PRIVATE -O0 -U_FORTIFY_SOURCE)
 target_compile_definitions(spool_api_unit PRIVATE SPOOL_PROGRAM="$<TARGET_FILE:spool>")
 target_include_directories(spool_api_unit PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})

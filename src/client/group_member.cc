@@ -244,8 +244,10 @@ Result<GroupMember::Next> GroupMember::sync(const Joined& joined) {
   if (leads_) {
     counts_.clear();
     for (const Subscriber& s : joined.members)
-      for (const std::string& topic : s.topics)
-        if (!counts_.contains(topic)) counts_[topic] = options_.partitions(topic);
+      for (const std::string& topic : s.topics) {
+        if (counts_.contains(topic)) continue;
+        TRY_ASSIGN(counts_[topic], options_.partitions(topic));
+      }
     counted_ms_ = steady_ms();
     for (const auto& [id, share] : assign_ranges(joined.members, counts_)) {
       TRY_ASSIGN(shares[id], encode_share(share));
@@ -268,8 +270,9 @@ Result<GroupMember::Next> GroupMember::sync(const Joined& joined) {
 }
 
 bool GroupMember::topics_grew() const {
-  return std::ranges::any_of(
-      counts_, [&](const auto& known) { return options_.partitions(known.first) != known.second; });
+  return std::ranges::any_of(counts_, [&](const auto& known) {
+    return options_.partitions(known.first).value_or(known.second) != known.second;
+  });
 }
 
 /// Until the group is to be joined anew.

@@ -50,7 +50,7 @@ class GroupMember {
     /// Connects to the server; nullptr when there is none any more.
     std::function<Result<std::unique_ptr<Connection>>(Connection::Options)> connect;
     /// How many partitions a topic has; 0 when it is not there.
-    std::function<std::int32_t(const std::string& topic)> partitions;
+    std::function<Result<std::int32_t>(const std::string& topic)> partitions;
     /// The defaults of Kafka's clients, but for the heartbeats, which cost little here.
     std::int32_t session_timeout_ms = 45'000;
     std::int32_t rebalance_timeout_ms = 300'000;

@@ -428,18 +428,17 @@ TEST_P(ApiThreads, TransactionStoresRecordsAndOffsetsTogether) {
   EXPECT_EQ(take(reader("y")), Texts{"a"});
 }
 
-TEST_P(ApiThreads, OnlyReadUncommittedSeesAnOpenTransaction) {
-  OK(spool_topic_create(dir_, "t", 1, nullptr));
-  const Writer to = writer({"transactional=true"});
-  const std::string value(100'000, 'v');
-  for (int n = 0; n < 40; ++n)  // enough that the writer stores some before the commit
-    OK(append(to, "t", value));
-  EXPECT_EQ(take(reader("t", {"isolation=read_uncommitted"}), 1), Texts{value});
-  const Reader from = reader("t", {"isolation=read_committed"});
-  EXPECT_EQ(take(from).size(), 0);
-  OK(spool_txn_abort(to.get(), nullptr));
-  produce("t", {"after"});
-  EXPECT_EQ(take(from, 1), Texts{"after"});
+TEST_P(ApiThreads, OnlyReadUncommittedSeesAbortedAndOpenTransactions) {
+  const auto golden = std::filesystem::path(SPOOL_PROGRAM).parent_path() / "golden/data";
+  spool_close(dir_);
+  OK(spool_open(golden.c_str(), SPOOL_READ_ONLY, &dir_));
+  for (const char* topic : {"transactions", "hanging"}) {
+    const Texts committed = take(reader(topic, {"isolation=read_committed"}, 0));
+    const Texts all = take(reader(topic, {"isolation=read_uncommitted"}, 0));
+    EXPECT_EQ(take(reader(topic, {}, 0)), committed);
+    EXPECT_LT(committed.size(), all.size());
+    EXPECT_THAT(committed, testing::IsSubsetOf(all));
+  }
 }
 
 TEST_P(ApiThreads, RebalanceAbortsATransactionThatMissedItsChance) {
@@ -573,10 +572,11 @@ TEST_P(ApiThreads, ReportsTheLimitOnOpenFiles) {
     int result = spool_writer_open(dir_, nullptr, &to);
     if (result == SPOOL_OK) result = spool_reader_open(dir_, "t", -1, List{group.c_str()}, &from);
     if (result == SPOOL_OK) result = std::min(spool_reader_fd(from), SPOOL_OK);
-    if (result == SPOOL_OK) result = spool_read(from, 60'000, &record);
+    if (result == SPOOL_OK) result = spool_read(from, 30'000, &record);
     if (result == SPOOL_OK) result = spool_append(to, "copy", 0, record);
     if (result == SPOOL_OK) result = spool_flush(to);
     if (result == SPOOL_OK) result = spool_commit(from);
+    EXPECT_LE(result, SPOOL_OK) << "it waited instead of failing";
     std::string error = result == SPOOL_OK ? "" : spool_errmsg();
     spool_reader_close(from);
     spool_writer_close(to);

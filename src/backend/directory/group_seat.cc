@@ -203,8 +203,9 @@ void GroupSeat::start_member() {
   options.connect = [this](client::Connection::Options o) {
     return client::connect_local(store_.env().fs, store_.root(), std::move(o));
   };
-  options.partitions = [this](const std::string& topic) {
+  options.partitions = [this](const std::string& topic) -> Result<std::int32_t> {
     const auto found = store_.find_topic(topic);
+    if (!found && found.error().code == Errc::kIo) return fail(found.error());
     return found && !found->partitions.empty() ? found->partitions.back().value() + 1 : 0;
   };
   member_ = std::make_unique<client::GroupMember>(std::move(options), topic_names());
@@ -250,7 +251,8 @@ Result<void> GroupSeat::look_at_member() {
     case State::kFailed:
       break;
   }
-  if (seen.error->code != Errc::kUnreachable) return fail(*seen.error);
+  if (seen.error->code != Errc::kUnreachable || seen.error->sys_errno == EMFILE)
+    return fail(*seen.error);
   membership_.set_server(0);
   TRY_ASSIGN(const bool served, client::is_served(store_.env().fs, store_.root()));
   if (!served) return go_on_alone();

@@ -29,7 +29,7 @@ std::vector<Result<void>> IoPool::run(std::size_t count, const Task& task) {
     try {
       while (threads_.size() < std::min(count / kTasksPerThread, kIoThreadsMax))
         threads_.emplace_back([this] { work(); });
-    } catch (const std::system_error&) {  // NOLINT(bugprone-empty-catch): this thread does the rest
+    } catch (const std::system_error&) {  // the threads that exist do the work
     }
   }
   while (job.started < count)
