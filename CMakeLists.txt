@@ -179,9 +179,12 @@ endif()
 find_package(CLI11 REQUIRED)
 find_package(simdjson REQUIRED)
 find_package(date REQUIRED)
-# Not through pkg-config, which takes minutes to resolve RE2's dependencies on Abseil.
+# Newer versions of RE2 need much of Abseil. pkg-config takes minutes to resolve that, and loading
+# it would nearly double the time that a command takes to start, so both are linked statically.
 find_path(RE2_INCLUDE_DIR re2/re2.h REQUIRED)
-find_library(RE2_LIBRARY re2 REQUIRED)
+find_library(RE2_ARCHIVE NAMES libre2.a re2 REQUIRED)
+cmake_path(REPLACE_FILENAME RE2_ARCHIVE libabsl_*.a OUTPUT_VARIABLE abseil_pattern)
+file(GLOB ABSEIL_ARCHIVES ${abseil_pattern})
 # Only its header: the library is opened by the commands that ask a cluster.
 pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
 # Versions before 0.22.1 lose committed entries. Linked statically: it must be the one that was tested.
@@ -245,7 +248,7 @@ add_library(spool_broker STATIC ${SPOOL_BROKER_SOURCES})
 target_link_libraries(spool_broker PUBLIC spool_net spool_cluster spool_quorum spool_security
   spool_tier PRIVATE spool_flags fmt::fmt Threads::Threads)
 target_include_directories(spool_broker SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
-target_link_libraries(spool_broker PRIVATE ${RE2_LIBRARY})
+target_link_libraries(spool_broker PRIVATE "$<LINK_GROUP:RESCAN,${RE2_ARCHIVE},${ABSEIL_ARCHIVES}>")
 # Every library that is loaded slows down each start.
 target_link_options(spool_broker INTERFACE LINKER:--as-needed)
 spool_precompile(spool_broker <algorithm> <functional> <map> <optional> <string> <variant> <vector>
