@@ -18,6 +18,8 @@ foreach(name changelog copyright)
   configure_file(${CMAKE_CURRENT_LIST_DIR}/${name} ${doc}/${name} COPYONLY)
   file(CHMOD ${doc}/${name} PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
 endforeach()
+configure_file(/usr/share/doc/libre2-dev/copyright ${doc}/copyright.re2
+  COPYONLY NO_SOURCE_PERMISSIONS)
 # Directories above the files are cpack's own, made under the umask.
 file(GLOB_RECURSE below LIST_DIRECTORIES true ${CPACK_TEMPORARY_INSTALL_DIRECTORY}/*)
 foreach(path IN LISTS below)

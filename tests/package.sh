@@ -86,6 +86,7 @@ deb=$(echo "$out"/spool_*.deb)
 {
 	wanted vendor-completions .gz
 	echo share/doc/spool/changelog.gz
+	echo share/doc/spool/copyright.re2
 } | sed 's,^,./usr/,' | sort >"$out/want"
 dpkg-deb -c "$deb" >"$out/list"
 awk '$1 !~ /^d/ { print $6 }' "$out/list" | sort >"$out/has"
