@@ -32,7 +32,7 @@ sh tests/setup.sh tests
 export ASAN_OPTIONS="detect_stack_use_after_return=1:${ASAN_OPTIONS-}"
 export UBSAN_OPTIONS="print_stacktrace=1:${UBSAN_OPTIONS-}"
 # A command that ends while a disk or a reader holds one of its threads leaves it behind.
-export TSAN_OPTIONS="report_thread_leaks=0:${TSAN_OPTIONS-}"
+export TSAN_OPTIONS="report_thread_leaks=0:suppressions=$PWD/tests/tsan.supp:${TSAN_OPTIONS-}"
 suite release
 suite asan
 suite tsan -L threads --no-tests=ignore
