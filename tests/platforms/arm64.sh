@@ -18,5 +18,11 @@ PKG_CONFIG=aarch64-linux-gnu-pkg-config cmake --preset release -B build/arm64 -D
 	-DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ -DCMAKE_CROSSCOMPILING_EMULATOR=qemu-aarch64 "$@"
 cmake --build build/arm64 -j 2 --target spool spool_unit spool_wire_unit
 for tests in spool_unit spool_wire_unit; do
-	qemu-aarch64 "build/arm64/$tests" --gtest_brief=1
+	# A death test runs its argv[0] again, so that must be something this machine can execute.
+	cat >"build/arm64/$tests.sh" <<-'END'
+		#!/bin/sh
+		exec qemu-aarch64 -0 "$0" "${0%.sh}" "$@"
+	END
+	chmod +x "build/arm64/$tests.sh"
+	"build/arm64/$tests.sh" --gtest_brief=1
 done
