@@ -9,8 +9,13 @@ namespace spool::net {
 
 Workers::Workers(std::size_t threads) {
   const SignalsBlocked blocked;
-  for (std::size_t i = 0; i < threads; ++i)
-    threads_.emplace_back([this] { work(); });
+  try {
+    for (std::size_t i = 0; i < threads; ++i)
+      threads_.emplace_back([this] { work(); });
+  } catch (...) {
+    stop();  // destroying a running thread would end the process
+    throw;
+  }
 }
 
 Workers::~Workers() {

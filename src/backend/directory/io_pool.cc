@@ -24,13 +24,13 @@ std::vector<Result<void>> IoPool::run(std::size_t count, const Task& task) {
   Job job{task, std::vector<Result<void>>(count)};
   std::unique_lock guard(mutex_);
   if (count >= kTasksPerThread) {
-    jobs_.push_back(&job);
-    queued_.notify_all();
     try {
       while (threads_.size() < std::min(count / kTasksPerThread, kIoThreadsMax))
         threads_.emplace_back([this] { work(); });
     } catch (const std::system_error&) {  // the threads that exist do the work
     }
+    jobs_.push_back(&job);
+    queued_.notify_all();
   }
   while (job.started < count)
     run_next(job, guard);
