@@ -89,7 +89,8 @@ if(SPOOL_SANITIZE)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(spool_flags INTERFACE
     -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3 -D_GLIBCXX_ASSERTIONS ${SPOOL_HARDENING})
-  target_link_options(spool_flags INTERFACE -Wl,-z,relro -Wl,-z,now -pie)
+  target_link_options(spool_flags INTERFACE -Wl,-z,relro -Wl,-z,now
+    $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-pie>)
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   target_compile_definitions(spool_flags INTERFACE _GLIBCXX_ASSERTIONS)

@@ -64,8 +64,8 @@ Result<TxnProducer> begin_producer(Connection& server, const std::string& id,
 }
 
 Result<void> fence_transaction(Connection& server, const std::string& id) {
-  constexpr std::int32_t kTimeoutMs = 60'000;
-  TRY(begin_producer(server, id, kTimeoutMs));
+  constexpr std::int32_t kFencingTimeoutMs = 60'000;
+  TRY(begin_producer(server, id, kFencingTimeoutMs));
   return {};
 }
 
