@@ -156,15 +156,15 @@ file(GLOB SPOOL_TIER_SOURCES CONFIGURE_DEPENDS src/tier/*.cc)
 add_library(spool_tier STATIC ${SPOOL_TIER_SOURCES})
 target_link_libraries(spool_tier PUBLIC spool_net PRIVATE spool_flags fmt::fmt Threads::Threads)
 
-# client: asking a server.
-file(GLOB SPOOL_CLIENT_SOURCES CONFIGURE_DEPENDS src/client/*.cc)
+# client: the native client of the Kafka protocol, and client properties.
+file(GLOB_RECURSE SPOOL_CLIENT_SOURCES CONFIGURE_DEPENDS src/client/*.cc)
 add_library(spool_client STATIC ${SPOOL_CLIENT_SOURCES})
 target_link_libraries(spool_client PUBLIC spool_security
   PRIVATE spool_flags fmt::fmt Threads::Threads)
 
 # directory: the backend interfaces, and their implementation for a directory. It reads a node's
 # vote file, which needs no consensus library.
-add_library(spool_vote_file STATIC src/quorum/vote_file.cc)
+add_library(spool_vote_file STATIC src/replication/quorum/vote_file.cc)
 target_link_libraries(spool_vote_file PUBLIC spool_wire PRIVATE spool_flags fmt::fmt)
 file(GLOB SPOOL_DIRECTORY_SOURCES CONFIGURE_DEPENDS src/backend/*.cc src/backend/directory/*.cc)
 add_library(spool_directory STATIC ${SPOOL_DIRECTORY_SOURCES})
@@ -193,13 +193,13 @@ pkg_check_modules(RAFT REQUIRED raft>=0.22.1)
 find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
 
 # peer: what the nodes of a cluster say to each other.
-file(GLOB SPOOL_PEER_SOURCES CONFIGURE_DEPENDS src/peer/*.cc)
+file(GLOB SPOOL_PEER_SOURCES CONFIGURE_DEPENDS src/replication/peer/*.cc)
 add_library(spool_peer STATIC ${SPOOL_PEER_SOURCES})
 target_link_libraries(spool_peer PUBLIC spool_net
   PRIVATE spool_flags fmt::fmt Threads::Threads)
 
 # quorum: their consensus on metadata. Its part in C has flags of its own.
-file(GLOB SPOOL_CONSENSUS_SOURCES CONFIGURE_DEPENDS src/quorum/*.c)
+file(GLOB SPOOL_CONSENSUS_SOURCES CONFIGURE_DEPENDS src/replication/quorum/*.c)
 add_library(spool_consensus STATIC ${SPOOL_CONSENSUS_SOURCES})
 target_include_directories(spool_consensus PUBLIC src)
 target_compile_options(spool_consensus PRIVATE
@@ -212,41 +212,41 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
     ${SPOOL_HARDENING})
 endif()
 target_link_libraries(spool_consensus PRIVATE ${RAFT_ARCHIVE})
-file(GLOB SPOOL_QUORUM_SOURCES CONFIGURE_DEPENDS src/quorum/*.cc)
+file(GLOB SPOOL_QUORUM_SOURCES CONFIGURE_DEPENDS src/replication/quorum/*.cc)
 list(FILTER SPOOL_QUORUM_SOURCES EXCLUDE REGEX "/vote_file\\.cc$")
 add_library(spool_quorum STATIC ${SPOOL_QUORUM_SOURCES})
 target_link_libraries(spool_quorum PUBLIC spool_peer spool_vote_file
   PRIVATE spool_consensus spool_flags fmt::fmt Threads::Threads)
 
-# remote: any Kafka cluster, through librdkafka.
-file(GLOB SPOOL_REMOTE_SOURCES CONFIGURE_DEPENDS src/remote/*.cc)
-add_library(spool_remote STATIC ${SPOOL_REMOTE_SOURCES})
-target_include_directories(spool_remote SYSTEM PUBLIC ${RDKAFKA_INCLUDE_DIRS})
-target_link_libraries(spool_remote PUBLIC spool_client
+# rdkafka: any Kafka cluster, through librdkafka.
+file(GLOB SPOOL_RDKAFKA_SOURCES CONFIGURE_DEPENDS src/rdkafka/*.cc)
+add_library(spool_rdkafka STATIC ${SPOOL_RDKAFKA_SOURCES})
+target_include_directories(spool_rdkafka SYSTEM PUBLIC ${RDKAFKA_INCLUDE_DIRS})
+target_link_libraries(spool_rdkafka PUBLIC spool_client
   PRIVATE spool_flags fmt::fmt Threads::Threads ${CMAKE_DL_LIBS})
 
 # registry: the schema registry client.
 file(GLOB SPOOL_REGISTRY_SOURCES CONFIGURE_DEPENDS src/registry/*.cc)
 add_library(spool_registry STATIC ${SPOOL_REGISTRY_SOURCES})
-target_link_libraries(spool_registry PUBLIC spool_remote
+target_link_libraries(spool_registry PUBLIC spool_client
   PRIVATE spool_flags fmt::fmt simdjson::simdjson)
 
 # backend: the implementation for a Kafka cluster, and what works on both.
 file(GLOB_RECURSE SPOOL_BACKEND_SOURCES CONFIGURE_DEPENDS src/backend/*.cc)
 list(REMOVE_ITEM SPOOL_BACKEND_SOURCES ${SPOOL_DIRECTORY_SOURCES})
 add_library(spool_backend STATIC ${SPOOL_BACKEND_SOURCES})
-target_link_libraries(spool_backend PUBLIC spool_directory spool_remote
+target_link_libraries(spool_backend PUBLIC spool_directory spool_rdkafka
   PRIVATE spool_quorum spool_security spool_flags fmt::fmt Threads::Threads)
 
-# cluster: what several servers agree on and how one partition is replicated; pure decisions.
-file(GLOB SPOOL_CLUSTER_SOURCES CONFIGURE_DEPENDS src/cluster/*.cc)
-add_library(spool_cluster STATIC ${SPOOL_CLUSTER_SOURCES})
-target_link_libraries(spool_cluster PUBLIC spool_wire PRIVATE spool_flags fmt::fmt)
+# controller: what several servers agree on and how one partition is replicated; pure decisions.
+file(GLOB SPOOL_CONTROLLER_SOURCES CONFIGURE_DEPENDS src/replication/controller/*.cc)
+add_library(spool_controller STATIC ${SPOOL_CONTROLLER_SOURCES})
+target_link_libraries(spool_controller PUBLIC spool_wire PRIVATE spool_flags fmt::fmt)
 
 # broker: a directory as a Kafka broker.
 file(GLOB_RECURSE SPOOL_BROKER_SOURCES CONFIGURE_DEPENDS src/broker/*.cc)
 add_library(spool_broker STATIC ${SPOOL_BROKER_SOURCES})
-target_link_libraries(spool_broker PUBLIC spool_net spool_cluster spool_quorum spool_security
+target_link_libraries(spool_broker PUBLIC spool_net spool_controller spool_quorum spool_security
   spool_tier PRIVATE spool_flags fmt::fmt Threads::Threads)
 target_include_directories(spool_broker SYSTEM PRIVATE ${RE2_INCLUDE_DIR})
 target_link_libraries(spool_broker PRIVATE "$<LINK_GROUP:RESCAN,${RE2_ARCHIVE},${ABSEIL_ARCHIVES}>")
@@ -270,7 +270,7 @@ spool_precompile(spool_cmd <algorithm> <functional> <map> <optional> <string> <v
 add_executable(spool cmd/main.cc)
 target_link_libraries(spool PRIVATE spool_cmd spool_flags)
 add_dependencies(spool spool_shared)  # so that this target is enough for `cmake --install`
-spool_fewer_checks(spool_remote spool_backend spool_cluster spool_broker spool_cmd)
+spool_fewer_checks(spool_rdkafka spool_backend spool_controller spool_broker spool_cmd)
 
 install(TARGETS spool RUNTIME)
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright)

@@ -108,7 +108,7 @@ endif()
 file(GLOB SPOOL_SIM_SOURCES CONFIGURE_DEPENDS sim/*.cc)
 add_executable(spool_sim ${SPOOL_SIM_SOURCES})
 target_compile_options(spool_sim PRIVATE -O2)
-target_link_libraries(spool_sim PRIVATE spool_cluster spool_flags fmt::fmt)
+target_link_libraries(spool_sim PRIVATE spool_controller spool_flags fmt::fmt)
 set(spool_schedules 10000)
 if(SPOOL_SANITIZE)
   set(spool_schedules 1000)  # each takes eight times as long

@@ -8,8 +8,8 @@
 #include "backend/kafka/kafka_backend.h"
 #include "base/properties.h"
 #include "cli/values.h"
+#include "client/config/java_config.h"
 #include "io/posix_fs.h"
-#include "remote/java_config.h"
 
 namespace spool {
 namespace {

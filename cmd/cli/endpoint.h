@@ -8,7 +8,7 @@
 
 #include "backend/backend.h"
 #include "cli/context.h"
-#include "remote/settings.h"
+#include "client/config/settings.h"
 #include "schema/serde.h"
 #include "store/partitioner.h"
 

@@ -16,7 +16,7 @@
 #include "broker/listeners.h"
 #include "cli/context.h"
 #include "commands.h"
-#include "quorum/quorum.h"
+#include "replication/quorum/quorum.h"
 #include "serve/serve_log.h"
 #include "serve/serve_options.h"
 

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "log/repair.h"
-#include "log/salvage.h"
+#include "log/check/repair.h"
+#include "log/check/salvage.h"
 #include "store/rebuild.h"
 #include "tier/restore.h"
 #include "topics/topics_damage.h"

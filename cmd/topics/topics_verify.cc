@@ -13,8 +13,8 @@
 
 #include "backend/directory/directory_admin.h"
 #include "cli/progress.h"
+#include "log/check/verify_remote.h"
 #include "log/remote_log.h"
-#include "log/verify_remote.h"
 #include "store/log_dir.h"
 #include "store/verify_dir.h"
 #include "topics/topics_actions.h"

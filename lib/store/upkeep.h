@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "log/compact.h"
+#include "log/compaction/compact.h"
 #include "log/retention.h"
 #include "store/store.h"
 

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "log/check/finding.h"
+#include "log/check/verify.h"
 #include "log/epochs.h"
-#include "log/finding.h"
-#include "log/verify.h"
 #include "store/store.h"
 
 namespace spool {

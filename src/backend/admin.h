@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/open_transactions.h"
+#include "client/open_transaction.h"
 #include "group/membership.h"
 #include "group/undo_file.h"
 #include "log/trim.h"

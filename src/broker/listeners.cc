@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "net/tls_server.h"
-#include "peer/dial.h"
+#include "replication/peer/dial.h"
 
 namespace spool::broker {
 

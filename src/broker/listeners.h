@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "cluster/config_records.h"
+#include "replication/controller/config_records.h"
 
 namespace spool::broker {
 

@@ -29,8 +29,8 @@ constexpr std::size_t kKeepBytes = std::size_t{1} << 20;
 /// So much at a time of one connection, so that none holds the loop.
 constexpr std::size_t kTurnBytes = std::size_t{4} << 20;
 
-/// What the nodes of a cluster say to each other first, see peer/frames.h. As a request it would be
-/// one of a version that there never is.
+/// What the nodes of a cluster say to each other first, see replication/peer/frames.h. As a request
+/// it would be one of a version that there never is.
 bool is_hello_of_node(Bytes in) {
   using std::string_view_literals::operator""sv;
   constexpr std::size_t kCall = 8;

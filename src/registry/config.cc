@@ -11,8 +11,8 @@
 #include "base/keystore_formats.h"
 #include "base/printable.h"
 #include "base/text_file.h"
+#include "client/config/java_config.h"
 #include "io/posix_fs.h"
-#include "remote/java_config.h"
 
 namespace spool::registry {
 namespace {

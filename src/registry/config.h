@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/result.h"
+#include "client/config/settings.h"
 #include "net/http_client.h"
-#include "remote/settings.h"
 
 namespace spool::registry {
 

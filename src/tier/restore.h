@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "log/repair.h"
+#include "log/check/repair.h"
 #include "store/store.h"
 
 namespace spool::tier {

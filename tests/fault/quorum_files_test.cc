@@ -13,9 +13,9 @@
 
 #include "fault/mem_disk.h"
 #include "fault/settings.h"
-#include "quorum/log_file.h"
-#include "quorum/snapshot_file.h"
-#include "quorum/vote_file.h"
+#include "replication/quorum/log_file.h"
+#include "replication/quorum/snapshot_file.h"
+#include "replication/quorum/vote_file.h"
 
 namespace spool::quorum {
 namespace {

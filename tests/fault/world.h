@@ -19,7 +19,7 @@
 #include "group/data_sync.h"
 #include "group/offset_store.h"
 #include "log/appender.h"
-#include "log/compact.h"
+#include "log/compaction/compact.h"
 #include "store/store.h"
 
 namespace spool::test {

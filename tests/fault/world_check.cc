@@ -7,9 +7,9 @@
 #include "fault/world.h"
 #include "fault/world_process.h"
 #include "group/undo_file.h"
+#include "log/check/verify.h"
 #include "log/lookup.h"
 #include "log/record_stream.h"
-#include "log/verify.h"
 #include "store/verify_dir.h"
 
 namespace spool::test {

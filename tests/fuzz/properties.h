@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/decode_text.h"
 #include "base/keystore_formats.h"
-#include "remote/settings.h"
+#include "client/config/settings.h"
 
 namespace spool::test {
 

@@ -20,7 +20,7 @@ GETTERS = {
     "remote.storage.enable": "remote_storage",
     "segment.ms": "roll_ms",
 }
-code = "".join(path.read_text() for top in ("lib", "src/broker", "src/cluster")
+code = "".join(path.read_text() for top in ("lib", "src/broker", "src/replication/controller")
                for path in Path(top).rglob("*.[ch]*") if path.name not in TABLES)
 rows = re.findall(r'\{"([a-z0-9.]+)",\s+"(.*)',
                   Path("src/broker/config/config_texts.cc").read_text())

@@ -34,25 +34,27 @@ BEGIN {
 	may["src/client"] = lib "src/wire src/kafka src/net src/security "
 	may["src/security"] = lib "src/wire src/kafka src/net "
 	may["src/tier"] = lib "src/net "
-	may["src/peer"] = lib "src/wire src/net "
-	may["src/quorum"] = lib "src/wire src/net src/peer "
-	may["src/cluster"] = lib "src/wire src/kafka src/net "
-	may["src/broker"] = lib "src/wire src/kafka src/net src/peer src/quorum src/cluster src/security src/tier "
-	may["src/remote"] = lib "src/wire src/kafka src/net src/client "
-	may["src/registry"] = lib "src/net src/remote "
+	peer = "src/replication/peer "
+	quorum = "src/replication/quorum "
+	may["src/replication/peer"] = lib "src/wire src/net "
+	may["src/replication/quorum"] = lib "src/wire src/net " peer
+	may["src/replication/controller"] = lib "src/wire src/kafka src/net "
+	may["src/broker"] = lib "src/wire src/kafka src/net src/security src/tier src/replication/controller " peer quorum
+	may["src/rdkafka"] = lib "src/wire src/kafka src/net src/client "
+	may["src/registry"] = lib "src/net src/client "
 	clients = lib "src/wire src/kafka src/net src/client src/security src/backend "
 	may["src/backend"] = lib "src/client src/security src/tier "
-	may["src/backend/directory"] = clients "src/quorum src/tier "
-	may["src/backend/kafka"] = clients "src/remote "
-	may["src/backend/security"] = clients "src/quorum src/remote src/backend/directory src/backend/kafka "
+	may["src/backend/directory"] = clients quorum "src/tier "
+	may["src/backend/kafka"] = clients "src/rdkafka "
+	may["src/backend/security"] = clients quorum "src/rdkafka src/backend/directory src/backend/kafka "
 	may["src/backend/replica_admin"] = may["src/backend/security"]
 	may["src/api"] = lib "src/backend src/backend/directory "
 	cmd = lib "src/backend cmd cmd/endpoint cmd/files cmd/schema "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory src/tier "
-	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/remote "
+	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/client src/rdkafka "
 	may["cmd/schema"] = cmd "src/registry "
-	may["cmd/serve"] = cmd "src/net src/quorum src/security src/broker "
+	may["cmd/serve"] = cmd quorum "src/net src/security src/broker "
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }
 function layer(path) {
@@ -62,7 +64,7 @@ function layer(path) {
 	if (path ~ /^cmd\/(topics\/topics_(compact|repair|tier|verify)|replay\/replay_verbatim)\./) return "cmd/files"
 	if (path ~ /^cmd\//) return "cmd"
 	if (path == "src/backend/reassign/replica_admin.cc") return "src/backend/replica_admin"
-	if (match(path, /^src\/backend\/(directory|kafka|security)\//)) return substr(path, 1, RLENGTH - 1)
+	if (match(path, /^src\/(backend\/(directory|kafka|security)|replication\/[a-z]+)\//)) return substr(path, 1, RLENGTH - 1)
 	split(path, part, "/")
 	return part[1] "/" part[2]
 }

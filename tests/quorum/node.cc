@@ -18,7 +18,7 @@
 
 #include <fmt/format.h>
 
-#include "quorum/quorum.h"
+#include "replication/quorum/quorum.h"
 
 namespace {
 

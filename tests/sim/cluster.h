@@ -20,9 +20,9 @@
 #include <set>
 #include <vector>
 
-#include "cluster/controller.h"
-#include "cluster/leader_state.h"
-#include "cluster/lineage.h"
+#include "replication/controller/controller.h"
+#include "replication/controller/leader_state.h"
+#include "replication/controller/lineage.h"
 #include "world.h"
 
 namespace spool::sim {

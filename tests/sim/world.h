@@ -12,7 +12,7 @@
 
 #include <fmt/format.h>
 
-#include "cluster/image.h"
+#include "replication/controller/image.h"
 
 namespace spool::sim {
 

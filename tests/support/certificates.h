@@ -7,7 +7,7 @@
 #include <openssl/x509v3.h>
 #include <string>
 
-#include "peer/channel.h"
+#include "replication/peer/channel.h"
 #include "support/temp_dir.h"
 
 namespace spool::test {

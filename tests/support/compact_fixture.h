@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/crc32c.h"
-#include "log/compact.h"
+#include "log/compaction/compact.h"
 #include "log/lookup.h"
 #include "support/log_fixture.h"
 

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "net/loop.h"
-#include "peer/channel.h"
+#include "replication/peer/channel.h"
 
 namespace spool::test {
 

@@ -13,8 +13,8 @@
 #include <gtest/gtest.h>
 
 #include "io/posix_fs.h"
-#include "quorum/node.h"
-#include "quorum/quorum.h"
+#include "replication/quorum/node.h"
+#include "replication/quorum/quorum.h"
 #include "support/temp_dir.h"
 
 namespace spool::test {

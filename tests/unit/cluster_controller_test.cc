@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "cluster/controller.h"
-#include "cluster/pack.h"
+#include "replication/controller/controller.h"
+#include "replication/controller/pack.h"
 
 namespace spool::cluster {
 namespace {

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "cluster/lineage.h"
+#include "replication/controller/lineage.h"
 
 namespace spool::cluster {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "log/check/verify.h"
 #include "log/swap.h"
 #include "log/trim.h"
-#include "log/verify.h"
 #include "support/compact_fixture.h"
 #include "support/fault_fs.h"
 

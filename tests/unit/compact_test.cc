@@ -1,12 +1,12 @@
 /// Compaction: what survives, by Kafka's rules, and what stands on disk afterwards.
 
-#include "log/compact.h"
+#include "log/compaction/compact.h"
 
 #include <gtest/gtest.h>
 
+#include "log/check/verify.h"
 #include "log/checkpoint.h"
-#include "log/key_map.h"
-#include "log/verify.h"
+#include "log/compaction/key_map.h"
 #include "support/compact_fixture.h"
 #include "support/fault_fs.h"
 

@@ -1,8 +1,8 @@
-#include "cluster/config_records.h"
+#include "replication/controller/config_records.h"
 
 #include <gtest/gtest.h>
 
-#include "cluster/controller.h"
+#include "replication/controller/controller.h"
 
 namespace spool::cluster {
 namespace {

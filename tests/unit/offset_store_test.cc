@@ -4,7 +4,7 @@
 
 #include "base/crc32c.h"
 #include "group/data_sync.h"
-#include "log/compact.h"
+#include "log/compaction/compact.h"
 #include "support/fault_fs.h"
 #include "support/golden.h"
 #include "support/log_fixture.h"

@@ -1,4 +1,4 @@
-#include "client/partition_writer.h"
+#include "backend/directory/partition_writer.h"
 
 #include <array>
 #include <cstring>

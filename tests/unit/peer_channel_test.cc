@@ -9,9 +9,9 @@
 #include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
-#include "peer/channel.h"
-#include "peer/frames.h"
-#include "peer/tls.h"
+#include "replication/peer/channel.h"
+#include "replication/peer/frames.h"
+#include "replication/peer/tls.h"
 #include "support/certificates.h"
 #include "support/free_addresses.h"
 

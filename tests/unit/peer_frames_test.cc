@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "peer/frames.h"
+#include "replication/peer/frames.h"
 
 namespace spool::peer {
 namespace {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/decode_text.h"
-#include "remote/settings.h"
+#include "client/config/settings.h"
 
 namespace spool {
 namespace {

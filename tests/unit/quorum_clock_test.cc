@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "quorum/patient_clock.h"
+#include "replication/quorum/patient_clock.h"
 
 namespace spool::quorum {
 namespace {

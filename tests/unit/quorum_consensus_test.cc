@@ -7,8 +7,8 @@
 
 #include <gtest/gtest.h>
 
-#include "quorum/consensus.h"
-#include "quorum/message.h"
+#include "replication/quorum/consensus.h"
+#include "replication/quorum/message.h"
 
 namespace spool::quorum {
 namespace {

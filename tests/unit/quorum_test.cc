@@ -1,4 +1,4 @@
-#include "quorum/quorum.h"
+#include "replication/quorum/quorum.h"
 
 #include <atomic>
 #include <cstdlib>
@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-#include "quorum/log_file.h"
+#include "replication/quorum/log_file.h"
 #include "support/certificates.h"
 #include "support/fault_fs.h"
 #include "support/free_addresses.h"

@@ -1,4 +1,4 @@
-#include "remote/raw_topic.h"
+#include "client/cluster/raw_topic.h"
 
 #include "broker/broker.h"
 #include "support/log_fixture.h"
@@ -15,7 +15,7 @@ TEST_F(RawTopicThreads, AnOutageIsNoTimeOutThatSomebodySet) {
   served.listeners.push_back({.address = {"127.0.0.1", 0}});
   broker::Broker broker(*process->store, std::move(served));
   must(broker.start());
-  remote::Client::Options options;
+  remote::ClientOptions options;
   options.settings.servers = fmt::format("127.0.0.1:{}", broker.addresses().front().port);
   const auto topic = must(remote::RawTopic::open(options, "t"));
   const Error gone{Errc::kUnreachable, 0, "nobody answers"};

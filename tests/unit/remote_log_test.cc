@@ -4,9 +4,9 @@
 
 #include <filesystem>
 
-#include "cluster/tier_records.h"
 #include "log/segment_source.h"
 #include "log/tiered_retention.h"
+#include "replication/controller/tier_records.h"
 #include "store/tier_file.h"
 #include "support/log_fixture.h"
 #include "tier/layout.h"

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "remote/settings.h"
+#include "client/config/settings.h"
 
 namespace spool::remote {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "log/repair.h"
+#include "log/check/repair.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

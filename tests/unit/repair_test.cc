@@ -1,7 +1,7 @@
 // Repair: afterwards verify has nothing to say, all that is whole is still there at its offset, and
 // what was taken out is kept.
 
-#include "log/repair.h"
+#include "log/check/repair.h"
 
 #include <map>
 #include <random>

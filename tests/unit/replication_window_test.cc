@@ -1,8 +1,8 @@
-#include "cluster/replication_window.h"
+#include "replication/controller/replication_window.h"
 
 #include <gtest/gtest.h>
 
-#include "cluster/leader_state.h"
+#include "replication/controller/leader_state.h"
 
 namespace spool::cluster {
 namespace {

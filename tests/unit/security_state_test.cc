@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/controller.h"
-#include "cluster/security_records.h"
 #include "io/atomic_file.h"
 #include "log/place.h"
+#include "replication/controller/controller.h"
+#include "replication/controller/security_records.h"
 #include "security/state_file.h"
 #include "support/fault_fs.h"
 #include "support/temp_dir.h"

@@ -8,8 +8,8 @@
 #include <gtest/gtest.h>
 
 #include "cli/crew.h"
+#include "log/check/verify.h"
 #include "log/records_flaw.h"
-#include "log/verify.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "backend/directory/io_pool.h"
-#include "client/partition_writer.h"
+#include "backend/directory/partition_writer.h"
 #include "store/store.h"
 
 namespace spool {

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "base/properties.h"
-#include "client/local_server.h"
 #include "kafka/messages/metadata.h"
 
 namespace spool {

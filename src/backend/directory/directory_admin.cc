@@ -3,12 +3,13 @@
 #include <fmt/format.h>
 
 #include "backend/directory/directory_backend.h"
+#include "backend/directory/local_server.h"
+#include "backend/directory/open_transactions.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/tier_admin.h"
-#include "client/local_server.h"
 #include "kafka/messages/metadata.h"
 #include "log/lookup.h"
-#include "quorum/vote_file.h"
+#include "replication/quorum/vote_file.h"
 #include "store/log_dir.h"
 #include "store/tier_file.h"
 

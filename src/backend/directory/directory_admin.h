@@ -2,8 +2,9 @@
 /// Admin for a log directory. It reads the files, and writes through the broker if one is running.
 
 #include "backend/admin.h"
+#include "backend/directory/topic_changes.h"
+#include "backend/directory/txn_log.h"
 #include "client/group_calls.h"
-#include "client/topic_changes.h"
 #include "group/data_sync.h"
 
 namespace spool {

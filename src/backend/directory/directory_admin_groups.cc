@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "backend/directory/directory_admin.h"
+#include "backend/directory/local_server.h"
 #include "backend/signals.h"
-#include "client/local_server.h"
 
 namespace spool {
 

@@ -8,9 +8,9 @@
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/directory_fetcher.h"
 #include "backend/directory/group_seat.h"
+#include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "backend/producer.h"
-#include "client/local_server.h"
 #include "group/data_sync.h"
 #include "log/appender.h"
 

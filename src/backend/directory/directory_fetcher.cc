@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/server_options.h"
-#include "client/txn_files.h"
+#include "backend/directory/txn_files.h"
 
 namespace spool {
 namespace {

@@ -5,9 +5,9 @@
 #include "backend/directory/batcher.h"
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/server_options.h"
+#include "backend/directory/topic_changes.h"
+#include "backend/directory/transaction.h"
 #include "base/clock.h"
-#include "client/topic_changes.h"
-#include "client/transaction.h"
 
 namespace spool {
 namespace {

@@ -6,10 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/dir_server.h"
+#include "backend/directory/local_server.h"
 #include "backend/signals.h"
-#include "client/dir_server.h"
 #include "client/group_calls.h"
-#include "client/local_server.h"
 
 namespace spool {
 

@@ -24,9 +24,9 @@
 #include <string>
 #include <vector>
 
+#include "backend/directory/transaction.h"
 #include "client/connection.h"
 #include "client/group_member.h"
-#include "client/transaction.h"
 #include "group/membership.h"
 #include "group/offset_store.h"
 #include "store/store.h"

@@ -5,8 +5,8 @@
 #include "backend/directory/batcher.h"
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/server_options.h"
+#include "backend/directory/topic_changes.h"
 #include "base/check.h"
-#include "client/topic_changes.h"
 #include "record/builder.h"
 
 namespace spool {

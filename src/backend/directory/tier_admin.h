@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "client/topic_changes.h"
+#include "backend/directory/topic_changes.h"
 #include "tier/broker_request.h"
 
 namespace spool {

@@ -8,7 +8,7 @@
 #include "backend/kafka/kafka_producer.h"
 #include "backend/replay_target.h"
 #include "io/posix_fs.h"
-#include "remote/reader.h"
+#include "rdkafka/reader.h"
 
 namespace spool {
 namespace {

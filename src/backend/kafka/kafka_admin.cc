@@ -6,13 +6,13 @@
 
 #include "backend/admin.h"
 #include "backend/kafka/kafka_backend.h"
-#include "remote/admin.h"
-#include "remote/alter_configs.h"
-#include "remote/consumer_groups.h"
-#include "remote/open_transactions.h"
-#include "remote/reader.h"
-#include "remote/retry.h"
-#include "remote/servers.h"
+#include "client/cluster/alter_configs.h"
+#include "client/cluster/consumer_groups.h"
+#include "client/cluster/open_transactions.h"
+#include "client/cluster/retry.h"
+#include "client/cluster/servers.h"
+#include "rdkafka/admin.h"
+#include "rdkafka/reader.h"
 
 namespace spool {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "remote/offset_finder.h"
-#include "remote/servers.h"
+#include "client/cluster/offset_finder.h"
+#include "client/cluster/servers.h"
 
 namespace spool {
 namespace {

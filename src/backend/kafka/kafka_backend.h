@@ -13,8 +13,8 @@
 #include <string>
 
 #include "backend/backend.h"
-#include "remote/client.h"
-#include "remote/raw_topic.h"
+#include "client/cluster/raw_topic.h"
+#include "rdkafka/client.h"
 
 namespace spool {
 

@@ -9,11 +9,11 @@
 
 #include "backend/kafka/kafka_fetcher.h"
 #include "backend/producer.h"
-#include "remote/admin.h"
-#include "remote/group_reader.h"
-#include "remote/retry.h"
-#include "remote/servers.h"
-#include "remote/transactions.h"
+#include "client/cluster/retry.h"
+#include "client/cluster/servers.h"
+#include "rdkafka/admin.h"
+#include "rdkafka/group_reader.h"
+#include "rdkafka/transactions.h"
 
 namespace spool {
 namespace {

@@ -8,10 +8,10 @@
 
 #include "backend/consumer.h"
 #include "backend/kafka/kafka_backend.h"
+#include "client/cluster/raw_batches.h"
+#include "client/cluster/topic_watch.h"
+#include "rdkafka/reader.h"
 #include "record/builder.h"
-#include "remote/raw_batches.h"
-#include "remote/reader.h"
-#include "remote/topic_watch.h"
 
 namespace spool {
 

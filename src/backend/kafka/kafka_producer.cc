@@ -7,10 +7,10 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "client/cluster/retry.h"
+#include "client/config/java_config.h"
+#include "rdkafka/admin.h"
 #include "record/batch.h"
-#include "remote/admin.h"
-#include "remote/java_config.h"
-#include "remote/retry.h"
 
 namespace spool {
 namespace {

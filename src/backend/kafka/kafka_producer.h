@@ -6,11 +6,11 @@
 #include <deque>
 #include <set>
 
+#include "backend/held_batches.h"
 #include "backend/kafka/kafka_backend.h"
 #include "backend/producer.h"
-#include "client/held_batches.h"
-#include "remote/line_producer.h"
-#include "remote/transactions.h"
+#include "client/cluster/line_producer.h"
+#include "rdkafka/transactions.h"
 
 namespace spool {
 

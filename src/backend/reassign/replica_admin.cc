@@ -7,16 +7,16 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "backend/kafka/kafka_backend.h"
 #include "base/text_file.h"
-#include "client/local_server.h"
+#include "client/cluster/admin_channel.h"
 #include "kafka/errors.h"
 #include "kafka/messages/configs.h"
 #include "kafka/messages/metadata.h"
 #include "kafka/messages/replicas.h"
-#include "quorum/vote_file.h"
-#include "remote/admin_channel.h"
+#include "replication/quorum/vote_file.h"
 #include "store/store.h"
 
 namespace spool::reassign {

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "backend/security_admin.h"
-#include "remote/admin_channel.h"
+#include "client/cluster/admin_channel.h"
 
 namespace spool {
 

@@ -6,14 +6,14 @@
 #include <functional>
 #include <utility>
 
+#include "backend/directory/dir_server.h"
+#include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "backend/kafka/kafka_backend.h"
 #include "backend/security/broker_security_admin.h"
-#include "client/dir_server.h"
-#include "client/local_server.h"
 #include "kafka/messages/configs.h"
 #include "kafka/messages/metadata.h"
-#include "quorum/vote_file.h"
+#include "replication/quorum/vote_file.h"
 #include "security/scram.h"
 #include "security/state_file.h"
 #include "store/store.h"

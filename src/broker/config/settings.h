@@ -21,8 +21,8 @@
 
 #include "base/result.h"
 #include "broker/config/broker_config.h"
-#include "cluster/config_records.h"
 #include "log/place.h"
+#include "replication/controller/config_records.h"
 
 namespace spool::broker {
 

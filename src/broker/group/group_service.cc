@@ -9,9 +9,9 @@
 #include "base/uuid.h"
 #include "broker/config/group_configs.h"
 #include "broker/group/consumer_records.h"
-#include "cluster/config_records.h"
 #include "kafka/messages/consumer_groups.h"
 #include "kafka/messages/groups.h"
+#include "replication/controller/config_records.h"
 
 namespace spool::broker {
 

@@ -7,7 +7,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
 #include "broker/security/access.h"
-#include "cluster/config_records.h"
+#include "replication/controller/config_records.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {

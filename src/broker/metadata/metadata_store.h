@@ -3,7 +3,7 @@
 /// to the controller and waits until they are committed.
 
 #include "broker/metadata/topics.h"
-#include "cluster/config_records.h"
+#include "replication/controller/config_records.h"
 
 namespace spool::broker {
 

@@ -6,9 +6,9 @@
 
 #include "broker/partition/replication.h"
 #include "broker/partition/waiting_requests.h"
-#include "cluster/leader_state.h"
-#include "cluster/replication_window.h"
 #include "net/workers.h"
+#include "replication/controller/leader_state.h"
+#include "replication/controller/replication_window.h"
 
 namespace spool::broker {
 

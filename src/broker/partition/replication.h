@@ -18,10 +18,10 @@
 #include <string>
 #include <vector>
 
-#include "cluster/controller.h"
-#include "cluster/lineage.h"
 #include "kafka/errors.h"
 #include "log/appender.h"
+#include "replication/controller/controller.h"
+#include "replication/controller/lineage.h"
 
 namespace spool::broker {
 

@@ -11,7 +11,7 @@
 #include "broker/broker.h"
 #include "broker/group/group_service.h"
 #include "broker/replication/cluster_node.h"
-#include "log/compact.h"
+#include "log/compaction/compact.h"
 #include "log/retention.h"
 #include "store/gaps.h"
 #include "store/upkeep.h"

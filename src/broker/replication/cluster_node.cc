@@ -11,7 +11,7 @@
 #include "broker/security/replicated_security.h"
 #include "broker/tier/tier_service.h"
 #include "io/atomic_file.h"
-#include "quorum/vote_file.h"
+#include "replication/quorum/vote_file.h"
 
 namespace spool::broker {
 

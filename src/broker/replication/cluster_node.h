@@ -22,11 +22,11 @@
 #include "broker/replication/control.h"
 #include "broker/replication/replica_fetcher.h"
 #include "broker/replication/replica_server.h"
-#include "cluster/config_records.h"
-#include "cluster/replication_window.h"
 #include "net/workers.h"
-#include "peer/channel.h"
-#include "quorum/quorum.h"
+#include "replication/controller/config_records.h"
+#include "replication/controller/replication_window.h"
+#include "replication/peer/channel.h"
+#include "replication/quorum/quorum.h"
 
 namespace spool::broker {
 

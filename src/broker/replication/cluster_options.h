@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "net/listener.h"
-#include "peer/channel.h"
-#include "quorum/quorum.h"
+#include "replication/peer/channel.h"
+#include "replication/quorum/quorum.h"
 
 namespace spool::broker {
 

@@ -6,10 +6,10 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "cluster/config_records.h"
-#include "cluster/pack.h"
-#include "cluster/security_records.h"
-#include "cluster/tier_records.h"
+#include "replication/controller/config_records.h"
+#include "replication/controller/pack.h"
+#include "replication/controller/security_records.h"
+#include "replication/controller/tier_records.h"
 
 namespace spool::broker {
 

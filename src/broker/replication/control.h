@@ -15,11 +15,11 @@
 #include <vector>
 
 #include "broker/replication/control_messages.h"
-#include "cluster/config_records.h"
-#include "cluster/pack.h"
 #include "net/loop.h"
-#include "peer/channel.h"
-#include "quorum/quorum.h"
+#include "replication/controller/config_records.h"
+#include "replication/controller/pack.h"
+#include "replication/peer/channel.h"
+#include "replication/quorum/quorum.h"
 
 namespace spool::broker {
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
-#include "cluster/controller.h"
 #include "kafka/errors.h"
+#include "replication/controller/controller.h"
 
 namespace spool::broker {
 

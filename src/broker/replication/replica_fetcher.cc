@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "base/clock.h"
-#include "cluster/pack.h"
+#include "replication/controller/pack.h"
 
 namespace spool::broker {
 

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "cluster/pack.h"
+#include "replication/controller/pack.h"
 
 namespace spool::broker {
 

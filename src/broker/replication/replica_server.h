@@ -10,7 +10,7 @@
 #include "broker/replication/replication_throttle.h"
 #include "net/loop.h"
 #include "net/workers.h"
-#include "peer/channel.h"
+#include "replication/peer/channel.h"
 
 namespace spool::broker {
 

@@ -10,7 +10,7 @@
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/security/security_service.h"
-#include "cluster/security_records.h"
+#include "replication/controller/security_records.h"
 #include "security/state_file.h"
 
 namespace spool::broker {

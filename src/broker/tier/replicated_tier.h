@@ -1,12 +1,12 @@
 #pragma once
 /// Tiered storage in a cluster. The store and the manifests are part of the metadata, and each node
-/// copies them into its directory. cluster/tier_records.h defines the records.
+/// copies them into its directory. replication/controller/tier_records.h defines the records.
 
 #include <map>
 #include <string>
 
 #include "broker/metadata/topics.h"
-#include "cluster/tier_records.h"
+#include "replication/controller/tier_records.h"
 #include "tier/offload.h"
 
 namespace spool::broker {

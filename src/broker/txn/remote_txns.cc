@@ -7,7 +7,7 @@
 
 #include "broker/replication/cluster_node.h"
 #include "broker/txn/txn_service.h"
-#include "cluster/pack.h"
+#include "replication/controller/pack.h"
 
 namespace spool::broker {
 

@@ -9,7 +9,7 @@
 
 #include "broker/txn/markers.h"
 #include "broker/txn/txn_events.h"
-#include "peer/channel.h"
+#include "replication/peer/channel.h"
 
 namespace spool::broker {
 

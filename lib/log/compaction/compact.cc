@@ -1,0 +1,348 @@
+#include "log/compaction/compact.h"
+
+#include <algorithm>
+#include <limits>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "log/appender.h"
+#include "log/checkpoint.h"
+#include "log/cursor.h"
+#include "log/lookup.h"
+#include "log/remove_segments.h"
+#include "log/retention.h"
+#include "log/swap.h"
+#include "log/transactions.h"
+
+namespace spool {
+
+namespace {
+
+constexpr int kAttempts = 5;
+
+/// Sizes of the segments whose place in the list is in [from, to).
+Result<std::int64_t> bytes_of(const LogEnv& env, const PartitionPlace& place,
+                              const PartitionFiles& files, std::size_t from, std::size_t to) {
+  std::int64_t sum = 0;
+  for (std::size_t i = from; i < to; ++i) {
+    TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, files.segments[i]));
+    sum += log.size;
+  }
+  return sum;
+}
+
+/// The place of the segment that `offset` is in, or would be.
+std::size_t segment_of(const PartitionFiles& files, Offset offset) {
+  const auto behind = std::upper_bound(files.segments.begin(), files.segments.end(), offset);
+  return behind == files.segments.begin()
+             ? 0
+             : static_cast<std::size_t>(behind - files.segments.begin()) - 1;
+}
+
+/// Whether the first batch of a segment is older than `cutoff`.
+Result<bool> begins_before(const LogEnv& env, const PartitionPlace& place, Offset base,
+                           TimestampMs cutoff) {
+  TRY_ASSIGN(std::shared_ptr<File> log, open_segment_log(env.fs, place.dir, base));
+  BatchReader reader(std::move(log), 0, kBatchHeaderBytes);
+  TRY_ASSIGN(const BatchReader::Item item, reader.next());
+  return item == BatchReader::Item::kBatch && reader.view().header.max_timestamp > TimestampMs(0) &&
+         reader.view().header.max_timestamp < cutoff;
+}
+
+}  // namespace
+
+Result<CompactPlan> plan_compaction(const LogEnv& env, const PartitionPlace& place,
+                                    const CompactRules& rules, Offset compacted_to) {
+  CompactPlan plan;
+  TRY_ASSIGN(PartitionView view, view_partition(env, place));
+  plan.files = std::move(view.files);
+  plan.log_start = plan.dirty_from = plan.upto = view.local_start;
+  plan.log_end = view.log_end;
+  const auto& bases = plan.files.segments;
+  if (bases.size() < 2) return plan;
+  TRY_ASSIGN(const auto checkpoint,
+             checkpoint_offset(env.fs, join_path(env.root, kCleanerCheckpoint), place.topic,
+                               place.partition));
+  if (checkpoint && *checkpoint > plan.log_start && *checkpoint <= plan.log_end)
+    plan.dirty_from = *checkpoint;
+  if (compacted_to <= plan.log_end) plan.dirty_from = std::max(plan.dirty_from, compacted_to);
+  TRY_ASSIGN(const Offset stable, last_stable_offset(env, place, view.log_start, view.log_end));
+  plan.upto = std::min(stable, bases.back());
+  const std::int64_t now = env.clock.now().value();
+  const std::size_t dirty = segment_of(plan.files, plan.dirty_from);
+  for (std::size_t i = dirty; rules.min_lag_ms > 0 && bases[i] < plan.upto; ++i) {
+    TRY_ASSIGN(const bool older,
+               segment_older(env, place, bases[i], TimestampMs(now - rules.min_lag_ms + 1)));
+    if (!older) plan.upto = bases[i];
+  }
+  plan.upto = std::max(plan.upto, plan.log_start);
+  const auto end = static_cast<std::size_t>(
+      std::lower_bound(bases.begin(), bases.end(), plan.upto) - bases.begin());
+  TRY_ASSIGN(plan.clean_bytes, bytes_of(env, place, plan.files, 0, std::min(dirty, end)));
+  if (plan.dirty_from >= plan.upto) return plan;
+  TRY_ASSIGN(plan.dirty_bytes, bytes_of(env, place, plan.files, std::min(dirty, end), end));
+  if (now > rules.max_lag_ms)
+    for (std::size_t i = dirty; i < end && !plan.lag_passed; ++i) {
+      TRY_ASSIGN(plan.lag_passed,
+                 begins_before(env, place, bases[i], TimestampMs(now - rules.max_lag_ms)));
+    }
+  return plan;
+}
+
+namespace {
+
+/// One run. Not thread-safe.
+class Compaction {
+ public:
+  Compaction(const LogEnv& env, const PartitionPlace& place, const CompactRules& rules,
+             const CompactOptions& options)
+      : env_(env), place_(place), rules_(rules), options_(options) {}
+
+  [[nodiscard]] Result<Compacted> run();
+
+ private:
+  [[nodiscard]] Result<void> tidy();
+  [[nodiscard]] Result<void> end_segment();
+  /// One map of keys and what follows from it; nullopt when there was nothing to do.
+  [[nodiscard]] Result<std::optional<Offset>> pass(const CompactPlan& plan);
+  [[nodiscard]] Result<Offset> map_keys(const CompactPlan& plan, KeyMap& keys);
+  [[nodiscard]] Result<std::map<std::int64_t, ProducerEntry>> producers(const CompactPlan& plan);
+  [[nodiscard]] Result<std::vector<std::vector<CompactSource>>> groups(const CompactPlan& plan,
+                                                                       Offset mapped_to);
+  [[nodiscard]] Result<void> replace(const std::vector<CompactSource>& sources,
+                                     SegmentCompaction& made);
+  [[nodiscard]] Result<void> note_progress(Offset dirty_from);
+  void read(std::int64_t bytes) {
+    done_bytes_ += bytes;
+    if (options_.progress) options_.progress(done_bytes_, total_bytes_);
+  }
+
+  const LogEnv& env_;
+  const PartitionPlace& place_;
+  const CompactRules& rules_;
+  const CompactOptions& options_;
+  Compacted result_;
+  std::int64_t done_bytes_ = 0;
+  std::int64_t total_bytes_ = 0;
+};
+
+/// What a run that was killed has left. A swap that was begun is finished.
+Result<void> Compaction::tidy() {
+  auto entries = env_.fs.list(place_.dir);
+  if (!entries && entries.error().code == Errc::kNotFound) return {};
+  if (!entries) return fail(entries.error());
+  TRY_ASSIGN(const auto operation, env_.locks.begin());
+  TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
+  TRY(check_folder(env_, place_));
+  TRY(finish_swaps(env_, place_));
+  for (const DirEntry& e : *entries)
+    if (e.name.ends_with(kCleanedEnding) && segment_base(e.name.substr(0, e.name.find('.')), ""))
+      TRY(unlink_if_there(env_.fs, join_path(place_.dir, e.name)));
+  return {};
+}
+
+/// Where the minimum lag does not forbid it.
+Result<void> Compaction::end_segment() {
+  TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
+  if (files.segments.empty()) return {};
+  if (rules_.min_lag_ms > 0) {
+    const std::int64_t cutoff = env_.clock.now().value() - rules_.min_lag_ms + 1;
+    TRY_ASSIGN(const bool older,
+               segment_older(env_, place_, files.segments.back(), TimestampMs(cutoff)));
+    if (!older) return {};
+  }
+  Appender appender(env_, place_);
+  return appender.end_segment();
+}
+
+Result<Compacted> Compaction::run() {
+  DirLocks::Operation operation;
+  if (!place_.ours) {
+    TRY_ASSIGN(operation, env_.locks.begin());
+  }
+  std::optional<Offset> reached;
+  bool whole = true;  // no pass was left in the middle of what is to be done
+  {
+    const std::string name = DirLocks::compact_name(place_.topic, place_.partition.value());
+    DirLocks::ByteLock byte;
+    if (options_.when_due) {
+      TRY_ASSIGN(auto got, env_.locks.try_byte(name));
+      if (!got) return result_;
+      byte = std::move(*got);
+    } else {
+      TRY_ASSIGN(byte, env_.locks.lock_byte(name));
+    }
+    const auto folder = env_.fs.stat(place_.dir);
+    if (!folder && folder.error().code == Errc::kNotFound) return result_;
+    TRY(tidy());
+    if (options_.end_segment) TRY(end_segment());
+    for (int attempt = 1;;) {
+      TRY_ASSIGN(const CompactPlan plan,
+                 plan_compaction(env_, place_, rules_, reached.value_or(Offset(0))));
+      if (plan.dirty_from >= plan.upto) {
+        // Nothing new; but tombstones and markers may have come of age.
+        if (result_.passes > 0 || options_.when_due) break;
+      } else if (options_.when_due && whole && !plan.due(rules_)) {
+        break;
+      }
+      auto passed = pass(plan);
+      // Trimmed, expired or repaired under it.
+      const bool changed = !passed && (passed.error().code == Errc::kNotFound ||
+                                       passed.error().code == Errc::kOutOfRange);
+      if (changed && attempt++ < kAttempts) continue;
+      if (changed)
+        return fail(Errc::kConflict,
+                    fmt::format("{}: the segments keep changing during compaction; try again",
+                                place_.name()));
+      if (!passed) return fail(passed.error());
+      if (!*passed) break;
+      reached = **passed;
+      whole = *reached >= plan.upto;
+      // Segments may have ended meanwhile, and whoever ended them leaves them to this run.
+      if (whole && !options_.when_due) break;
+    }
+  }
+  if (reached) TRY(note_progress(*reached));
+  return result_;
+}
+
+Result<Offset> Compaction::map_keys(const CompactPlan& plan, KeyMap& keys) {
+  keys.clear(plan.dirty_from);
+  Decompressor decompressor;
+  Buffer scratch;
+  TransactionFilter transactions(env_, place_);
+  Cursor cursor(env_, place_, plan.dirty_from);
+  while (cursor.next_offset() < plan.upto) {
+    TRY(env_.go_on());
+    TRY_ASSIGN(const Cursor::Step step, cursor.next());
+    if (step == Cursor::Step::kEnd) return std::min(cursor.next_offset(), plan.upto);
+    const BatchView& batch = cursor.batch();
+    const BatchHeader& h = batch.header;
+    if (h.base_offset >= plan.upto) break;
+    read(h.size());
+    if (h.control() || h.count == 0) continue;
+    if (h.transactional()) {
+      TRY_ASSIGN(const auto verdict, transactions.judge(h));
+      if (verdict != TransactionFilter::Verdict::kDeliver) continue;
+    }
+    auto records = open_records(batch, decompressor, kDecompressedBytesMax, scratch);
+    if (!records) return content_error(cursor, records.error());
+    while (const RecordView* r = records->next()) {
+      if (!r->key || r->offset < plan.dirty_from) continue;
+      if (r->offset >= plan.upto) break;
+      if (!keys.put(*r->key, r->offset)) return r->offset;
+    }
+    if (!records->ok() && records->left() > 0)
+      return content_error(cursor, Error{Errc::kCorrupt, 0, "its records are malformed"});
+    scratch.shrink(std::size_t{2} << 20);
+  }
+  return plan.upto;
+}
+
+/// Producers whose last batch stays.
+Result<std::map<std::int64_t, ProducerEntry>> Compaction::producers(const CompactPlan& plan) {
+  TRY_ASSIGN(const ProducerReplay replay, replay_producers(env_, place_, plan.files, plan.log_end));
+  auto out = replay.producers();
+  const TimestampMs now = env_.clock.now();
+  if (rules_.producer_expiration_ms >= 0)
+    std::erase_if(out, [&](const auto& p) {
+      return now - p.second.timestamp >= rules_.producer_expiration_ms;
+    });
+  return out;
+}
+
+/// The segments that begin below `mapped_to`, neighbours that fit into one segment together.
+Result<std::vector<std::vector<CompactSource>>> Compaction::groups(const CompactPlan& plan,
+                                                                   Offset mapped_to) {
+  std::vector<std::vector<CompactSource>> out;
+  const auto& bases = plan.files.segments;
+  std::int64_t bytes = 0;
+  std::int64_t index_bytes = 0;
+  for (std::size_t i = 0; i + 1 < bases.size() && bases[i] < mapped_to; ++i) {
+    TRY_ASSIGN(const FileStat log, env_.fs.stat(segment_path(place_.dir, bases[i], kLogSuffix)));
+    const auto index = env_.fs.stat(segment_path(place_.dir, bases[i], kIndexSuffix));
+    const std::int64_t index_size = index ? index->size : 0;
+    const bool joins =
+        !out.empty() && bytes + log.size <= place_.config.segment_bytes &&
+        index_bytes + index_size <= place_.config.segment_index_bytes &&
+        bases[i + 1] - out.back().front().base <= std::numeric_limits<std::int32_t>::max();
+    if (!joins) {
+      out.emplace_back();
+      bytes = index_bytes = 0;
+    }
+    bytes += log.size;
+    index_bytes += index_size;
+    out.back().push_back({bases[i], log});
+  }
+  return out;
+}
+
+Result<std::optional<Offset>> Compaction::pass(const CompactPlan& plan) {
+  const auto& bases = plan.files.segments;
+  if (bases.size() < 2) return std::optional<Offset>();
+  ++result_.passes;
+  done_bytes_ = 0;
+  total_bytes_ = plan.clean_bytes + 2 * plan.dirty_bytes;
+  const Offset from = std::min(plan.dirty_from, plan.upto);
+  KeyMap keys(rules_.map_bytes, plan.upto - from);
+  TRY_ASSIGN(const Offset mapped_to, map_keys(plan, keys));
+  TRY_ASSIGN(const auto last_of_producers, producers(plan));
+  CompactFilter filter(env_, place_,
+                       {keys, mapped_to, plan.upto, env_.clock.now(), rules_.delete_retention_ms,
+                        last_of_producers});
+  TRY_ASSIGN(const auto all, groups(plan, mapped_to));
+  const std::function<void(std::int64_t)> on_read = [this](std::int64_t n) { read(n); };
+  for (const auto& sources : all) {
+    SegmentCompaction segment(env_, place_, filter, on_read);
+    const std::int64_t removed = filter.records_in() - filter.records_out();
+    TRY_ASSIGN(const bool changed, segment.run(sources));
+    if (!changed) continue;
+    TRY(replace(sources, segment));
+    result_.segments_before += static_cast<std::int64_t>(sources.size());
+    ++result_.segments_after;
+    for (const CompactSource& s : sources)
+      result_.bytes_before += s.log.size;
+    result_.bytes_after += segment.bytes_out();
+    result_.records_removed += filter.records_in() - filter.records_out() - removed;
+  }
+  return std::optional(std::max(mapped_to, plan.dirty_from));
+}
+
+/// The new segment takes the place of those that it was made from, if they are what they were.
+/// Errc::kOutOfRange when they are not.
+Result<void> Compaction::replace(const std::vector<CompactSource>& sources,
+                                 SegmentCompaction& made) {
+  TRY_ASSIGN(const auto operation, env_.locks.begin());
+  TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
+  TRY(check_folder(env_, place_));
+  std::vector<Offset> bases;
+  for (const CompactSource& s : sources) {
+    TRY_ASSIGN(const FileStat log, env_.fs.stat(segment_path(place_.dir, s.base, kLogSuffix)));
+    if (!log.same_file(s.log) || log.size != s.log.size)
+      return fail(Errc::kOutOfRange, "a segment changed during compaction; try again");
+    bases.push_back(s.base);
+  }
+  made.hand_over();
+  return swap_in_cleaned(env_, place_, bases);
+}
+
+/// Where the next run begins.
+Result<void> Compaction::note_progress(Offset dirty_from) {
+  TRY_ASSIGN(const auto operation, env_.locks.begin());
+  TRY_ASSIGN(const auto topics, env_.locks.lock_byte("topics"));
+  if (place_.confirm) TRY(place_.confirm());
+  // It may have moved to other nodes meanwhile, and come back one day.
+  const auto folder = env_.fs.stat(place_.dir);
+  if (!folder && folder.error().code == Errc::kNotFound) return {};
+  return set_checkpoint(env_, kCleanerCheckpoint, place_.topic, place_.partition, dirty_from);
+}
+
+}  // namespace
+
+Result<Compacted> compact(const LogEnv& env, const PartitionPlace& place, const CompactRules& rules,
+                          const CompactOptions& options) {
+  return Compaction(env, place, rules, options).run();
+}
+
+}  // namespace spool

@@ -1,0 +1,72 @@
+#pragma once
+/// What compaction leaves of a batch. Kafka's rules:
+///
+/// - Of each key the newest record stays, of those that the map has seen; records behind the map
+///   stay all. Records without a key go.
+/// - A tombstone that is the newest of its key stays until the batch's delete horizon, which is set
+///   when it is first met: so late that every reader has had delete.retention.ms to see it.
+/// - Batches of an aborted transaction go. A transaction's marker goes when no batch of the
+///   transaction is left and its own delete horizon, set when that was first seen, has passed.
+/// - A batch that a producer's state rests on stays without records: its last one, or where it has
+///   none its last marker. So does the last batch below the point up to which the log is compacted.
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "log/compaction/key_map.h"
+#include "log/place.h"
+#include "log/producer_replay.h"
+#include "log/transactions.h"
+#include "record/rewriter.h"
+
+namespace spool {
+
+struct CompactScope {
+  const KeyMap& keys;
+  Offset mapped_to;  ///< the map has all keys of offsets below it
+  Offset upto;       ///< nothing from here on may be compacted yet
+  TimestampMs now;
+  std::int64_t delete_retention_ms = 0;
+  const std::map<std::int64_t, ProducerEntry>& producers;  ///< those whose state still counts
+};
+
+/// For the batches of a log in order. Not thread-safe.
+class CompactFilter {
+ public:
+  CompactFilter(const LogEnv& env, const PartitionPlace& place, const CompactScope& scope)
+      : scope_(scope), transactions_(env, place) {}
+
+  enum class Verdict { kKeep, kDrop, kReplace };
+  /// Errc::kCorrupt for a batch whose records cannot be taken apart.
+  [[nodiscard]] Result<Verdict> judge(const BatchView& batch);
+  /// What stands for the last batch that was judged kReplace; until the next judge().
+  [[nodiscard]] Bytes replacement() const { return replacement_; }
+
+  [[nodiscard]] std::int64_t records_in() const { return records_in_; }
+  [[nodiscard]] std::int64_t records_out() const { return records_out_; }
+
+ private:
+  [[nodiscard]] Result<bool> transaction_is_gone(const BatchView& batch);
+  [[nodiscard]] bool holds_state(const BatchHeader& header) const;
+  [[nodiscard]] bool survives(const BatchHeader& header, const RecordView& record) const;
+  [[nodiscard]] Result<Verdict> judge_records(const BatchView& batch, bool may_stay_empty,
+                                              bool marker_without_data);
+  [[nodiscard]] Verdict empty(const BatchHeader& header);
+
+  const CompactScope scope_;
+  TransactionFilter transactions_;
+  /// Producers with batches of a transaction whose marker is still to come.
+  std::set<std::int64_t> committed_;
+  std::set<std::int64_t> aborted_;
+  Decompressor decompressor_;
+  Buffer scratch_;
+  std::vector<bool> stays_;
+  BatchRewriter rewriter_;
+  Bytes replacement_;
+  std::int64_t records_in_ = 0;
+  std::int64_t records_out_ = 0;
+};
+
+}  // namespace spool

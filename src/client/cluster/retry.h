@@ -1,0 +1,37 @@
+#pragma once
+/// Repeats a request after a lost connection or a retriable broker error.
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <poll.h>
+
+#include "base/clock.h"
+#include "client/config/client_options.h"
+
+namespace spool::remote {
+
+/// Sleeps for `ms`. Errc::kCancelled as soon as `give_up`, which may be empty, returns true.
+[[nodiscard]] inline Result<void> back_off(std::int64_t ms, const std::function<bool()>& give_up) {
+  for (const std::int64_t end = steady_ms() + ms; steady_ms() < end;) {
+    if (give_up && give_up()) return fail(Errc::kCancelled, "cancelled");
+    (void)::poll(nullptr, 0, 20);
+  }
+  return {};
+}
+
+/// Calls `request` until it succeeds, fails permanently, or `options.reach_ms` have passed.
+template <class Request>
+[[nodiscard]] auto with_retries(const ClientOptions& options, const Request& request)
+    -> decltype(request()) {
+  const std::int64_t begin = steady_ms();
+  for (std::int64_t ms = 20;; ms = std::min<std::int64_t>(2 * ms, 500)) {
+    auto result = request();
+    if (result || steady_ms() - begin > options.reach_ms) return result;
+    const Errc code = result.error().code;
+    if (code != Errc::kUnreachable && code != Errc::kTimeout) return result;
+    TRY(back_off(ms, options.give_up));
+  }
+}
+
+}  // namespace spool::remote

@@ -1,0 +1,202 @@
+#include "client/cluster/servers.h"
+
+#include <algorithm>
+#include <array>
+#include <sstream>
+
+#include <fmt/format.h>
+
+#include "client/cluster/retry.h"
+#include "client/config/java_config.h"
+#include "net/openssl.h"
+
+namespace spool::remote {
+
+namespace {
+
+constexpr std::string_view kDefaultPort = ":9092";
+/// Few, because a broker that expects another security protocol also disconnects.
+constexpr int kHandshakeRetries = 4;
+constexpr std::int64_t kHandshakeBackoffMs = 40;
+
+/// What the properties say of how a server is spoken to, with librdkafka's defaults.
+struct Security {
+  bool tls = false;
+  bool sasl = false;
+  net::TlsClientOptions files;
+  std::string providers;
+  client::Login login{"GSSAPI", "", ""};
+};
+
+using Tls = net::TlsClientOptions;
+constexpr auto kTlsProperties = std::to_array<std::pair<std::string_view, std::string Tls::*>>({
+    {"ssl.ca.pem", &Tls::authorities_pem},
+    {"ssl.certificate.location", &Tls::certificate},
+    {"ssl.certificate.pem", &Tls::certificate_pem},
+    {"ssl.cipher.suites", &Tls::ciphers},
+    {"ssl.crl.location", &Tls::crl},
+    {"ssl.curves.list", &Tls::curves},
+    {"ssl.key.location", &Tls::key},
+    {"ssl.key.password", &Tls::key_password},
+    {"ssl.key.pem", &Tls::key_pem},
+    {"ssl.sigalgs.list", &Tls::signature_algorithms},
+});
+
+Result<void> unheeded(const std::string& name, const std::string& value) {
+  return fail(Errc::kUsage, fmt::format("{}={}", name, value));
+}
+
+/// Takes a property down that our connections heed. Errc::kUsage for a value of which that is not
+/// true; false for another property.
+Result<bool> take_property(const std::string& name, const std::string& value, Security& out) {
+  const std::string small = lower(value);
+  const auto yes_or_no = [&](bool& to) -> Result<void> {
+    to = small == "true" || small == "t" || small == "1";
+    const bool no = small == "false" || small == "f" || small == "0";
+    return to || no ? Result<void>() : unheeded(name, value);
+  };
+  const auto text = std::ranges::find(kTlsProperties, name, [](const auto& p) { return p.first; });
+  if (text != kTlsProperties.end()) {
+    out.files.*text->second = value;
+  } else if (name == "security.protocol") {
+    out.tls = small == "ssl" || small == "sasl_ssl";
+    out.sasl = small == "sasl_plaintext" || small == "sasl_ssl";
+    if (!out.tls && !out.sasl && small != "plaintext") TRY(unheeded(name, value));
+  } else if (name == "ssl.ca.location") {
+    out.files.authorities = value == "probe" ? std::string() : value;
+  } else if (name == "ssl.enabled.protocols") {
+    out.files.tls13_only = value == "TLSv1.3";
+  } else if (name == "ssl.providers") {
+    out.providers = value;
+  } else if (name == "enable.ssl.certificate.verification") {
+    TRY(yes_or_no(out.files.verify));
+  } else if (name == "ssl.endpoint.identification.algorithm") {
+    out.files.verify_host = small == "https";
+    if (small != "https" && small != "none") TRY(unheeded(name, value));
+  } else if (name == "sasl.mechanism") {
+    out.login.mechanism = value;
+  } else if (name == "sasl.username") {
+    out.login.user = value;
+  } else if (name == "sasl.password") {
+    out.login.password = value;
+  } else {
+    // These apply only to other mechanisms, to Windows, or together with ssl.engine.location.
+    return name.starts_with("sasl.kerberos.") ||
+           name.find("sasl.oauthbearer.") != std::string::npos ||
+           name == "ssl.ca.certificate.stores" || name == "ssl.engine.id";
+  }
+  return true;
+}
+
+Result<Security> read_security(const Settings& settings) {
+  Security out;
+  if (const std::string* const protocol = settings.find("security.protocol"))
+    TRY(take_property("security.protocol", *protocol, out));
+  for (const auto& [name, value] : settings.properties) {
+    // librdkafka does not use these either.
+    if ((!out.tls && name.starts_with("ssl.")) || (!out.sasl && name.starts_with("sasl.")))
+      continue;
+    TRY_ASSIGN(const bool known, take_property(name, value, out));
+    if (!known && is_of_security(name)) return fail(Errc::kUsage, name);
+  }
+  if (out.sasl && !client::knows_mechanism(out.login.mechanism))
+    return fail(Errc::kUsage, "sasl.mechanism=" + out.login.mechanism);
+  return out;
+}
+
+}  // namespace
+
+bool is_disconnect(std::string_view reason) {
+  const auto has = [&](std::string_view text) {
+    return reason.find(text) != std::string_view::npos;
+  };
+  return has("Disconnected") || has("closed the connection") || has("reset by peer") ||
+         has("Broken pipe");
+}
+
+bool is_of_security(std::string_view name) {
+  return name == "security.protocol" || name.starts_with("ssl.") || name.starts_with("sasl.") ||
+         name.starts_with("enable.sasl") || name.starts_with("enable.ssl");
+}
+
+std::optional<std::string> unsupported_security(const Settings& settings) {
+  const auto security = read_security(settings);
+  return security ? std::nullopt : std::optional(security.error().context);
+}
+
+bool logs_in_by_scram(const Settings& settings) {
+  const auto security = read_security(settings);
+  return security && security->sasl && security->login.mechanism.starts_with("SCRAM-");
+}
+
+Result<client::Connection::Options> own_connections(const ClientOptions& options,
+                                                    std::string_view what) {
+  const auto security = read_security(options.settings);
+  if (!security)
+    return fail(Errc::kUsage,
+                fmt::format("{} by spool's native client, which does not support the property '{}'",
+                            what, security.error().context));
+  client::Connection::Options out;
+  out.give_up = options.give_up;
+  if (const std::string* const id = options.settings.find("client.id")) out.client_id = *id;
+  if (security->tls) {
+    TRY_ASSIGN(const net::OpenSsl* const ssl, net::load_openssl());
+    std::istringstream providers(security->providers);
+    for (std::string name; std::getline(providers >> std::ws, name, ',');)
+      if (ssl->OSSL_PROVIDER_try_load(nullptr, name.c_str(), 1) == nullptr)
+        return fail(Errc::kUsage, fmt::format("property ssl.providers: cannot load '{}'", name));
+    TRY_ASSIGN(out.tls, net::TlsClient::load(security->files));
+  }
+  if (security->sasl) out.login = security->login;
+  return out;
+}
+
+bool needs_native_tls(const Settings& settings) {
+  const auto security = read_security(settings);
+  if (!security) return false;
+  const Tls& tls = security->files;
+  return tls.tls13_only || tls.ciphers.starts_with("TLS_") ||
+         tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");
+}
+
+std::string librdkafka_only_properties(const Settings& settings) {
+  Security ignored;
+  std::string out;
+  for (const auto& [name, value] : settings.properties) {
+    // Group members always use librdkafka, and spool itself chooses offsets and partitions.
+    if (name == "client.id" || name == "session.timeout.ms" || name == "auto.offset.reset" ||
+        (name == "acks" && value == "all") ||
+        (name == "partitioner" && configured_partitioner(settings)) ||
+        take_property(name, value, ignored).value_or(false))
+      continue;
+    out += (out.empty() ? "" : ", ") + name;
+  }
+  return out;
+}
+
+bool suits_own_connections(const Settings& settings) {
+  return read_security(settings) && librdkafka_only_properties(settings).empty();
+}
+
+Result<std::unique_ptr<client::Connection>> connect_any(
+    const Settings& settings, const client::Connection::Options& options) {
+  std::string_view list = settings.servers;
+  for (;;) {
+    const std::size_t comma = list.find(',');
+    std::string server(list.substr(0, comma));
+    if (server.find(':') == std::string::npos) server += kDefaultPort;
+    TRY_ASSIGN(const net::Address address, net::parse_address(server));
+    auto connection = client::Connection::open(address, options);
+    for (int i = 0;
+         i < kHandshakeRetries && !connection && is_disconnect(connection.error().message()); ++i) {
+      TRY(back_off(kHandshakeBackoffMs, options.give_up));
+      connection = client::Connection::open(address, options);
+    }
+    if (connection || comma == std::string_view::npos ||
+        connection.error().code == Errc::kCancelled)
+      return connection;
+    list.remove_prefix(comma + 1);
+  }
+}
+
+}  // namespace spool::remote

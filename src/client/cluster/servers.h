@@ -1,0 +1,46 @@
+#pragma once
+/// Our own connections to a cluster, for what librdkafka does not do, or does slowly. They reach it
+/// as the same properties say: with TLS, and with a login by a name and a password.
+
+#include <memory>
+#include <string_view>
+
+#include "client/config/client_options.h"
+#include "client/connection.h"
+
+namespace spool::remote {
+
+/// Errc::kUsage names the property that librdkafka would heed and our connections cannot, or the
+/// file that one names and that does not read; the text begins with `what`, which is then not done.
+/// Of the options it is settings and give_up that count.
+[[nodiscard]] Result<client::Connection::Options> own_connections(const ClientOptions& options,
+                                                                  std::string_view what);
+
+/// Whether our own requests do just what librdkafka would, so that the faster ones can take over:
+/// no property says anything that they do not heed.
+[[nodiscard]] bool suits_own_connections(const Settings& settings);
+
+/// The names of the properties that only librdkafka applies, separated by commas.
+[[nodiscard]] std::string librdkafka_only_properties(const Settings& settings);
+/// Whether librdkafka needs the native client for TLS: for an inline certificate chain, IANA cipher
+/// names or a minimum version.
+[[nodiscard]] bool needs_native_tls(const Settings& settings);
+
+/// The first security property that the native client cannot honour.
+[[nodiscard]] std::optional<std::string> unsupported_security(const Settings& settings);
+/// Whether the properties ask for a login by SCRAM, and for nothing that our connections do not
+/// know.
+[[nodiscard]] bool logs_in_by_scram(const Settings& settings);
+
+/// Whether a property is about who is let in, and who is trusted.
+[[nodiscard]] bool is_of_security(std::string_view name);
+
+/// Whether an error text of either client says that an accepted connection was closed. librdkafka
+/// uses one error code for this and for a refused connection.
+[[nodiscard]] bool is_disconnect(std::string_view reason);
+
+/// The first server of the settings' list that answers; else the error of the last one.
+[[nodiscard]] Result<std::unique_ptr<client::Connection>> connect_any(
+    const Settings& settings, const client::Connection::Options& options);
+
+}  // namespace spool::remote

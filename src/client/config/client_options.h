@@ -1,0 +1,35 @@
+#pragma once
+/// The options and types that the native client and librdkafka's wrapper share.
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "client/config/settings.h"
+
+namespace spool::remote {
+
+struct ClientOptions {
+  Settings settings;
+  Properties presets;                    ///< count where the settings say nothing
+  std::vector<Override> overrides = {};  ///< see resolve()
+  /// Told when no broker answers any more, and with `log` what librdkafka has to say. Any thread.
+  std::function<void(const std::string&)> tell = {};
+  bool log = false;
+  /// True ends a wait with Errc::kCancelled.
+  std::function<bool()> give_up = {};
+  std::int64_t reach_ms = 10'000;  ///< so long a cluster is tried that says neither yes nor no
+  void* owner = nullptr;           ///< whose callbacks `configure` sets
+};
+
+struct Node {
+  std::int32_t id = -1;
+  std::string host;
+  int port = 0;
+};
+
+/// A time that list_offsets() looks for, or one of these.
+inline constexpr std::int64_t kAtStart = -2, kAtEnd = -1;
+
+}  // namespace spool::remote

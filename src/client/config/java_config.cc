@@ -1,0 +1,229 @@
+#include "client/config/java_config.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "base/keystore_formats.h"
+#include "base/properties.h"
+#include "base/text_file.h"
+#include "io/posix_fs.h"
+#include "net/keystore.h"
+
+namespace spool::remote {
+namespace {
+
+constexpr std::size_t kKeystoreBytesMax = std::size_t{4} << 20;
+
+/// Separated by spaces. A name that ends with a dot is a prefix.
+constexpr std::string_view kJavaOnly =
+    " application.id auto.include.jmx.reporter auto.register.schemas avro. basic.auth. bearer.auth."
+    " buffer.memory compression.gzip.level compression.lz4.level compression.zstd.level"
+    " config.providers config.providers. confluent. default.api.timeout.ms deserializer.encoding"
+    " exclude.internal.topics interceptor.classes internal.leave.group.on.close json. key."
+    " latest.compatibility.strict max.block.ms max.poll.records metadata.max.idle.ms"
+    " metric.reporters metrics. normalize.schemas partitioner. receive.buffer.bytes"
+    " sasl.client.callback.handler.class sasl.kerberos.ticket. sasl.login. schema.registry."
+    " security.providers send.buffer.bytes serializer.encoding specific."
+    " socket.connection.setup.timeout.max.ms ssl.enabled.protocols ssl.engine.factory.class"
+    " ssl.keymanager.algorithm ssl.keystore.type ssl.protocol ssl.provider ssl.truststore.password"
+    " ssl.secure.random.implementation ssl.trustmanager.algorithm ssl.truststore.type"
+    " use.latest.version value. ";
+
+using NamePair = std::pair<std::string_view, std::string_view>;
+constexpr auto kJavaNames = std::to_array<NamePair>({
+    {"fetch.max.wait.ms", "fetch.wait.max.ms"},
+    {"max.request.size", "message.max.bytes"},
+    {"partitioner.class", "partitioner"},
+    {"ssl.keystore.certificate.chain", "ssl.certificate.pem"},
+    {"ssl.keystore.key", "ssl.key.pem"},
+    {"ssl.truststore.certificates", "ssl.ca.pem"},
+    {"ssl.truststore.location", "ssl.ca.pem"},
+});
+constexpr auto kPartitionerNames = std::to_array<NamePair>({
+    {"consistent", "crc32"},
+    {"consistent_random", "crc32"},
+    {"murmur2_random", "murmur2"},
+    {"org.apache.kafka.clients.producer.internals.DefaultPartitioner", "murmur2"},
+    {"org.apache.kafka.clients.producer.RoundRobinPartitioner", "rr"},
+    {"org.apache.kafka.clients.producer.UniformStickyPartitioner", "sticky"},
+});
+constexpr auto kAssignorNames = std::to_array<NamePair>({
+    {".RangeAssignor", "range"},
+    {".RoundRobinAssignor", "roundrobin"},
+    {".CooperativeStickyAssignor", "cooperative-sticky"},
+});
+
+std::string_view renamed(const auto& table, std::string_view name) {
+  const auto at = std::ranges::find(table, name, &NamePair::first);
+  return at == table.end() ? name : at->second;
+}
+
+bool includes_text(std::string_view text, std::string_view part) {
+  return text.find(part) != std::string_view::npos;
+}
+
+class Translator {
+ public:
+  explicit Translator(const Settings& given) : given_(given) {}
+
+  Result<Translation> run() {
+    out_.settings.servers = given_.servers;
+    if (sasl_) TRY(check_login());
+    for (const auto& [name, value] : given_.properties)
+      if (const auto done = translate(name, value); !done)
+        return fail(Errc::kUsage, fmt::format("property {}: {}", name, done.error().message()));
+    return std::move(out_);
+  }
+
+ private:
+  std::string get(std::string_view name) const {
+    const std::string* const value = given_.find(name);
+    return value == nullptr ? std::string() : *value;
+  }
+
+  /// A certificate or key replaces an earlier one, whether each is inline or in a file.
+  void set(const std::string& name, std::string value) {
+    for (const std::string kind : {"ssl.ca.", "ssl.certificate.", "ssl.key."}) {
+      const auto matches = [&](const auto& n) {
+        return n == kind + "pem" || n == kind + "location";
+      };
+      if (matches(name))
+        std::erase_if(out_.settings.properties, [&](const auto& p) { return matches(p.first); });
+    }
+    out_.settings.set(name, std::move(value));
+  }
+
+  Result<void> check_login() {
+    const std::string mechanism = get("sasl.mechanism");
+    const JaasEntry jaas = parse_jaas(get("sasl.jaas.config"));
+    const std::string handlers =
+        get("sasl.login.callback.handler.class") + get("sasl.client.callback.handler.class");
+    std::string problem;
+    if (mechanism == "AWS_MSK_IAM" ||
+        (mechanism == "OAUTHBEARER" && includes_text(handlers, "IAM")))
+      problem =
+          "MSK IAM authentication (AWS_MSK_IAM) is not supported: use the cluster's SASL/SCRAM or "
+          "mutual TLS listener";
+    else if (mechanism == "OAUTHBEARER" && !(handlers + jaas.module).empty() &&
+             (get("sasl.oauthbearer.method") + get("sasl.oauthbearer.config")).empty())
+      problem =
+          "Java's OAUTHBEARER login classes are not supported: use PLAIN or SCRAM, or set "
+          "librdkafka's sasl.oauthbearer.method=oidc and its related properties (see -X list)";
+    else if (jaas.options.contains("tokenauth") && lower(jaas.options.at("tokenauth")) == "true")
+      problem =
+          "delegation tokens (tokenauth in sasl.jaas.config) are not supported: use a SCRAM user's "
+          "name and password";
+    else if ((mechanism == "PLAIN" || mechanism.starts_with("SCRAM-")) &&
+             (given_.find("sasl.username") == nullptr || given_.find("sasl.password") == nullptr))
+      problem =
+          "the SASL user name or password is missing: put username=\"...\" password=\"...\" in "
+          "sasl.jaas.config, or set sasl.username and sasl.password";
+    if (!problem.empty()) return fail(Errc::kUsage, problem);
+    if (jaas.module == "Krb5LoginModule")
+      out_.warnings.emplace_back(
+          "ignoring the Kerberos options in sasl.jaas.config: use sasl.kerberos.keytab and "
+          "sasl.kerberos.principal");
+    return {};
+  }
+
+  Result<void> load_store(const std::string& path, bool trust) {
+    TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), path, kKeystoreBytesMax));
+    const auto store =
+        net::read_keystore(bytes, get(trust ? "ssl.truststore.password" : "ssl.keystore.password"));
+    const auto unusable = [&](std::string_view why) {
+      return fail(Errc::kUsage, fmt::format("cannot use '{}': {}", path, why));
+    };
+    if (!store) return unusable(store.error().message());
+    if (trust && store->certificates.empty()) return unusable("it contains no certificate");
+    if (!trust && store->has_jks_key)
+      return unusable(
+          "JKS private keys are not supported; convert the file with 'keytool -importkeystore "
+          "-srckeystore FILE -destkeystore client.p12 -deststoretype PKCS12'");
+    if (!trust && (store->key.empty() || store->certificates.empty()))
+      return unusable("a keystore needs a private key and its certificate");
+    set(trust ? "ssl.ca.pem" : "ssl.certificate.pem", store->certificates);
+    if (!trust) set("ssl.key.pem", store->key);
+    return {};
+  }
+
+  /// Keeps the assignor that is listed first: librdkafka cannot mix eager and cooperative ones.
+  void set_assignor(const std::string& name, const std::string& classes) {
+    const auto first =
+        std::ranges::min(kAssignorNames, {}, [&](const auto& a) { return classes.find(a.first); });
+    if (includes_text(classes, first.first)) return set(name, std::string(first.second));
+    out_.warnings.push_back(
+        fmt::format("ignoring property {}: use range, roundrobin or cooperative-sticky", name));
+  }
+
+  Result<void> translate(const std::string& name, const std::string& value) {
+    const std::string target(renamed(kJavaNames, name));
+    const bool store = name == "ssl.truststore.location" || name == "ssl.keystore.location";
+    if (includes_text(value, "${") && !get("config.providers").empty() &&
+        (target != name || !is_java_property(name)))
+      return fail(Errc::kUsage,
+                  "config.providers are not supported: replace ${...} with its value");
+    if (name == "sasl.jaas.config" || name == "ssl.keystore.password" ||
+        name == "ssl.truststore.password" || (value.empty() && (store || target != name)))
+      return {};
+    if (store) return tls_ ? load_store(value, target != name) : Result<void>();
+    if (target.ends_with(".pem") && tls_ && !value.empty()) {
+      const std::string_view label = target == "ssl.key.pem" ? "PRIVATE KEY" : "CERTIFICATE";
+      std::string pem = pem_blocks(value, label);
+      if (pem.empty()) return fail(Errc::kUsage, fmt::format("found no complete PEM {}", label));
+      set(target, std::move(pem));
+    } else if (name == "ssl.endpoint.identification.algorithm") {
+      set(name, value.empty() ? "none" : value);
+    } else if (name == "ssl.enabled.protocols" && tls_ && value == "TLSv1.3") {
+      set(name, value);
+    } else if (name == "connections.max.idle.ms" && value == "-1") {
+      set(name, "0");  // librdkafka's way to say "never"
+    } else if (name == "batch.size" && value == "0") {
+      set(name, "1");
+    } else if (int n = 0; target.ends_with("message.max.bytes") &&
+                          target != "receive.message.max.bytes" && number(value, n) &&
+                          n > 1'000'000'000) {
+      set(target, "1000000000");  // librdkafka's maximum
+    } else if (name == "partitioner.ignore.keys" && lower(value) == "true") {
+      if (get("partitioner.class").empty()) set("partitioner", "sticky");
+    } else if (name == fmt::format("compression.{}.level", get("compression.type"))) {
+      set("compression.level", value);
+    } else if (name == "partition.assignment.strategy" && includes_text(value, ".")) {
+      set_assignor(name, value);
+    } else if ((target == name && is_java_property(name)) ||
+               (name == "client.dns.lookup" && value == "use_all_dns_ips")) {
+      out_.skipped += (out_.skipped.empty() ? "" : ", ") + name;
+    } else {
+      set(target, value);
+    }
+    return {};
+  }
+
+  const Settings& given_;
+  const bool tls_ = lower(get("security.protocol")).ends_with("ssl");
+  const bool sasl_ = lower(get("security.protocol")).starts_with("sasl");
+  Translation out_;
+};
+
+}  // namespace
+
+bool is_java_property(std::string_view name) {
+  const auto listed = [](std::string_view n) {
+    return includes_text(kJavaOnly, fmt::format(" {} ", n));
+  };
+  for (std::size_t dot = name.find('.'); dot < kJavaOnly.size(); dot = name.find('.', dot + 1))
+    if (listed(name.substr(0, dot + 1))) return true;
+  return listed(name) || renamed(kJavaNames, name) != name;
+}
+
+Result<Translation> translate_java_config(const Settings& given) {
+  return Translator(given).run();
+}
+
+std::optional<PartitionerKind> configured_partitioner(const Settings& settings) {
+  const std::string* const name = settings.find("partitioner");
+  return name == nullptr ? std::nullopt : partitioner_from_name(renamed(kPartitionerNames, *name));
+}
+
+}  // namespace spool::remote

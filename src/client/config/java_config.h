@@ -1,0 +1,24 @@
+#pragma once
+/// Translates the properties of Kafka's Java client into librdkafka's.
+
+#include "client/config/settings.h"
+#include "store/partitioner.h"
+
+namespace spool::remote {
+
+/// Whether the Java client or its serializers know the property and librdkafka does not.
+[[nodiscard]] bool is_java_property(std::string_view name);
+
+struct Translation {
+  Settings settings;
+  std::string skipped;  ///< names of Java-only properties, separated by commas
+  std::vector<std::string> warnings;
+};
+
+/// Also loads truststores and keystores. Errc::kUsage names what is unsupported and what to do.
+[[nodiscard]] Result<Translation> translate_java_config(const Settings& given);
+
+/// The partitioner that the property selects; nullopt if it is unset or spool has no equivalent.
+[[nodiscard]] std::optional<PartitionerKind> configured_partitioner(const Settings& settings);
+
+}  // namespace spool::remote

@@ -1,0 +1,524 @@
+#include "rdkafka/client.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <set>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "base/text_file.h"
+#include "client/cluster/retry.h"
+#include "client/cluster/servers.h"
+#include "kafka/errors.h"
+
+namespace spool::remote {
+
+namespace {
+
+constexpr int kFirstTryMs = 100;
+constexpr int kLastTryMs = 2000;
+constexpr int kMetadataTryMs = 500;
+/// librdkafka's blocking calls cannot be interrupted, so this also bounds the reaction to a signal.
+constexpr int kLongestTryMs = 8000;
+constexpr int kReconnectMs = 2000;
+constexpr int kOffsetAttemptsMin = 3;
+constexpr int kAskMs = 30'000;   ///< for a reply of a cluster that was reached
+constexpr int kLeaderMs = 2000;  ///< a change of leaders takes less
+constexpr std::chrono::milliseconds kLeaderTick{50};
+/// The first one that logs in by SCRAM as Apache Kafka 4 wants it.
+constexpr int kScramVersion = 0x020601ff;
+/// After so long the question is put again: another node may lead by then, and the user may have
+/// given up.
+constexpr int kAskOnceMs = 3000;
+
+/// librdkafka's "NAME/ID: REASON (after 3ms in state CONNECT)" without what only it needs.
+std::string plain_reason(std::string text) {
+  const std::size_t tail = text.rfind(" (after ");
+  if (tail != std::string::npos) text.resize(tail);
+  const std::size_t node = text.find("/bootstrap: ");
+  if (node != std::string::npos) text.erase(node, std::string_view("/bootstrap").size());
+  while (text.ends_with('.') || text.ends_with('\n'))
+    text.pop_back();
+  return text;
+}
+
+/// The whole process ends when one of these is said: no other server would say anything else.
+bool is_final(rd_kafka_resp_err_t code) {
+  return code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
+         code == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED;
+}
+
+/// Properties that only recent versions of librdkafka know.
+bool is_recent_property(std::string_view name) {
+  return name == "client.dns.lookup" || name == "enable.metrics.push" || name == "group.protocol" ||
+         name == "group.remote.assignor" || name == "fetch.queue.backoff.ms" ||
+         name == "retry.backoff.max.ms" || name.starts_with("metadata.recovery.");
+}
+
+/// librdkafka requires an order between some consumer properties that the Java client does not.
+void fit_consumer(Settings& settings) {
+  const auto value_of = [&](std::string_view name, int otherwise) {
+    const std::string* const text = settings.find(name);
+    int n = 0;
+    return text != nullptr && number(*text, n) ? n : otherwise;
+  };
+  if (const int n = value_of("max.poll.interval.ms", INT32_MAX);
+      n < 45'000 && settings.find("session.timeout.ms") == nullptr)
+    settings.set("session.timeout.ms", std::to_string(n));
+  if (const int n = value_of("fetch.max.bytes", INT32_MAX);
+      n >= 1000 && n < value_of("message.max.bytes", 1'000'000))
+    settings.set("message.max.bytes", std::to_string(n));
+}
+
+/// Adjusts the defaults that librdkafka would reject next to one of the user's properties.
+void fit_defaults(const Settings& user, Properties& defaults) {
+  const auto given = [&](std::string_view name, std::int64_t otherwise) {
+    const std::string* const text = user.find(name);
+    std::int32_t value = 0;
+    return text != nullptr && number(*text, value) && value > 0 ? value : otherwise;
+  };
+  constexpr std::int64_t kResponseOverhead = 512;
+  for (auto& [name, text] : defaults) {
+    std::int64_t n = 0;
+    if (!number(text, n)) continue;
+    if (name == "fetch.max.bytes")
+      n = std::max(std::min(n, given("receive.message.max.bytes", INT32_MAX) - kResponseOverhead),
+                   given("message.max.bytes", 0));
+    if (name == "reconnect.backoff.max.ms") n = std::max(n, given("reconnect.backoff.ms", 0));
+    if (name == "linger.ms") n = std::min(n, given("message.timeout.ms", INT32_MAX) / 4);
+    if (name == "transaction.timeout.ms") n = std::max(n, given("message.timeout.ms", 0));
+    text = std::to_string(n);
+  }
+}
+
+/// A command opens several clients with the same properties, but should warn once.
+bool is_new_warning(const std::string& text) {
+  static std::mutex mutex;
+  static std::set<std::string> seen;
+  const std::lock_guard guard(mutex);
+  return seen.insert(text).second;
+}
+
+}  // namespace
+
+Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
+               std::string_view message) {
+  if (code > 0) {
+    // librdkafka adds only the names of its internals to these.
+    if (code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
+        code == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED ||
+        code == RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+      message = {};
+    Error error = kafka::error_of(static_cast<kafka::ErrorCode>(code), subject,
+                                  message == rd.err2str(code) ? std::string_view() : message);
+    // "Not now" of a server is no time that somebody has set.
+    if (error.code == Errc::kTimeout && code != RD_KAFKA_RESP_ERR_REQUEST_TIMED_OUT)
+      error.code = Errc::kUnreachable;
+    return error;
+  }
+  Errc errc = Errc::kUnreachable;
+  switch (code) {
+    case RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC:
+    case RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION:
+    case RD_KAFKA_RESP_ERR__UNKNOWN_GROUP:
+      errc = Errc::kNotFound;
+      break;
+    case RD_KAFKA_RESP_ERR__INVALID_ARG:
+      errc = Errc::kUsage;
+      break;
+    case RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE:
+    case RD_KAFKA_RESP_ERR__NOT_IMPLEMENTED:
+      errc = Errc::kUnsupported;
+      break;
+    case RD_KAFKA_RESP_ERR__BAD_MSG:
+    case RD_KAFKA_RESP_ERR__BAD_COMPRESSION:
+      errc = Errc::kCorrupt;
+      break;
+    case RD_KAFKA_RESP_ERR__FENCED:
+    case RD_KAFKA_RESP_ERR__ASSIGNMENT_LOST:
+      errc = Errc::kConflict;
+      break;
+    case RD_KAFKA_RESP_ERR__FAIL:
+    case RD_KAFKA_RESP_ERR__FATAL:
+    case RD_KAFKA_RESP_ERR__CRIT_SYS_RESOURCE:
+      errc = Errc::kIo;
+      break;
+    default:
+      break;
+  }
+  std::string text = message.empty() ? rd.err2str(code) : std::string(message);
+  if (text.starts_with("Local: ")) text.erase(0, std::string_view("Local: ").size());
+  return {errc, 0, fmt::format("{}: {}", subject, plain_reason(std::move(text)))};
+}
+
+Result<std::unique_ptr<Client>> Client::open(
+    Role role, Options options, const std::function<void(rd_kafka_conf_t*)>& configure) {
+  TRY_ASSIGN(const Rdkafka* const rd, load_rdkafka());
+  std::unique_ptr<Client> client(new Client(*rd, std::move(options)));
+  TRY(client->start(role, configure));
+  return client;
+}
+
+Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)>& configure) {
+  rd_kafka_conf_t* const conf = rd_.conf_new();
+  std::array<char, 512> why{};
+  const auto warn = [&](const std::string& text) {
+    if (options_.tell && is_new_warning(text)) options_.tell(text);
+  };
+  const auto set = [&](const std::string& name, const std::string& value) -> Result<void> {
+    const auto result = rd_.conf_set(conf, name.c_str(), value.c_str(), why.data(), why.size());
+    if (result == RD_KAFKA_CONF_OK) return {};
+    if (result == RD_KAFKA_CONF_UNKNOWN && is_recent_property(name)) {
+      if (options_.log && options_.settings.find(name) != nullptr)
+        warn(fmt::format("skipping {}: it needs a newer librdkafka", name));
+      return {};
+    }
+    // librdkafka quotes the value, which may have swallowed the next property and its password.
+    const std::string reason =
+        result == RD_KAFKA_CONF_INVALID && value.find('=') != std::string::npos
+            ? "invalid value; give each property its own line or -X"
+            : plain_reason(why.data());
+    return fail(options_.settings.locate(
+        {Errc::kUsage, 0, fmt::format("property {}: {} (-X list shows all)", name, reason)}));
+  };
+  const auto set_all = [&]() -> Result<void> {
+    Properties defaults{
+        {"client.id", "spool"},
+        {"log.connection.close", "false"},
+        {"socket.nagle.disable", "true"},
+        {"socket.keepalive.enable", "true"},
+        {"reconnect.backoff.max.ms", "1000"},
+        {"retry.backoff.ms", "50"},
+        {"topic.metadata.refresh.fast.interval.ms", "50"},
+    };
+    defaults.insert(defaults.end(), options_.presets.begin(), options_.presets.end());
+    std::vector<Override> overrides = options_.overrides;
+    overrides.push_back({"partitioner", ""});  // spool assigns partitions itself
+    if (role == Role::kConsumer)
+      overrides.push_back(
+          {"allow.auto.create.topics", "false", "looking up a topic must not create it"});
+    fit_defaults(options_.settings, defaults);
+    Resolved result = resolve(defaults, options_.settings, overrides);
+    for (const std::string& warning : result.warnings)
+      warn(warning);
+    resolved_ = std::move(result.settings);
+    if (role == Role::kConsumer) fit_consumer(resolved_);
+    const bool old_scram = rd_.version() < kScramVersion;
+    const bool tunnelled =
+        (old_scram && logs_in_by_scram(resolved_)) || needs_native_tls(resolved_);
+    if (const std::string* const mechanism = resolved_.find("sasl.mechanism");
+        old_scram && mechanism != nullptr && mechanism->starts_with("SCRAM-"))
+      if (const auto property = unsupported_security(resolved_))
+        warn(fmt::format("with the property '{}', SCRAM on Kafka 4 needs librdkafka 2.6.1 or later",
+                         *property));
+    if (tunnelled) TRY(begin_tunnel(conf));
+    for (const auto& [name, value] : resolved_.properties)
+      if (!tunnelled || !is_of_security(name)) TRY(set(name, value));
+    if (tunnelled) TRY(set("socket.nagle.disable", "false"));  // there is none in a pair of sockets
+    return set("bootstrap.servers", options_.settings.servers);
+  };
+  if (const auto done = set_all(); !done) {
+    rd_.conf_destroy(conf);
+    return done;
+  }
+  rd_.conf_set_opaque(conf, this);
+  rd_.conf_set_error_cb(conf, on_error);
+  rd_.conf_set_log_cb(conf, on_log);
+  if (configure) configure(conf);
+  const auto type = role == Role::kProducer ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER;
+  handle_ = rd_.new_(type, conf, why.data(), why.size());
+  if (handle_ != nullptr) return {};
+  rd_.conf_destroy(conf);
+  return fail(Errc::kUsage,
+              fmt::format("librdkafka rejected the client properties: {}", why.data()));
+}
+
+/// Its errors are the ones to tell: librdkafka knows only that there is no connection.
+Result<void> Client::begin_tunnel(rd_kafka_conf_t* conf) {
+  TRY_ASSIGN(auto connecting, own_connections(options_, "brokers are reached"));
+  connecting.timeout_ms = options_.reach_ms;
+  tunnel_ = std::make_unique<Tunnel>(std::move(connecting), [this](const Error& error) {
+    take_error(RD_KAFKA_RESP_ERR__TRANSPORT, error.message());
+  });
+  rd_.conf_set_socket_cb(conf, [](int, int, int, void* opaque) {
+    return static_cast<Client*>(opaque)->tunnel_->make_socket();
+  });
+  rd_.conf_set_connect_cb(conf,
+                          [](int socket, const sockaddr*, int, const char* server, void* opaque) {
+                            return static_cast<Client*>(opaque)->tunnel_->connect(socket, server);
+                          });
+  return {};
+}
+
+Client::~Client() {
+  if (tunnel_) tunnel_->end();
+  if (handle_ != nullptr) rd_.destroy_flags(handle_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+}
+
+void Client::on_error(rd_kafka_t* /*handle*/, int code, const char* reason, void* opaque) {
+  auto* const self = static_cast<Client*>(opaque);
+  // Of a tunnel it knows only that there is none; we were told why.
+  const bool told = self->tunnel_ && code == RD_KAFKA_RESP_ERR__TRANSPORT;
+  self->take_error(static_cast<rd_kafka_resp_err_t>(code), reason == nullptr || told ? "" : reason);
+}
+
+void Client::on_log(const rd_kafka_t* handle, int /*level*/, const char* /*facility*/,
+                    const char* text) {
+  // The opaque pointer is there before the first thread that could say anything.
+  if (handle == nullptr) return;
+  const auto* const self = static_cast<const Client*>(
+      load_rdkafka().value()->opaque(const_cast<rd_kafka_t*>(handle)));  // NOLINT
+  if (self != nullptr && self->options_.log && self->options_.tell) self->options_.tell(text);
+}
+
+void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
+  std::string told;
+  {
+    const std::lock_guard guard(mutex_);
+    if (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !reason.empty())
+      problem_ = plain_reason(std::move(reason));
+    if (!is_final(code)) return;
+    if (!reached_) {
+      const std::string& why = problem_.empty() ? "no broker responded" : problem_;
+      const bool dropped = code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN &&
+                           (problem_.empty() || is_disconnect(problem_));
+      if (!refusal_ || !dropped) refusal_from_ms_ = dropped ? steady_ms() + kReconnectMs : 0;
+      refusal_ = Error{
+          Errc::kUnreachable, 0,
+          fmt::format("cannot reach the cluster at '{}': {}", options_.settings.servers, why)};
+      if (dropped) refusal_->context += "; if it requires TLS or SASL, check security.protocol";
+      return;
+    }
+    if (std::exchange(told_, true)) return;
+    told = fmt::format("all brokers are unreachable, retrying{}{}", problem_.empty() ? "" : ": ",
+                       problem_);
+  }
+  if (options_.tell) options_.tell(told);
+}
+
+std::optional<Error> Client::refusal() {
+  const std::lock_guard guard(mutex_);
+  if (reached_ || steady_ms() < refusal_from_ms_) return std::nullopt;
+  return refusal_;
+}
+
+std::string Client::last_problem() {
+  const std::lock_guard guard(mutex_);
+  return problem_;
+}
+
+void Client::note_alive() {
+  const std::lock_guard guard(mutex_);
+  told_ = false;
+}
+
+namespace {
+
+TopicMeta topic_meta(const rd_kafka_metadata_topic_t& raw) {
+  TopicMeta out{raw.topic, {}};
+  for (int i = 0; i < raw.partition_cnt; ++i) {
+    const rd_kafka_metadata_partition_t& p = raw.partitions[i];
+    out.partitions.push_back({PartitionId(p.id),
+                              p.leader,
+                              {p.replicas, p.replicas + p.replica_cnt},
+                              {p.isrs, p.isrs + p.isr_cnt}});
+  }
+  std::sort(out.partitions.begin(), out.partitions.end(),
+            [](const PartitionMeta& a, const PartitionMeta& b) { return a.id < b.id; });
+  return out;
+}
+
+}  // namespace
+
+int Client::request_timeout_ms(int usual_ms) const {
+  return static_cast<int>(std::clamp<std::int64_t>(3 * latency_ms_, usual_ms, kAskMs));
+}
+
+/// Tries until `once` has an answer; it is given a time-out.
+Result<void> Client::until_answered(const std::function<rd_kafka_resp_err_t(int)>& once,
+                                    int wait_ms, int max_wait_ms) {
+  for (const std::int64_t begin = steady_ms();;) {
+    const std::int64_t sent = steady_ms();
+    const auto code = once(static_cast<int>(
+        std::clamp<std::int64_t>(options_.reach_ms - (sent - begin), kFirstTryMs, wait_ms)));
+    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) {
+      const std::lock_guard guard(mutex_);
+      latency_ms_ = steady_ms() - (reached_ ? sent : begin);
+      reached_ = true;
+      return {};
+    }
+    take_events();
+    if (gives_up()) return fail(Errc::kCancelled, "cancelled");
+    if (auto why = refusal()) return fail(std::move(*why));
+    if (steady_ms() - begin > options_.reach_ms)
+      return fail(error_of(
+          rd_, code, fmt::format("cannot reach the cluster at '{}'", options_.settings.servers),
+          last_problem()));
+    TRY(back_off(sent + kFirstTryMs - steady_ms(), options_.give_up));
+    wait_ms = std::min(2 * wait_ms, max_wait_ms);
+  }
+}
+
+Result<void> Client::reach() {
+  {
+    const std::lock_guard guard(mutex_);
+    if (reached_) return {};
+  }
+  // Waits for the metadata that librdkafka requests on connecting, so short waits abandon nothing.
+  const auto wait = [&](int wait_ms) {
+    const std::int64_t begin = steady_ms();
+    char* const id = rd_.clusterid(handle_, wait_ms);
+    // It returns null without waiting if the cluster has no id.
+    if (id == nullptr && steady_ms() - begin > wait_ms / 2) return RD_KAFKA_RESP_ERR__TIMED_OUT;
+    if (id != nullptr) rd_.mem_free(handle_, id);
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+  };
+  return until_answered(wait, kFirstTryMs, kFirstTryMs);
+}
+
+std::string Client::cluster_id() {
+  char* const id = rd_.clusterid(handle_, kLastTryMs);
+  if (id == nullptr) return {};
+  std::string out(id);
+  rd_.mem_free(handle_, id);
+  return out;
+}
+
+std::int32_t Client::controller() {
+  return rd_.controllerid(handle_, kLastTryMs);
+}
+
+Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
+  TRY(reach());
+  rd_kafka_topic_t* const one = topic ? rd_.topic_new(handle_, topic->c_str(), nullptr) : nullptr;
+  const rd_kafka_metadata_t* raw = nullptr;
+  const auto ask = [&](int wait_ms) {
+    const auto code = rd_.metadata(handle_, topic ? 0 : 1, one, &raw, wait_ms);
+    if (code != RD_KAFKA_RESP_ERR_NO_ERROR || !topic || raw->topic_cnt != 1 ||
+        raw->topics[0].err != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE ||
+        raw->topics[0].partition_cnt > 0)
+      return code;
+    rd_.metadata_destroy(raw);  // the broker does not know the partitions yet
+    return RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+  };
+  const auto asked =
+      until_answered(ask, request_timeout_ms(kMetadataTryMs), request_timeout_ms(kLongestTryMs));
+  if (one != nullptr) rd_.topic_destroy(one);
+  if (!asked) return fail(asked.error());
+  Metadata out;
+  std::optional<Error> problem;
+  for (int i = 0; i < raw->broker_cnt; ++i)
+    out.nodes.push_back({raw->brokers[i].id, raw->brokers[i].host, raw->brokers[i].port});
+  for (int i = 0; i < raw->topic_cnt; ++i) {
+    const rd_kafka_metadata_topic_t& t = raw->topics[i];
+    // A partition without a leader is an error of the topic, too, and no reason to know nothing.
+    if (t.err != RD_KAFKA_RESP_ERR_NO_ERROR && t.err != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE) {
+      if (topic) problem = error_of(rd_, t.err, fmt::format("topic '{}'", t.topic));
+      continue;
+    }
+    out.topics.push_back(topic_meta(t));
+  }
+  rd_.metadata_destroy(raw);
+  if (problem && problem->code == Errc::kNotFound)
+    return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", *topic));
+  if (problem) return fail(std::move(*problem));
+  if (topic && out.topics.empty())
+    return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", *topic));
+  std::sort(out.topics.begin(), out.topics.end(),
+            [](const TopicMeta& a, const TopicMeta& b) { return a.name < b.name; });
+  std::sort(out.nodes.begin(), out.nodes.end(),
+            [](const Node& a, const Node& b) { return a.id < b.id; });
+  return out;
+}
+
+Result<std::map<TopicPartition, Offset>> Client::list_offsets(
+    const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted) {
+  const std::int64_t begin = steady_ms();
+  for (int attempt = 1;; ++attempt) {
+    bool passing = false;
+    auto out = list_offsets_once(wanted, passing);
+    if (out || !passing || gives_up()) return out;
+    if (steady_ms() - begin > (attempt < kOffsetAttemptsMin ? options_.reach_ms : kLeaderMs))
+      return out;
+    std::this_thread::sleep_for(kLeaderTick);
+  }
+}
+
+/// `passing`: the partition moves, or its leader has just begun.
+Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
+    const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool& passing) {
+  std::map<TopicPartition, Offset> out;
+  std::vector<std::pair<TopicPartition, std::int64_t>> beyond;
+  if (wanted.empty()) return out;
+  rd_kafka_topic_partition_list_t* const list =
+      rd_.topic_partition_list_new(static_cast<int>(wanted.size()));
+  for (const auto& [at, when] : wanted)
+    rd_.topic_partition_list_add(list, at.topic.c_str(), at.partition.value())->offset = when;
+  const std::int64_t end = steady_ms() + kAskMs;
+  auto code = rd_.offsets_for_times(handle_, list, request_timeout_ms(kAskOnceMs));
+  while (code == RD_KAFKA_RESP_ERR__TIMED_OUT && steady_ms() < end && !gives_up()) {
+    for (std::size_t i = 0; i < wanted.size(); ++i)
+      list->elems[i].offset = wanted[i].second;
+    code = rd_.offsets_for_times(handle_, list, request_timeout_ms(kLongestTryMs));
+  }
+  std::optional<Error> problem;
+  const auto may_pass = [](rd_kafka_resp_err_t e) {
+    return e == RD_KAFKA_RESP_ERR__TRANSPORT || e == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
+           (e > 0 && kafka::is_retriable(static_cast<kafka::ErrorCode>(e)));
+  };
+  const auto lookup_error = [&](rd_kafka_resp_err_t e, std::string_view subject,
+                                std::string_view message) {
+    if (e != RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR) return error_of(rd_, e, subject, message);
+    Error error = error_of(rd_, e, subject, "the broker cannot read its disk or tiered storage");
+    error.code = Errc::kUnreachable;
+    return error;
+  };
+  passing = code == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION || may_pass(code);
+  // The partitions are known to be there: what librdkafka does not know is who leads them.
+  if (code == RD_KAFKA_RESP_ERR__TIMED_OUT && gives_up())
+    problem = Error{Errc::kCancelled, 0, "cancelled"};
+  else if (code == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION)
+    problem = Error{Errc::kUnreachable, 0, "cannot list offsets: a partition has no leader now"};
+  else if (code != RD_KAFKA_RESP_ERR_NO_ERROR)
+    problem = lookup_error(code, "cannot list offsets", last_problem());
+  for (int i = 0; i < list->cnt && !problem; ++i) {
+    const rd_kafka_topic_partition_t& p = list->elems[i];
+    const TopicPartition at{p.topic, PartitionId(p.partition)};
+    if (p.err != RD_KAFKA_RESP_ERR_NO_ERROR) {
+      problem = lookup_error(p.err, fmt::format("{}-{}", p.topic, p.partition), {});
+      passing = may_pass(p.err);
+    } else if (p.offset < 0) {
+      beyond.emplace_back(at, kAtEnd);
+    } else {
+      out[at] = Offset(p.offset);
+    }
+  }
+  rd_.topic_partition_list_destroy(list);
+  if (problem) return fail(std::move(*problem));
+  if (beyond.empty()) return out;
+  if (beyond.size() == wanted.size() && beyond == wanted)
+    return fail(Errc::kUnreachable, "the cluster did not return the log end offsets");
+  TRY_ASSIGN(const auto ends, list_offsets(beyond));
+  out.insert(ends.begin(), ends.end());
+  return out;
+}
+
+Result<std::string> describe_properties() {
+  TRY_ASSIGN(const Rdkafka* const rd, load_rdkafka());
+  char* text = nullptr;
+  std::size_t size = 0;
+  std::FILE* const file = ::open_memstream(&text, &size);
+  if (file == nullptr) return fail(system_error(errno, "cannot list the client properties"));
+  rd->conf_properties_show(file);
+  (void)std::fclose(file);
+  std::string out(text, size);
+  std::free(text);  // NOLINT: open_memstream's
+  return out;
+}
+
+}  // namespace spool::remote

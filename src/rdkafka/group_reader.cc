@@ -1,0 +1,250 @@
+#include "rdkafka/group_reader.h"
+
+#include <cerrno>
+#include <chrono>
+#include <future>
+#include <sys/eventfd.h>
+#include <thread>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "kafka/errors.h"
+#include "rdkafka/partition_list.h"
+
+namespace spool::remote {
+
+namespace {
+
+constexpr int kGroupAskMs = 30'000;
+constexpr int kGroupAskOnceMs = 3000;
+constexpr int kGroupTickMs = 100;
+/// So long an answer is waited for when the caller gives up, and to leave the group.
+constexpr std::int64_t kLastAnswerMs = 3000;
+constexpr std::chrono::seconds kLeaveMax{6};
+constexpr std::chrono::seconds kDestroyMax{1};
+constexpr std::chrono::milliseconds kAgainMs{100};
+/// So long a commit is tried while the cluster does not take it.
+constexpr std::chrono::seconds kCommitFor{60};
+
+bool may_pass(rd_kafka_resp_err_t code) {
+  if (code > 0) return kafka::is_retriable(static_cast<kafka::ErrorCode>(code));
+  return code == RD_KAFKA_RESP_ERR__TRANSPORT || code == RD_KAFKA_RESP_ERR__TIMED_OUT ||
+         code == RD_KAFKA_RESP_ERR__WAIT_COORD || code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
+         code == RD_KAFKA_RESP_ERR__TIMED_OUT_QUEUE;
+}
+
+}  // namespace
+
+bool has_moved(rd_kafka_resp_err_t code) {
+  return code == RD_KAFKA_RESP_ERR_ILLEGAL_GENERATION ||
+         code == RD_KAFKA_RESP_ERR_UNKNOWN_MEMBER_ID ||
+         code == RD_KAFKA_RESP_ERR_REBALANCE_IN_PROGRESS ||
+         code == RD_KAFKA_RESP_ERR__ASSIGNMENT_LOST || code == RD_KAFKA_RESP_ERR__FENCED;
+}
+
+Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
+  configure_consumer(options.client, options.read_committed, 1);
+  options.client.overrides.push_back({"group.id", options.group});
+  auto slot = std::make_unique<GroupReader*>(nullptr);
+  options.client.owner = slot.get();
+  TRY_ASSIGN(
+      auto client,
+      Client::open(Client::Role::kConsumer, std::move(options.client), [](rd_kafka_conf_t* conf) {
+        load_rdkafka().value()->conf_set_rebalance_cb(conf, on_rebalance);
+      }));
+  std::unique_ptr<GroupReader> out(new GroupReader(std::move(client)));
+  *slot = out.get();
+  out->self_ = std::move(slot);
+  (void)out->rd_.poll_set_consumer(out->client_->handle());
+  out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
+  rd_kafka_queue_t* const queue = out->rd_.queue_get_consumer(out->client_->handle());
+  const std::uint64_t one = 1;
+  out->rd_.queue_io_event_enable(queue, out->wake_fd_, &one, sizeof one);
+  out->rd_.queue_destroy(queue);
+  // With a group, librdkafka connects when its main thread next wakes up, which may take a second.
+  (void)out->rd_.unsubscribe(out->client_->handle());
+  return out;
+}
+
+GroupReader::~GroupReader() {
+  *self_ = nullptr;
+  if (pending_) (void)complete_rebalance();
+  struct Ends {
+    std::promise<void> left, destroyed;
+  };
+  const auto ends = std::make_shared<Ends>();
+  const auto left = ends->left.get_future();
+  const auto destroyed = ends->destroyed.get_future();
+  // It waits a minute for a server that does not answer; and for ever, before 2.1, where a topic
+  // was deleted that it read. What is not destroyed by then stays until the process ends.
+  std::thread([ends, self = std::move(self_), client = std::move(client_)]() mutable {
+    (void)client->rd().consumer_close(client->handle());
+    ends->left.set_value();
+    client.reset();
+    ends->destroyed.set_value();
+  }).detach();
+  if (left.wait_for(kLeaveMax) == std::future_status::ready &&
+      destroyed.wait_for(kDestroyMax) == std::future_status::ready && wake_fd_ >= 0)
+    ::close(wake_fd_);
+}
+
+Result<void> GroupReader::subscribe(const std::vector<std::string>& topics) {
+  const std::set<std::string> wanted(topics.begin(), topics.end());
+  if (std::exchange(topics_, wanted) != wanted) stable_ = false;
+  std::map<TopicPartition, Offset> all;
+  for (const std::string& topic : topics)
+    all[{topic, PartitionId(RD_KAFKA_PARTITION_UA)}] = Offset(RD_KAFKA_OFFSET_INVALID);
+  const auto code = topics.empty() ? rd_.unsubscribe(client_->handle())
+                                   : rd_.subscribe(client_->handle(), make_list(rd_, all).get());
+  if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+  return fail(error_of(rd_, code, "cannot join the group"));
+}
+
+/// What librdkafka says of a change of what is read.
+Result<void> GroupReader::done(rd_kafka_resp_err_t code) const {
+  if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+  return fail(error_of(rd_, code, "cannot assign the partitions"));
+}
+Result<void> GroupReader::done(rd_kafka_error_t* error) const {
+  if (error == nullptr) return {};
+  const auto code = rd_.error_code(error);
+  rd_.error_destroy(error);
+  return done(code);
+}
+
+void GroupReader::on_rebalance(rd_kafka_t* handle, rd_kafka_resp_err_t code,
+                               rd_kafka_topic_partition_list_t* partitions, void* opaque) {
+  const auto* const client = static_cast<const Client*>(opaque);
+  GroupReader* const self = *static_cast<GroupReader**>(client->options().owner);
+  if (self == nullptr) return (void)client->rd().assign(handle, nullptr);
+  self->stable_ = false;
+  self->pending_ = Change{code == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, {}};
+  for (const auto& p : std::span(partitions->elems, static_cast<std::size_t>(partitions->cnt)))
+    self->pending_->partitions.push_back({p.topic, PartitionId(p.partition)});
+}
+
+/// A cooperative rebalance names only what changes, but is handled like an eager one, because
+/// commits are rejected while it runs. After a revocation it has a second round, so the assignment
+/// between the two is not read from.
+Result<void> GroupReader::complete_rebalance() {
+  const Change change = *std::exchange(pending_, std::nullopt);
+  const char* const protocol = rd_.rebalance_protocol(client_->handle());
+  const bool cooperative = protocol != nullptr && std::string_view(protocol) == "COOPERATIVE";
+  stable_ = !std::exchange(shares_again_, false) && change.gains;
+  if (!cooperative) share_.clear();
+  for (const TopicPartition& at : change.partitions) {
+    if (change.gains) share_.insert(at);
+    if (!change.gains) share_.erase(at);
+    // Unsubscribing from a topic needs no second round.
+    if (!change.gains && cooperative && !lost() && topics_.contains(at.topic)) shares_again_ = true;
+  }
+  const Partitions none = make_list(rd_, {});
+  if (!cooperative) return done(rd_.assign(client_->handle(), change.gains ? none.get() : nullptr));
+  return done(change.gains ? rd_.incremental_assign(client_->handle(), none.get())
+                           : rd_.incremental_unassign(client_->handle(), none.get()));
+}
+
+Result<void> GroupReader::poll(bool released) {
+  std::uint64_t count = 0;
+  [[maybe_unused]] const ssize_t n = ::read(wake_fd_, &count, sizeof count);
+  client_->leave_events_to_messages();
+  for (;;) {
+    const Reader::Message message{rd_.consumer_poll(client_->handle(), 0), rd_.message_destroy};
+    if (message != nullptr) {
+      if (message->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
+        return fail(error_of(rd_, message->err,
+                             fmt::format("group '{}'", *client_->resolved().find("group.id"))));
+      const Error error = problem_of(rd_, *message);
+      // librdkafka reconnects, and reading reports a deleted topic.
+      if (error.code != Errc::kUnreachable && error.code != Errc::kDeleted) return fail(error);
+    } else if (pending_ && released) {
+      TRY(complete_rebalance());
+    } else {
+      return {};
+    }
+  }
+}
+
+Result<std::map<TopicPartition, Offset>> GroupReader::committed(
+    const std::vector<TopicPartition>& partitions) {
+  std::map<TopicPartition, Offset> wanted;
+  for (const TopicPartition& at : partitions)
+    wanted[at] = Offset(RD_KAFKA_OFFSET_INVALID);
+  const Partitions list = make_list(rd_, wanted);
+  const auto until = std::chrono::steady_clock::now() + kCommitFor;
+  for (;;) {
+    auto code = RD_KAFKA_RESP_ERR__TIMED_OUT;
+    for (int asked = 0, wait_ms = client_->request_timeout_ms(kGroupAskOnceMs);
+         code == RD_KAFKA_RESP_ERR__TIMED_OUT && asked < kGroupAskMs && !overdue();
+         asked += wait_ms, wait_ms += kGroupAskOnceMs)
+      code = rd_.committed(client_->handle(), list.get(), wait_ms);
+    for (int i = 0; i < list->cnt && code == RD_KAFKA_RESP_ERR_NO_ERROR; ++i)
+      if (list->elems[i].err == RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT) code = list->elems[i].err;
+    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) break;
+    // The cluster ends the transaction of who died in it when its time is up.
+    if (!may_pass(code) || code == RD_KAFKA_RESP_ERR__TIMED_OUT || client_->gives_up() ||
+        std::chrono::steady_clock::now() > until)
+      return fail(error_of(rd_, code, "cannot fetch the group's committed offsets"));
+    std::this_thread::sleep_for(kAgainMs);
+  }
+  std::map<TopicPartition, Offset> out;
+  for (int i = 0; i < list->cnt; ++i) {
+    const rd_kafka_topic_partition_t& p = list->elems[i];
+    if (p.err != RD_KAFKA_RESP_ERR_NO_ERROR)
+      return fail(error_of(rd_, p.err, fmt::format("{}-{}", p.topic, p.partition)));
+    if (p.offset >= 0) out[{p.topic, PartitionId(p.partition)}] = Offset(p.offset);
+  }
+  return out;
+}
+
+/// Whether the caller has given up so long ago that no answer is waited for any more.
+bool GroupReader::overdue() {
+  if (!client_->gives_up()) return false;
+  const std::int64_t now = steady_ms();
+  std::int64_t since = -1;
+  return !gives_up_since_ms_.compare_exchange_strong(since, now) && now - since > kLastAnswerMs;
+}
+
+/// The first error, if there is one that is not about a topic.
+rd_kafka_resp_err_t GroupReader::try_commit(const rd_kafka_topic_partition_list_t& list) {
+  rd_kafka_queue_t* const queue = rd_.queue_new(client_->handle());
+  auto code = rd_.commit_queue(client_->handle(), &list, queue, nullptr, nullptr);
+  rd_kafka_event_t* answer = nullptr;
+  while (code == RD_KAFKA_RESP_ERR_NO_ERROR && answer == nullptr) {
+    answer = rd_.queue_poll(queue, kGroupTickMs);
+    if (answer == nullptr && overdue()) code = RD_KAFKA_RESP_ERR__TIMED_OUT;
+  }
+  if (answer != nullptr) {
+    code = rd_.event_error(answer);
+    const auto* const each = rd_.event_topic_partition_list(answer);
+    for (int i = 0; each != nullptr && i < each->cnt; ++i)
+      if (each->elems[i].err != RD_KAFKA_RESP_ERR_NO_ERROR &&
+          (code == RD_KAFKA_RESP_ERR_NO_ERROR || code == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART))
+        code = each->elems[i].err;
+    rd_.event_destroy(answer);
+  }
+  rd_.queue_destroy(queue);
+  return code;
+}
+
+Result<void> GroupReader::commit(const std::map<TopicPartition, Offset>& offsets) {
+  const Partitions list = make_list(rd_, offsets);
+  const auto until = std::chrono::steady_clock::now() + kCommitFor;
+  for (;;) {
+    const auto code = try_commit(*list);
+    if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+    if (has_moved(code))
+      return fail(Errc::kConflict,
+                  "the group rebalanced: the last records printed are not committed and will be "
+                  "delivered again");
+    if (code == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || !may_pass(code) || client_->gives_up() ||
+        std::chrono::steady_clock::now() > until)
+      return fail(error_of(rd_, code, "cannot commit"));
+    std::this_thread::sleep_for(kAgainMs);
+  }
+}
+
+}  // namespace spool::remote

@@ -1,0 +1,439 @@
+#include "rdkafka/producer.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "base/text_file.h"
+#include "client/config/java_config.h"
+
+namespace spool::remote {
+
+namespace {
+
+/// Under way at a time; each takes about 200 bytes beside its own.
+constexpr std::int64_t kMessagesMax = 65'536;
+constexpr std::size_t kQueuedKiB = std::size_t{16} << 10;
+/// Handed over by one call.
+constexpr std::size_t kBatchMessages = 1024;
+/// Batches are sent when they are full, or when push() says so. With a shorter time librdkafka's
+/// thread spins while an idempotent producer has its five requests under way.
+constexpr std::string_view kLingerMs = "1000";
+constexpr int kQueueFullMs = 5;
+constexpr int kRoomMs = 1;
+constexpr int kProducerTickMs = 100;
+constexpr int kPurgeMs = 2000;
+/// Upper bounds on the framing of a produce request, a record and a record header.
+constexpr std::int64_t kRequestOverhead = 1024;
+constexpr std::size_t kRecordOverhead = 36;
+constexpr std::size_t kHeaderOverhead = 10;
+
+void* mutable_data(std::string_view text) {
+  // Null means null: what is empty needs an address. librdkafka only reads it.
+  return const_cast<char*>(text.data() == nullptr ? "" : text.data());  // NOLINT
+}
+
+rd_kafka_vu_t field(rd_kafka_vtype_t type) {
+  rd_kafka_vu_t out{};
+  out.vtype = type;
+  return out;
+}
+
+/// Makes acks, idempotence and transactions consistent, whichever source each comes from.
+void configure_delivery(const Producer::Options& o, Client::Options& client) {
+  auto& forced = client.overrides;
+  const std::string in_flight = "max.in.flight.requests.per.connection";
+  const auto given = [&](std::string_view name) {
+    const std::string* const text = client.settings.find(name);
+    int value = 0;
+    return text != nullptr && number(*text, value) ? value : -1;
+  };
+  const auto limit_in_flight = [&] {
+    if (given(in_flight) > 5)
+      forced.push_back({in_flight, "5", "brokers keep records in order for at most 5 requests"});
+  };
+  if (!o.transactional_id.empty()) {
+    limit_in_flight();
+    if (given("retries") == 0) forced.push_back({"retries", "", "transactions need retries"});
+    // This is librdkafka's default; as a preset it grows with delivery.timeout.ms.
+    client.presets.emplace(client.presets.begin(), "transaction.timeout.ms", "60000");
+    forced.push_back({"transactional.id", o.transactional_id, "spool chooses its own"});
+    forced.push_back({"acks", o.acks.value_or("all"), "transactions need acks=all"});
+    forced.push_back({"enable.idempotence", "true", "transactions need idempotence"});
+    return;
+  }
+  forced.push_back({"transactional.id", "", "use produce --transaction to write a transaction"});
+  if (o.acks) forced.push_back({"acks", *o.acks});
+  if (given("retries") == 0) client.presets.emplace_back("enable.idempotence", "false");
+  const Settings chosen = resolve(client.presets, client.settings, forced).settings;
+  const std::string acks = lower(*chosen.find("acks"));
+  const bool all = acks == "all" || acks == "-1";
+  if (!all) forced.push_back({"enable.idempotence", "false", "idempotence needs acks=all"});
+  if (all && !is_false(*chosen.find("enable.idempotence")))
+    limit_in_flight();
+  else if (acks != "0")
+    forced.push_back({in_flight, "1", "without idempotence a retry would reorder records"});
+}
+
+Client::Options configure_producer(const Producer::Options& o) {
+  const std::size_t message_max = std::clamp<std::size_t>(o.message_bytes_max, 1000, 1'000'000'000);
+  const std::size_t queued = std::max(kQueuedKiB, 2 * message_max / 1024);
+  const std::string batch_size = std::to_string(
+      std::min({o.batch_bytes.value_or(message_max), message_max, Producer::kBatchBytesMax}));
+  Client::Options out = o.client;
+  out.presets = {
+      {"linger.ms", std::string(kLingerMs)},
+      {"message.max.bytes", std::to_string(message_max)},
+      {"batch.size", batch_size},
+      {"queue.buffering.max.messages", std::to_string(kMessagesMax)},
+      {"queue.buffering.max.kbytes", std::to_string(queued)},
+      {"batch.num.messages", "100000"},
+      {"acks", "all"},
+      {"enable.idempotence", "true"},
+      {"compression.type", "zstd"},
+  };
+  if (!o.codec) out.presets.emplace_back("compression.level", "1");
+  out.presets.insert(out.presets.end(), o.client.presets.begin(), o.client.presets.end());
+  out.overrides = {
+      {"delivery.report.only.error", o.report ? "false" : "true", "--report controls reports"},
+      {"queuing.strategy", "fifo", "records are stored in input order"},
+      {"partitioner", "",
+       configured_partitioner(o.client.settings)
+           ? ""
+           : "spool has no such partitioner (see produce --partitioner)"},
+  };
+  if (o.codec) out.overrides.push_back({"compression.type", std::string(codec_name(*o.codec))});
+  if (o.level) out.overrides.push_back({"compression.level", std::to_string(*o.level)});
+  if (o.linger_ms) out.overrides.push_back({"linger.ms", std::to_string(*o.linger_ms)});
+  if (o.batch_bytes) out.overrides.push_back({"batch.size", batch_size});
+  configure_delivery(o, out);
+  return out;
+}
+
+bool has_fatal_error(const Client& client) {
+  char unused = 0;
+  return client.rd().fatal_error(client.handle(), &unused, 1) != RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+/// After a fatal error every call fails with a generic code, so this reports the cause instead.
+Error produce_error(const Client& client, rd_kafka_resp_err_t code, const std::string& subject,
+                    std::string_view message = {}) {
+  std::array<char, 512> why{};
+  const auto fatal = client.rd().fatal_error(client.handle(), why.data(), why.size());
+  if (fatal == RD_KAFKA_RESP_ERR_NO_ERROR) return error_of(client.rd(), code, subject, message);
+  // This is how a broker refuses a producer id to a user who may write to no topic.
+  const bool denied = fatal == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED;
+  return error_of(client.rd(), fatal, subject, denied ? "not authorized to produce" : why.data());
+}
+
+}  // namespace
+
+Producer::Producer(Options options, std::unique_ptr<Client> client)
+    : options_(std::move(options)), client_(std::move(client)), rd_(client_->rd()) {}
+
+Result<std::unique_ptr<Producer>> Producer::open(Options options) {
+  Client::Options client_options = configure_producer(options);
+  // The callback finds the Producer by a pointer that is set before anything is sent.
+  auto slot = std::make_unique<Producer*>(nullptr);
+  client_options.owner = slot.get();
+  TRY_ASSIGN(
+      auto client,
+      Client::open(Client::Role::kProducer, std::move(client_options), [](rd_kafka_conf_t* conf) {
+        load_rdkafka().value()->conf_set_dr_msg_cb(conf, on_message);
+      }));
+  std::unique_ptr<Producer> out(new Producer(std::move(options), std::move(client)));
+  *slot = out.get();
+  out->self_ = std::move(slot);
+  out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
+  const std::uint64_t one = 1;
+  rd_kafka_queue_t* const queue = out->rd_.queue_get_main(out->client_->handle());
+  out->rd_.queue_io_event_enable(queue, out->wake_fd_, &one, sizeof one);
+  out->rd_.queue_destroy(queue);
+  return out;
+}
+
+Producer::~Producer() {
+  for (const auto& [name, topic] : topics_)
+    rd_.topic_destroy(topic->handle);
+  // What was given up is not worth waiting for.
+  (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT |
+                                         RD_KAFKA_PURGE_F_NON_BLOCKING);
+  client_.reset();
+  if (wake_fd_ >= 0) ::close(wake_fd_);
+}
+
+Result<Producer::Topic*> Producer::add_topic(const std::string& name, std::int32_t partitions) {
+  auto topic = std::make_unique<Topic>();
+  topic->name = name;
+  topic->partitions = partitions;
+  topic->established.resize(static_cast<std::size_t>(partitions));
+  rd_kafka_topic_conf_t* const conf = nullptr;
+  topic->handle = rd_.topic_new(client_->handle(), name.c_str(), conf);
+  if (topic->handle == nullptr)
+    return fail(error_of(rd_, rd_.last_error(), fmt::format("topic '{}'", name)));
+  return topics_.emplace(name, std::move(topic)).first->second.get();
+}
+
+std::int64_t Producer::under_way() const {
+  return rd_.outq_len(client_->handle());
+}
+
+void Producer::fail_with(Error error) {
+  if (!failure_) failure_ = std::move(error);
+}
+
+void Producer::poll() {
+  std::uint64_t count = 0;
+  [[maybe_unused]] const ssize_t n = ::read(wake_fd_, &count, sizeof count);
+  (void)rd_.poll(client_->handle(), 0);
+  if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+}
+
+bool Producer::push() {
+  const bool done = rd_.flush(client_->handle(), kQueueFullMs) == RD_KAFKA_RESP_ERR_NO_ERROR;
+  if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+  for (auto& [at, batch] : first_batches_) {
+    batch.open_until_ms = 0;
+    at.first->established[at.second] = done;
+  }
+  if (done) first_batches_.clear();
+  return done;
+}
+
+bool Producer::admit(Topic& topic, PartitionId partition, std::size_t bytes) {
+  const auto p = static_cast<std::size_t>(partition.value());
+  if (p >= topic.established.size() || topic.established[p]) return true;
+  const auto [at, first] = first_batches_.try_emplace({&topic, p});
+  FirstBatch& batch = at->second;
+  if (first) {
+    const auto number = [&](std::string_view name) -> std::int64_t {
+      return std::strtoll(client_->resolved().find(name)->c_str(), nullptr, 0);
+    };
+    batch = {std::min(number("batch.size"), number("message.max.bytes")) - kRequestOverhead,
+             number("batch.num.messages"), steady_ms() + number("linger.ms") * 3 / 4};
+  }
+  batch.bytes_left -= static_cast<std::int64_t>(bytes + kRecordOverhead);
+  --batch.records_left;
+  return first ||
+         (batch.bytes_left >= 0 && batch.records_left >= 0 && steady_ms() < batch.open_until_ms);
+}
+
+bool Producer::drain() {
+  while (!push())
+    if (failed() || client_->gives_up()) return false;
+  return !failed();
+}
+
+bool Producer::wait_for_room() {
+  (void)rd_.poll(client_->handle(), kRoomMs);
+  return !failed() && !client_->gives_up();
+}
+
+bool Producer::take_in(Topic& topic, std::int64_t records, std::size_t bytes) {
+  topic.added += records;
+  added_ += records;
+  sticky_bytes_ += bytes;
+  return !failed();
+}
+
+void Producer::expect_reports(std::int64_t records) {
+  if (options_.report) reports_.resize(reports_.size() + static_cast<std::size_t>(records));
+}
+
+bool Producer::take_batch_done() {
+  if (sticky_bytes_ < options_.batch_bytes.value_or(kBatchBytesMax / 2)) return false;
+  sticky_bytes_ = 0;
+  return true;
+}
+
+std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId partition,
+                                                       std::string_view text, char delimiter,
+                                                       std::size_t piece_max) {
+  batch_.clear();
+  Taken taken;
+  while (batch_.size() < kBatchMessages) {
+    const std::string_view rest = text.substr(taken.bytes);
+    const void* const end = std::memchr(rest.data(), delimiter, rest.size());
+    if (end == nullptr) break;
+    const auto size = static_cast<std::size_t>(static_cast<const char*>(end) - rest.data());
+    if (size > piece_max) break;
+    if (!admit(topic, partition, size)) {
+      if (!batch_.empty()) break;
+      if (!drain()) return std::nullopt;
+    }
+    rd_kafka_message_t message{};
+    message.payload = mutable_data(rest);
+    message.len = size;
+    // librdkafka hands it back; it is no address.
+    message._private = reinterpret_cast<void*>(added_ + ++taken.records);  // NOLINT
+    batch_.push_back(message);
+    taken.bytes += size + 1;
+  }
+  expect_reports(taken.records);
+  for (std::size_t done = 0; done < batch_.size();) {
+    const int wanted = static_cast<int>(batch_.size() - done);
+    const int sent = rd_.produce_batch(topic.handle, partition.value(), RD_KAFKA_MSG_F_COPY,
+                                       &batch_[done], wanted);
+    done += static_cast<std::size_t>(sent);
+    if (sent == wanted) break;
+    // The first one that is refused is followed by others that are, so that the order stays.
+    const rd_kafka_message_t& stuck = batch_[done];
+    const bool full = stuck.err == RD_KAFKA_RESP_ERR__QUEUE_FULL;
+    if (!full) fail_with(produce_error(*client_, stuck.err, fmt::format("topic '{}'", topic.name)));
+    if (!full || !wait_for_room()) {
+      (void)take_in(topic, static_cast<std::int64_t>(done), 0);
+      return std::nullopt;
+    }
+  }
+  if (!take_in(topic, taken.records, taken.bytes)) return std::nullopt;
+  return taken;
+}
+
+bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
+                   std::optional<std::string_view> key, std::optional<std::string_view> value,
+                   std::span<const HeaderView> headers) {
+  std::array<rd_kafka_vu_t, 8> fields{};
+  std::size_t n = 0;
+  std::size_t bytes = 0;
+  const auto put = [&](rd_kafka_vtype_t type) -> rd_kafka_vu_t& {
+    return fields[n++] = field(type);
+  };
+  put(RD_KAFKA_VTYPE_RKT).u.rkt = topic.handle;
+  put(RD_KAFKA_VTYPE_PARTITION).u.i32 = partition.value();
+  put(RD_KAFKA_VTYPE_MSGFLAGS).u.i = RD_KAFKA_MSG_F_COPY;
+  put(RD_KAFKA_VTYPE_OPAQUE).u.ptr = reinterpret_cast<void*>(added_ + 1);  // NOLINT
+  if (timestamp > TimestampMs(0)) put(RD_KAFKA_VTYPE_TIMESTAMP).u.i64 = timestamp.value();
+  for (const auto& [type, text] :
+       {std::pair(RD_KAFKA_VTYPE_KEY, key), std::pair(RD_KAFKA_VTYPE_VALUE, value)}) {
+    if (!text) continue;
+    rd_kafka_vu_t& f = put(type);
+    f.u.mem.ptr = mutable_data(*text);
+    f.u.mem.size = text->size();
+    bytes += text->size();
+  }
+  std::size_t header_bytes = 0;
+  for (const HeaderView& h : headers)
+    header_bytes += h.name.size() + (h.value ? h.value->size() : 0) + kHeaderOverhead;
+  if (!admit(topic, partition, bytes + header_bytes) && !drain()) return false;
+  rd_kafka_headers_t* list = nullptr;
+  if (!headers.empty()) {
+    list = rd_.headers_new(headers.size());
+    for (const HeaderView& h : headers)
+      (void)rd_.header_add(list, h.name.data(), static_cast<ssize_t>(h.name.size()),
+                           h.value ? mutable_data(*h.value) : nullptr,
+                           h.value ? static_cast<ssize_t>(h.value->size()) : 0);
+    put(RD_KAFKA_VTYPE_HEADERS).u.headers = list;
+  }
+  expect_reports(1);
+  for (;;) {
+    rd_kafka_error_t* const error = rd_.produceva(client_->handle(), fields.data(), n);
+    if (error == nullptr) return take_in(topic, 1, bytes);  // the headers are librdkafka's now
+    const auto code = rd_.error_code(error);
+    const std::string why = rd_.error_string(error);
+    rd_.error_destroy(error);
+    if (code == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
+      if (wait_for_room()) continue;
+    } else {
+      fail_with(produce_error(*client_, code, fmt::format("topic '{}'", topic.name), why));
+    }
+    if (list != nullptr) rd_.headers_destroy(list);
+    return false;
+  }
+}
+
+void Producer::on_message(rd_kafka_t* /*handle*/, const rd_kafka_message_t* message, void* opaque) {
+  const auto* const client = static_cast<const Client*>(opaque);
+  (*static_cast<Producer**>(client->options().owner))->take_report(*message);
+}
+
+void Producer::take_report(const rd_kafka_message_t& message) {
+  if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) refuse(message);
+  if (!options_.report) return;
+  const auto number = reinterpret_cast<std::int64_t>(message._private);  // NOLINT
+  // Behind a failure nothing follows without a gap.
+  const auto at = static_cast<std::size_t>(number - reported_ - 1);
+  if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR || at >= reports_.size()) return;
+  keep(message, reports_[at]);
+  while (!reports_.empty() && reports_.front().stored) {
+    report(reports_.front());
+    reports_.pop_front();
+    ++reported_;
+  }
+}
+
+void Producer::keep(const rd_kafka_message_t& message, Kept& kept) const {
+  kept.topic = static_cast<const Topic*>(topics_.at(rd_.topic_name(message.rkt)).get());
+  kept.partition = PartitionId(message.partition);
+  kept.offset = Offset(std::max<std::int64_t>(message.offset, -1));
+  kept.stored = true;
+  if (!options_.report_contents) return;
+  rd_kafka_timestamp_type_t type{};
+  kept.timestamp = TimestampMs(rd_.message_timestamp(&message, &type));
+  if (message.key != nullptr)
+    kept.key.emplace(static_cast<const char*>(message.key), message.key_len);
+  if (message.payload != nullptr)
+    kept.value.emplace(static_cast<const char*>(message.payload), message.len);
+  rd_kafka_headers_t* headers = nullptr;
+  if (rd_.message_headers(&message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
+  const char* name = nullptr;
+  const void* value = nullptr;
+  std::size_t size = 0;
+  for (std::size_t i = 0;
+       rd_.header_get_all(headers, i, &name, &value, &size) == RD_KAFKA_RESP_ERR_NO_ERROR; ++i)
+    kept.headers.emplace_back(
+        name, value == nullptr ? std::nullopt
+                               : std::optional(std::string(static_cast<const char*>(value), size)));
+}
+
+void Producer::report(const Kept& kept) {
+  std::vector<HeaderView> headers;
+  for (const auto& [name, value] : kept.headers)
+    headers.push_back({name, value});
+  const RecordView record{kept.offset, kept.timestamp, kept.key, kept.value, &headers};
+  const Delivered delivered{kept.topic->name, kept.partition, kept.offset,
+                            options_.report_contents ? &record : nullptr};
+  options_.on_delivered(&delivered);
+  said_some_ = true;
+}
+
+void Producer::refuse(const rd_kafka_message_t& message) {
+  Topic& topic = *topics_.at(rd_.topic_name(message.rkt));
+  ++topic.refused;
+  const bool purged = message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE ||
+                      message.err == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT;
+  // librdkafka also purges by itself, after a fatal error.
+  if (purged && !has_fatal_error(*client_)) return;
+  fail_with(produce_error(*client_, message.err,
+                          fmt::format("{}-{}", topic.name, message.partition),
+                          message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
+                              ? "no acknowledgement in time: " + client_->last_problem()
+                              : std::string()));
+}
+
+Result<void> Producer::finish(const std::function<bool()>& give_up) {
+  bool given_up = false;
+  while (rd_.flush(client_->handle(), kProducerTickMs) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
+    if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+    // A record that was queued just as the error occurred would wait for its delivery timeout.
+    if (has_fatal_error(*client_)) (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE);
+    if (!give_up()) continue;
+    given_up = true;
+    (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+    (void)rd_.flush(client_->handle(), kPurgeMs);
+    break;
+  }
+  if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+  if (failure_) return fail(*failure_);
+  if (given_up) return fail(Errc::kCancelled, "some records were not acknowledged");
+  return {};
+}
+
+}  // namespace spool::remote

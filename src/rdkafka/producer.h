@@ -1,0 +1,153 @@
+#pragma once
+/// Records to a cluster: idempotent, in order within a partition, with an account of what was
+/// acknowledged.
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "rdkafka/client.h"
+#include "record/builder.h"
+#include "record/compress.h"
+#include "record/record.h"
+
+namespace spool::remote {
+
+/// An acknowledged record. `record` is set only when contents were asked for; its offset is -1
+/// where the cluster has acknowledged it without saying one (acks=0, or a second try).
+struct Delivered {
+  std::string_view topic;
+  PartitionId partition;
+  Offset offset;
+  const RecordView* record = nullptr;
+};
+
+/// For one thread. What was added in order to one partition is stored in that order.
+class Producer {
+ public:
+  struct Options {
+    Client::Options client;
+    std::optional<std::string> acks;    ///< nullopt: the property, or all
+    std::string transactional_id = {};  ///< of whoever uses transactions.h; empty: nobody
+    std::optional<Codec> codec;         ///< nullopt: zstd, as long as the settings say nothing
+    std::optional<int> level;
+    std::optional<std::int64_t> linger_ms;
+    std::optional<std::size_t> batch_bytes;
+    std::size_t message_bytes_max = kMessageBytesMax;  ///< of a record, and a batch
+    bool report = false;
+    bool report_contents = false;
+    /// Called by poll() and finish() for each acknowledged record in the order of all adds, and
+    /// with nullptr when there are no more for now.
+    std::function<void(const Delivered*)> on_delivered = {};
+  };
+  static constexpr std::size_t kMessageBytesMax = 1'048'588;  ///< Kafka's default
+  static constexpr std::size_t kBatchBytesMax = 1'000'000;
+
+  /// As long as the Producer.
+  struct Topic {
+    std::string name;
+    rd_kafka_topic_t* handle = nullptr;
+    std::int32_t partitions = 0;
+    std::int64_t added = 0;
+    std::int64_t refused = 0;       ///< that will not be stored, or nobody knows
+    std::vector<bool> established;  ///< by partition: a batch has been acknowledged
+  };
+
+  [[nodiscard]] static Result<std::unique_ptr<Producer>> open(Options options);
+  ~Producer();
+  Producer(const Producer&) = delete;
+  Producer& operator=(const Producer&) = delete;
+
+  [[nodiscard]] Client& client() { return *client_; }
+  [[nodiscard]] Result<Topic*> add_topic(const std::string& name, std::int32_t partitions);
+
+  /// Adds a copy; waits when too much is under way. False when something has failed, or the
+  /// client's give_up() says so: finish() says why.
+  [[nodiscard]] bool add(Topic& topic, PartitionId partition, TimestampMs timestamp,
+                         std::optional<std::string_view> key, std::optional<std::string_view> value,
+                         std::span<const HeaderView> headers);
+  using Taken = BatchBuilder::Taken;
+  /// Adds the delimited pieces at the front of `text`, up to a batch of them, up to one that is
+  /// longer than `piece_max` or has no end. Their time is now. nullopt as add() has false.
+  [[nodiscard]] std::optional<Taken> add_delimited(Topic& topic, PartitionId partition,
+                                                   std::string_view text, char delimiter,
+                                                   std::size_t piece_max);
+  /// Whether a batch's worth went to the partition since the last true: time for another one.
+  [[nodiscard]] bool take_batch_done();
+
+  /// Sends what was added, and waits a few milliseconds for the acknowledgement: whether all is
+  /// acknowledged. For when the input pauses.
+  bool push();
+  /// Pushes until everything is acknowledged. False on failure, or if the client gives up.
+  [[nodiscard]] bool drain();
+  /// Readable when poll() has something to do.
+  [[nodiscard]] int wake_fd() const { return wake_fd_; }
+  void poll();
+  [[nodiscard]] bool failed() const { return failure_.has_value(); }
+  /// Waits until everything is acknowledged or has failed. `give_up` is asked ten times a second;
+  /// true ends the wait, and what is not acknowledged by then is given up. The first error there
+  /// was; Errc::kCancelled where only that is wrong.
+  [[nodiscard]] Result<void> finish(const std::function<bool()>& give_up);
+
+  /// Records that nobody has spoken of yet. After finish() none.
+  [[nodiscard]] std::int64_t under_way() const;
+
+ private:
+  /// A copy of an acknowledged record that others have to be reported before.
+  struct Kept {
+    const Topic* topic = nullptr;
+    PartitionId partition;
+    Offset offset;
+    TimestampMs timestamp;
+    std::optional<std::string> key, value;
+    std::vector<std::pair<std::string, std::optional<std::string>>> headers;
+    bool stored = false;
+  };
+
+  /// A broker accepts any sequence number from a producer that it does not know yet, so a second
+  /// batch could overtake a refused first one. Until a partition has acknowledged a batch,
+  /// librdkafka therefore gets no more records for it than it will put into one.
+  struct FirstBatch {
+    std::int64_t bytes_left = 0;
+    std::int64_t records_left = 0;
+    std::int64_t open_until_ms = 0;
+  };
+  /// Accounts for a record. False if drain() must come first.
+  [[nodiscard]] bool admit(Topic& topic, PartitionId partition, std::size_t bytes);
+
+  Producer(Options options, std::unique_ptr<Client> client);
+  static void on_message(rd_kafka_t* handle, const rd_kafka_message_t* message, void* opaque);
+  void take_report(const rd_kafka_message_t& message);
+  void keep(const rd_kafka_message_t& message, Kept& kept) const;
+  void report(const Kept& kept);
+  void refuse(const rd_kafka_message_t& message);
+  [[nodiscard]] bool wait_for_room();
+  void expect_reports(std::int64_t records);
+  [[nodiscard]] bool take_in(Topic& topic, std::int64_t records, std::size_t bytes);
+  void fail_with(Error error);
+
+  const Options options_;
+  std::unique_ptr<Producer*> self_;  ///< where the callback finds this
+  std::unique_ptr<Client> client_;
+  const Rdkafka& rd_;
+  int wake_fd_ = -1;
+  std::map<std::string, std::unique_ptr<Topic>> topics_;
+  std::vector<rd_kafka_message_t> batch_;
+  std::map<std::pair<Topic*, std::size_t>, FirstBatch> first_batches_;
+  std::int64_t added_ = 0;
+  std::size_t sticky_bytes_ = 0;
+  std::optional<Error> failure_;
+  std::deque<Kept> reports_;  ///< from record `reported_` + 1 on
+  std::int64_t reported_ = 0;
+  bool said_some_ = false;
+};
+
+}  // namespace spool::remote

@@ -1,0 +1,120 @@
+#include "rdkafka/transactions.h"
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "client/cluster/servers.h"
+#include "kafka/messages/coordinator.h"
+#include "kafka/messages/txn_admin.h"
+#include "rdkafka/partition_list.h"
+
+namespace spool::remote {
+
+namespace {
+
+/// A call that is not done in that time is to be called again, and goes on.
+constexpr int kTransactionTickMs = 200;
+constexpr std::int64_t kShownMs = 5000;
+constexpr std::chrono::milliseconds kShownPauseMs{2};
+
+}  // namespace
+
+Result<void> Transactions::until_done(const char* what, const Call& call) {
+  Client& client = producer_.client();
+  const Rdkafka& rd = client.rd();
+  for (;;) {
+    rd_kafka_error_t* const error = call(kTransactionTickMs);
+    if (error == nullptr) return {};
+    const auto code = rd.error_code(error);
+    const std::string why = rd.error_string(error);
+    const bool again = rd.error_is_retriable(error) != 0;
+    rd.error_destroy(error);
+    client.take_events();
+    if (client.gives_up()) return fail(Errc::kCancelled, "cancelled");
+    if (auto refusal = client.refusal()) return fail(std::move(*refusal));
+    if (code == RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+      return fail(error_of(
+          rd, code, fmt::format("{} as '{}'", what, *client.resolved().find("transactional.id"))));
+    if (!again && has_moved(code)) return fail(Errc::kConflict, what + (": " + why));
+    if (!again) return fail(error_of(rd, code, what, why));
+  }
+}
+
+Result<void> Transactions::init() {
+  TRY(producer_.client().reach());  // from here on a lost connection is retried
+  return until_done("cannot initialize transactions", [&](int timeout_ms) {
+    return producer_.client().rd().init_transactions(producer_.client().handle(), timeout_ms);
+  });
+}
+
+Result<void> Transactions::begin() {
+  return until_done("cannot begin a transaction", [&](int /*timeout_ms*/) {
+    return producer_.client().rd().begin_transaction(producer_.client().handle());
+  });
+}
+
+Result<void> Transactions::add_offsets(GroupReader& reader,
+                                       const std::map<TopicPartition, Offset>& offsets) {
+  const Rdkafka& rd = producer_.client().rd();
+  const std::unique_ptr<rd_kafka_consumer_group_metadata_t,
+                        decltype(rd.consumer_group_metadata_destroy)>
+      who(rd.consumer_group_metadata(reader.client().handle()), rd.consumer_group_metadata_destroy);
+  if (!who) return fail(Errc::kIo, "cannot get the consumer group metadata from librdkafka");
+  const Partitions list = make_list(rd, offsets);
+  return until_done("cannot commit the group's offsets", [&](int timeout_ms) {
+    return rd.send_offsets_to_transaction(producer_.client().handle(), list.get(), who.get(),
+                                          timeout_ms);
+  });
+}
+
+Result<void> Transactions::commit() {
+  const auto done = until_done("cannot commit the transaction", [&](int timeout_ms) {
+    return producer_.client().rd().commit_transaction(producer_.client().handle(), timeout_ms);
+  });
+  if (done || done.error().code != Errc::kCancelled) return done;
+  return fail(Errc::kCancelled,
+              "the cluster did not confirm the commit: either all records are stored or none");
+}
+
+Result<void> Transactions::abort() {
+  return until_done("cannot abort the transaction", [&](int timeout_ms) {
+    return producer_.client().rd().abort_transaction(producer_.client().handle(), timeout_ms);
+  });
+}
+
+void wait_until_shown(const Client::Options& options, const std::string& id) {
+  const std::int64_t end = steady_ms() + kShownMs;
+  Client::Options asking = options;
+  asking.give_up = [&] { return steady_ms() > end || (options.give_up && options.give_up()); };
+  const auto connecting = own_connections(asking, "transactions are looked at");
+  if (!connecting) return;
+  const auto any = connect_any(options.settings, *connecting);
+  if (!any) return;
+  kafka::FindCoordinatorRequest find;
+  find.key = id;
+  find.key_type = kafka::kTransactionKey;
+  find.coordinator_keys.push_back(id);
+  const auto found = (*any)->call<kafka::FindCoordinatorResponse>(find);
+  if (!found) return;
+  net::Address address{std::string(found->host), static_cast<std::uint16_t>(found->port)};
+  if (!found->coordinators.empty())
+    address = {std::string(found->coordinators.front().host),
+               static_cast<std::uint16_t>(found->coordinators.front().port)};
+  const auto coordinator = client::Connection::open(address, *connecting);
+  kafka::DescribeTransactionsRequest describe;
+  describe.transactional_ids.push_back(id);
+  while (coordinator && !asking.give_up()) {
+    const auto told = (*coordinator)->call<kafka::DescribeTransactionsResponse>(describe);
+    if (!told || told->transaction_states.size() != 1 ||
+        told->transaction_states.front().transaction_state != "PrepareCommit")
+      return;
+    std::this_thread::sleep_for(kShownPauseMs);
+  }
+}
+
+}  // namespace spool::remote

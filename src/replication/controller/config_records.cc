@@ -1,0 +1,82 @@
+#include "replication/controller/config_records.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include <fmt/format.h>
+
+#include "replication/controller/pack.h"
+
+namespace spool::cluster {
+
+namespace {
+
+constexpr const char* kMetadataVersionName = "#metadata.version";
+constexpr const char* kListenersName = "#listeners";
+constexpr std::string_view kListenersFormat = "1:";
+
+std::vector<Endpoint> endpoints_of(const Image& image, const Node& node) {
+  const auto record = image.configs().find({node.id, kListenersName});
+  if (record != image.configs().end() && record->second.starts_with(kListenersFormat)) {
+    auto all = unpack<std::vector<Endpoint>>(record->second.substr(kListenersFormat.size()));
+    const auto registered = [&](const Endpoint& e) {
+      return e.host == node.host && e.port == node.port;
+    };
+    if (all && std::ranges::any_of(*all, registered)) return *std::move(all);
+  }
+  return {Endpoint{"PLAINTEXT", "PLAINTEXT", node.host, node.port}};
+}
+
+}  // namespace
+
+Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch) {
+  return {node, kMetadataVersionName,
+          fmt::format("{}@{}", static_cast<std::int32_t>(MetadataVersion::kLatest), broker_epoch)};
+}
+
+MetadataVersion metadata_version(const Image& image, NodeId node) {
+  const Node* const registered = image.node(node);
+  const auto record = image.configs().find({node, kMetadataVersionName});
+  if (registered == nullptr || record == image.configs().end()) return MetadataVersion::kInitial;
+  const std::string& text = record->second;
+  auto version = static_cast<std::int32_t>(MetadataVersion::kInitial);
+  if (text.ends_with(fmt::format("@{}", registered->life)))
+    std::from_chars(text.data(), text.data() + text.size(), version);
+  return static_cast<MetadataVersion>(version);
+}
+
+Change::Config listeners_record(NodeId node, const std::vector<Endpoint>& endpoints) {
+  return {node, kListenersName, std::string(kListenersFormat) + pack(endpoints)};
+}
+
+std::optional<Endpoint> find_endpoint(const Image& image, const Node& node,
+                                      std::string_view listener, std::string_view protocol) {
+  std::optional<Endpoint> fallback;
+  for (const Endpoint& endpoint : endpoints_of(image, node)) {
+    if (endpoint.protocol != protocol) continue;
+    if (endpoint.listener == listener) return endpoint;
+    if (!fallback) fallback = endpoint;
+  }
+  return fallback;
+}
+
+std::vector<Change::Config> broker_config_records(NodeId node, const ConfigUpdates& updates) {
+  std::vector<Change::Config> out;
+  for (const auto& [name, value] : updates) {
+    out.push_back({node, name, value ? fmt::format("={}", *value) : std::string("-")});
+    if (!value && node == kGroupConfigs) out.back().value.reset();
+  }
+  return out;
+}
+
+ConfigUpdates broker_configs(const Image& image, NodeId node) {
+  ConfigUpdates out;
+  for (const auto& [key, value] : image.configs()) {
+    if (key.first != node) continue;
+    if (value.starts_with('=')) out.emplace(key.second, value.substr(1));
+    if (value == "-") out.emplace(key.second, std::nullopt);
+  }
+  return out;
+}
+
+}  // namespace spool::cluster

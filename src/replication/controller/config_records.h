@@ -1,0 +1,70 @@
+#pragma once
+/// The records in the config table of the cluster metadata. Every release replicates and snapshots
+/// this table without needing to interpret it, so the records are safe in a rolling upgrade.
+///
+///     node           name                 value
+///     ID             #metadata.version    VERSION@BROKER_EPOCH
+///     ID             #listeners           1: and the packed list of its Endpoints
+///     ID, or -1      a broker config      =VALUE if it is set, - if it was deleted
+///     -3             a group config       =VALUE; see broker/config/group_configs.h
+///
+/// A node advertises its metadata version after each registration. The record counts only for that
+/// broker epoch, so a node that is restarted with an older binary falls back to version 1.
+///
+/// Deleted broker configs leave a tombstone, because nodes apply the table on top of their own
+/// `spool.configs`, which may hold values from before they went down or were upgraded.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replication/controller/image.h"
+
+namespace spool::cluster {
+
+/// Add a version for each feature that nodes must not use until their peers understand it.
+enum class MetadataVersion : std::int32_t {
+  kInitial = 1,         ///< advertises nothing
+  kBrokerConfigs = 2,   ///< applies the broker configs in the config table
+  kSecurity = 3,        ///< applies users, ACLs and quotas; see security_records.h
+  kConsumerGroups = 4,  ///< reads KIP-848 group records and applies group configs
+  kTieredStorage = 5,   ///< keeps manifests of offloaded segments; see tier_records.h
+  kLatest = kTieredStorage,
+};
+
+[[nodiscard]] Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch);
+/// The version that `node` advertised in its latest broker epoch, even if it is down now.
+[[nodiscard]] MetadataVersion metadata_version(const Image& image, NodeId node);
+
+/// The advertised address of a listener.
+struct Endpoint {
+  std::string listener;
+  std::string protocol;
+  std::string host;
+  std::int32_t port = 0;
+  static void fields(auto& io, auto& m) { io(m.listener, m.protocol, m.host, m.port); }
+};
+
+[[nodiscard]] Change::Config listeners_record(NodeId node, const std::vector<Endpoint>& endpoints);
+/// Where a client of `listener` reaches `node`: at the listener with that name and protocol, else
+/// at the first one with that protocol. A record counts only if it has the node's registered
+/// address; without one, that address is the node's only listener, and PLAINTEXT.
+[[nodiscard]] std::optional<Endpoint> find_endpoint(const Image& image, const Node& node,
+                                                    std::string_view listener,
+                                                    std::string_view protocol);
+
+/// Config values by name; nullopt deletes the config.
+using ConfigUpdates = std::map<std::string, std::optional<std::string>>;
+
+/// Takes the place of a node id for the configs of groups.
+inline constexpr NodeId kGroupConfigs = -3;
+
+/// In both functions, `node` is a node id, kNobody for the cluster-wide defaults, or kGroupConfigs.
+[[nodiscard]] std::vector<Change::Config> broker_config_records(NodeId node,
+                                                                const ConfigUpdates& updates);
+[[nodiscard]] ConfigUpdates broker_configs(const Image& image, NodeId node);
+
+}  // namespace spool::cluster
