@@ -32,6 +32,14 @@ new_files() {
 	files "$@" | { grep -vxFf tests/lint/exempt.txt || true; }
 }
 
+# salt: a SALT for cached.py, made of standard input and the versions of compilers and libraries.
+salt() {
+	{
+		cat
+		dpkg-query -W '*-dev' 'g++*' 'clang*' 2>/dev/null || date +%s%N
+	} | sha256sum | cut -c1-64
+}
+
 # skip REASON: says why nothing was looked at.
 skip() {
 	echo "SKIP: $*"

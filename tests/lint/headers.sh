@@ -5,6 +5,7 @@ set -eu
 . tests/lint/common.sh
 cxx=${CXX:-g++}
 export cxx
+salt=$("$cxx" --version | salt)
 # shellcheck disable=SC2016  # the inner shell expands
 files 'lib/*.h' 'src/*.h' 'cmd/*.h' | while IFS= read -r header; do
 	source=${header%.h}.cc
@@ -15,7 +16,7 @@ files 'lib/*.h' 'src/*.h' 'cmd/*.h' | while IFS= read -r header; do
 		esac
 	fi
 	printf '%s\n' "$header"
-done | xargs -r -P2 -n1 sh -c '"$cxx" -std=c++20 -fsyntax-only -Ilib -Isrc -Icmd -include "$1" -x c++ /dev/null || {
+done | xargs -r -P2 -n1 python3 tests/lint/cached.py "$salt" sh -c '"$cxx" -std=c++20 -fsyntax-only -Ilib -Isrc -Icmd -include "$1" -x c++ /dev/null || {
 		echo "$1: does not compile by itself"
 		exit 1
 	}' sh

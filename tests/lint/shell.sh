@@ -18,13 +18,21 @@ list=$(files | while IFS= read -r name; do
 		;;
 	esac
 done)
+# The salt covers the files that scripts source.
+salt=$({
+	shellcheck --version
+	files '*/common.sh' '*/examples.sh' .shellcheckrc | xargs cat
+} | salt)
 for name in $list; do
 	shell='sh'
 	case $(head -n 1 "$name") in
 	*bash*) shell=bash ;;
 	esac
 	check "$shell" -n "$name"
-	check shellcheck -x -P SCRIPTDIR -s "$shell" "$name"
+	case $name in
+	*.sh) check python3 tests/lint/cached.py "$salt" shellcheck -x -P SCRIPTDIR -s "$shell" "$name" ;;
+	*) check shellcheck -x -P SCRIPTDIR -s "$shell" "$name" ;;
+	esac
 done
 for name in $(files 'completions/*'); do
 	case $name in

@@ -7,19 +7,30 @@ need clang-tidy-19
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
 cmake -S . -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_EXPORT_COMPILE_COMMANDS=ON >/dev/null
+salt=$({
+	cat .clang-tidy
+	sed -n "s,$build,,g; s,$PWD,,g; s/^ *\"command\"\(.*\) -o .*/\1/p" "$build/compile_commands.json" | sort -u
+} | salt)
+export build
 # The compile commands are GCC's; clang lacks some of its warnings, and calls what libstdc++ uses itself
 # deprecated.
-# What it finds is on stdout; its count of what it does not show, on stderr, is only kept when it fails.
+# Findings go to stdout; stderr only counts the warnings that are not shown.
+# shellcheck disable=SC2016  # the inner shell expands them
+check='first=$1
+	shift
+	for file; do
+		set -- "$@" "--extra-arg=-include$PWD/$file"
+		shift
+	done
+	exec clang-tidy-19 --quiet -p "$build" --extra-arg=-Wno-unknown-warning-option \
+		--extra-arg=-Wno-deprecated-declarations "$first" "$@" 2>/dev/null'
 if [ $# -eq 0 ]; then
 	new_files '*.cc' '*.c'
 else
 	printf '%s\n' "$@"
-fi | awk -v root="$PWD" '{
+fi | awk '{
 	unit = $0
 	sub(/[^\/]*\.cc$/, "", unit)
-	if (unit in line) line[unit] = line[unit] " \"--extra-arg=-include" root "/" $0 "\""
-	else line[unit] = $0
+	line[unit] = line[unit] " " $0
 } END { for (unit in line) print line[unit] }' |
-	xargs -r -P2 -L1 clang-tidy-19 --quiet -p "$build" --extra-arg=-Wno-unknown-warning-option \
-		--extra-arg=-Wno-deprecated-declarations \
-		2>/dev/null
+	xargs -r -P2 -L1 python3 tests/lint/cached.py "$salt" sh -c "$check" sh
