@@ -15,17 +15,12 @@ include(GNUInstallDirs)
 
 string(COMPARE NOTEQUAL ${CMAKE_SOURCE_DIR} ${PROJECT_SOURCE_DIR} is_subproject)
 option(SPOOL_LIBRARY_ONLY "Build libspool without the program and its broker" ${is_subproject})
-option(SPOOL_WERROR "Treat warnings as errors (CI does)" OFF)
+option(SPOOL_WERROR "Treat warnings as errors (the presets do)" OFF)
 set(SPOOL_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them")
 
-find_program(CCACHE ccache)
-if(CCACHE)
-  # What was compiled in one clone is found again in the next: no path of this one is in a result, nor
-  # in what it is looked for by. The sloppiness lets ccache see through a precompiled header.
-  add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env
-    CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1
-    CCACHE_IGNOREOPTIONS=-fmacro-prefix-map=* ${CCACHE})
+add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+if(NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  set(CMAKE_CXX_COMPILER_LAUNCHER sh ${PROJECT_SOURCE_DIR}/.packaging/ccache.sh ${PROJECT_SOURCE_DIR})
   set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()
 
@@ -71,8 +66,9 @@ target_compile_options(spool_flags INTERFACE
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(spool_flags INTERFACE
     -Wduplicated-cond -Wduplicated-branches -Wlogical-op -Wsuggest-override)
-  if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-    # Known for false positives in GCC 12 at -O2 and with sanitizers.
+  # False positives of the optimizer in GCC 12, and of instrumented code in any version.
+  if(SPOOL_SANITIZE OR
+      (CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13 AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug"))
     target_compile_options(spool_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized
       -Wno-array-bounds -Wno-stringop-overflow -Wno-dangling-pointer)
   endif()
@@ -81,9 +77,15 @@ if(SPOOL_WERROR)
   target_compile_options(spool_flags INTERFACE -Werror)
 endif()
 if(SPOOL_SANITIZE)
-  target_compile_options(spool_flags INTERFACE
-    -fsanitize=${SPOOL_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
-  # UBSan's tables need millions of relocations, which would double the time that a command takes.
+  set(SPOOL_SANITIZE_FLAGS -fsanitize=${SPOOL_SANITIZE} -fno-omit-frame-pointer)
+  if(SPOOL_SANITIZE MATCHES undefined)
+    # A trap needs no table per check, which every start of the program would relocate and scan.
+    # The vptr check cannot trap. A target's own options would come before -fsanitize and have no
+    # effect, so spool_fewer_checks() sets a property that is read here.
+    list(APPEND SPOOL_SANITIZE_FLAGS -fsanitize-undefined-trap-on-error -fno-sanitize=vptr
+      $<$<BOOL:$<TARGET_PROPERTY:SPOOL_FEWER_CHECKS>>:-fno-sanitize=null,alignment,object-size,pointer-overflow,return,builtin>)
+  endif()
+  target_compile_options(spool_flags INTERFACE ${SPOOL_SANITIZE_FLAGS})
   target_link_options(spool_flags INTERFACE -fsanitize=${SPOOL_SANITIZE}
     $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
@@ -105,15 +107,10 @@ function(spool_precompile target)
   endif()
 endfunction()
 
-# The checks that double the time to compile, and of which the address sanitizer finds most too: only
-# what reads bytes of others has them.
+# Drops the UBSan checks that are slowest to compile, most of whose faults ASan also finds. Not for
+# code that parses files, messages or user input.
 function(spool_fewer_checks)
-  if(SPOOL_SANITIZE MATCHES undefined)
-    foreach(target IN LISTS ARGN)
-      target_compile_options(${target} PRIVATE
-        -fno-sanitize=null,alignment,vptr,object-size,pointer-overflow,return,builtin)
-    endforeach()
-  endif()
+  set_target_properties(${ARGN} PROPERTIES SPOOL_FEWER_CHECKS ON)
 endfunction()
 
 # lib: storage only, no network, no command line.
@@ -170,7 +167,7 @@ file(GLOB SPOOL_DIRECTORY_SOURCES CONFIGURE_DEPENDS src/backend/*.cc src/backend
 add_library(spool_directory STATIC ${SPOOL_DIRECTORY_SOURCES})
 target_link_libraries(spool_directory PUBLIC spool_client spool_tier
   PRIVATE spool_vote_file spool_flags fmt::fmt Threads::Threads)
-spool_fewer_checks(spool_client spool_directory)
+spool_fewer_checks(spool_directory)
 
 add_subdirectory(src/api)
 if(SPOOL_LIBRARY_ONLY)
@@ -205,8 +202,7 @@ target_include_directories(spool_consensus PUBLIC src)
 target_compile_options(spool_consensus PRIVATE
   -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow -Wundef $<$<BOOL:${SPOOL_WERROR}>:-Werror>)
 if(SPOOL_SANITIZE)
-  target_compile_options(spool_consensus PRIVATE
-    -fsanitize=${SPOOL_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
+  target_compile_options(spool_consensus PRIVATE ${SPOOL_SANITIZE_FLAGS})
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(spool_consensus PRIVATE -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3
     ${SPOOL_HARDENING})
@@ -259,7 +255,16 @@ spool_precompile(spool_broker <algorithm> <functional> <map> <optional> <string>
 file(GLOB_RECURSE SPOOL_CMD_SOURCES CONFIGURE_DEPENDS cmd/*.cc)
 list(FILTER SPOOL_CMD_SOURCES EXCLUDE REGEX "/main\\.cc$|/cmd/schema/proto/")
 add_subdirectory(cmd/schema/proto)
-add_library(spool_cmd STATIC ${SPOOL_CMD_SOURCES})
+# The parsers of records, schemas and offset files are compiled apart, with all sanitizer checks.
+set(parsers "/cmd/(format/|schema/|cli/values|cli/offset_spec|reset_offsets/offsets_text)")
+set(SPOOL_PARSER_SOURCES ${SPOOL_CMD_SOURCES})
+list(FILTER SPOOL_PARSER_SOURCES INCLUDE REGEX ${parsers})
+list(FILTER SPOOL_CMD_SOURCES EXCLUDE REGEX ${parsers})
+add_library(spool_parsers OBJECT ${SPOOL_PARSER_SOURCES})
+target_include_directories(spool_parsers PRIVATE cmd)
+target_link_libraries(spool_parsers
+  PRIVATE spool_registry spool_flags fmt::fmt simdjson::simdjson date::date)
+add_library(spool_cmd STATIC ${SPOOL_CMD_SOURCES} $<TARGET_OBJECTS:spool_parsers>)
 target_include_directories(spool_cmd PUBLIC cmd)
 target_compile_definitions(spool_cmd PRIVATE SPOOL_VERSION="${PROJECT_VERSION}")
 target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_backend spool_registry
@@ -270,7 +275,7 @@ spool_precompile(spool_cmd <algorithm> <functional> <map> <optional> <string> <v
 add_executable(spool cmd/main.cc)
 target_link_libraries(spool PRIVATE spool_cmd spool_flags)
 add_dependencies(spool spool_shared)  # so that this target is enough for `cmake --install`
-spool_fewer_checks(spool_rdkafka spool_backend spool_controller spool_broker spool_cmd)
+spool_fewer_checks(spool_rdkafka spool_backend spool_broker spool_cmd)
 
 install(TARGETS spool RUNTIME)
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright)

@@ -1,6 +1,25 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
+if(SPOOL_SANITIZE)
+  set(runner sh ${CMAKE_CURRENT_SOURCE_DIR}/sanitizers/run.sh)
+  # The only launcher that gtest_discover_tests() has before CMake 3.29.
+  set(CMAKE_CROSSCOMPILING_EMULATOR ${runner})
+endif()
+
+# ctest starts the tests with the highest COST first, so that no long one runs alone at the end.
+# Status 77 skips a test.
+function(spool_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "COST;TIMEOUT" "COMMAND;LABELS;ENVIRONMENT")
+  # timeout sends SIGTERM, so that the test cleans up; ctest would only kill it.
+  add_test(NAME ${name} COMMAND ${runner} timeout --verbose --kill-after=5 ${arg_TIMEOUT} ${arg_COMMAND})
+  set(environment SPOOL=$<TARGET_FILE:spool> SPOOL_GOLDEN_DIR=${SPOOL_GOLDEN_DIR}
+    SPOOL_SANITIZE=${SPOOL_SANITIZE} ${arg_ENVIRONMENT})
+  math(EXPR killed "${arg_TIMEOUT} + 10")
+  set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" COST ${arg_COST} TIMEOUT ${killed}
+    SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
+endfunction()
+
 # The golden data, unpacked once a build; nothing writes to it.
 set(SPOOL_GOLDEN_DIR ${CMAKE_BINARY_DIR}/golden)
 set(golden_archives ${CMAKE_CURRENT_SOURCE_DIR}/golden/kafka-4.3.1.tar.zst
@@ -99,8 +118,9 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   file(GLOB SPOOL_FAULT_SOURCES CONFIGURE_DEPENDS fault/*.cc)
   add_executable(spool_fault ${SPOOL_FAULT_SOURCES})
   target_include_directories(spool_fault PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+  spool_fewer_checks(spool_fault)
   target_link_libraries(spool_fault PRIVATE spool_cmd spool_flags GTest::gtest_main fmt::fmt)
-  gtest_discover_tests(spool_fault DISCOVERY_TIMEOUT 60 PROPERTIES LABELS fault TIMEOUT 600)
+  gtest_discover_tests(spool_fault DISCOVERY_TIMEOUT 60 PROPERTIES LABELS fault COST 10 TIMEOUT 600)
 endif()
 
 # Replication and its controller over simulated time, disks and network; `spool_sim 1 1000000` for
@@ -113,8 +133,8 @@ set(spool_schedules 10000)
 if(SPOOL_SANITIZE)
   set(spool_schedules 1000)  # each takes eight times as long
 endif()
-add_test(NAME sim.cluster COMMAND spool_sim 1 ${spool_schedules})
-set_tests_properties(sim.cluster PROPERTIES LABELS sim TIMEOUT 600)
+spool_test(sim.cluster COMMAND $<TARGET_FILE:spool_sim> 1 ${spool_schedules}
+  LABELS sim COST 30 TIMEOUT 600)
 
 # Bytes that others wrote: the corpora, and some thousand changes of them. For long:
 # `spool_fuzz --seconds 1200 batch tests/fuzz/corpus/batch`, best in the asan build.
@@ -124,19 +144,13 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   target_link_libraries(spool_fuzz PRIVATE spool_cmd spool_wire_cases spool_flags fmt::fmt)
   foreach(name batch catalogue checkpoint format frame index json json_stream offsets peer
       properties sasl values)
-    add_test(NAME fuzz.${name}
-      COMMAND spool_fuzz --runs 5000 ${name} ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${name})
-    set_tests_properties(fuzz.${name} PROPERTIES
-      LABELS fuzz
-      TIMEOUT 120
-      WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
+    spool_test(fuzz.${name} LABELS fuzz COST 5 TIMEOUT 120
+      COMMAND $<TARGET_FILE:spool_fuzz> --runs 5000 ${name} ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${name})
   endforeach()
 endif()
 
 # The program as a user calls it: one script, one behaviour. A line `# ctest: WORD..` in a script
-# adds labels to its test.
-set(cli_seconds 290)
-math(EXPR cli_seconds_killed "${cli_seconds} + 10")
+# adds labels to its test; the label `long` starts it early.
 file(GLOB cli_scripts CONFIGURE_DEPENDS cli/*.sh cli/*.py)
 list(FILTER cli_scripts EXCLUDE REGEX "/(common|examples)\\.sh$")
 foreach(script IN LISTS cli_scripts)
@@ -146,98 +160,64 @@ foreach(script IN LISTS cli_scripts)
   string(REPLACE "# ctest: " "" words "${words}")
   string(REPLACE " " ";" words "${words}")
   string(REGEX REPLACE "^#!(/usr/bin/env )?" "" shell "${first_line}")
-  # timeout ends the script by a signal, so that it still cleans up; ctest only kills.
-  add_test(NAME cli.${name} COMMAND timeout --kill-after=5 ${cli_seconds} ${shell} ${script})
-  set_tests_properties(cli.${name} PROPERTIES
-    LABELS "cli;${words}"
-    TIMEOUT ${cli_seconds_killed}
-    SKIP_RETURN_CODE 77
-    WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}
-    ENVIRONMENT "SPOOL=$<TARGET_FILE:spool>;SPOOL_GOLDEN_DIR=${SPOOL_GOLDEN_DIR};SPOOL_SANITIZE=${SPOOL_SANITIZE}")
+  set(cost 5)
+  if(long IN_LIST words)
+    set(cost 60)
+  endif()
+  spool_test(cli.${name} COMMAND ${shell} ${script} LABELS cli ${words} COST ${cost} TIMEOUT 400)
 endforeach()
 
 # The quorum: what its library must keep, and three nodes that are killed, stopped and emptied.
 # SPOOL_STRESS_SECONDS makes it longer.
 add_executable(spool_figure8 quorum/figure8.c)
 target_link_libraries(spool_figure8 PRIVATE ${RAFT_ARCHIVE})
-add_test(NAME quorum.figure8 COMMAND spool_figure8)
-set_tests_properties(quorum.figure8 PROPERTIES LABELS quorum TIMEOUT 60)
+spool_test(quorum.figure8 COMMAND $<TARGET_FILE:spool_figure8> LABELS quorum COST 1 TIMEOUT 60)
 add_executable(spool_quorum_node quorum/node.cc)
 target_link_libraries(spool_quorum_node PRIVATE spool_quorum spool_flags fmt::fmt)
-add_test(NAME quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.py)
-set_tests_properties(quorum.soak PROPERTIES
-  LABELS "quorum;threads"
-  TIMEOUT 600
-  WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}
-  ENVIRONMENT "QUORUM_NODE=$<TARGET_FILE:spool_quorum_node>")
+spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.py
+  LABELS quorum threads COST 30 TIMEOUT 600 ENVIRONMENT QUORUM_NODE=$<TARGET_FILE:spool_quorum_node>)
 
-# Many processes on one partition, or on the list of topics; SPOOL_STRESS_SECONDS makes it longer.
-foreach(name writers topics verify)
-  add_test(NAME stress.${name}
-    COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py)
-  set_tests_properties(stress.${name} PROPERTIES
-    LABELS "stress;threads"
-    TIMEOUT 600
-    WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}
-    ENVIRONMENT "SPOOL=$<TARGET_FILE:spool>")
-endforeach()
-
-# Many members of one group that come, go, stop and die, swap all they have, and are reset; and
-# transactions whose processes are killed, more often with SPOOL_STRESS_KILLS.
-foreach(name members swap force transactions dead_letters)
-  add_test(NAME stress.${name}
-    COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py)
-  set_tests_properties(stress.${name} PROPERTIES
-    LABELS "stress;threads"
-    TIMEOUT 600
-    WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}
-    ENVIRONMENT "SPOOL=$<TARGET_FILE:spool>;SPOOL_SANITIZE=${SPOOL_SANITIZE}")
+# Many processes on one partition or on the list of topics; many members of one group that come, go,
+# stop and die, swap all they have, and are reset; and transactions whose processes are killed.
+# SPOOL_STRESS_SECONDS and SPOOL_STRESS_KILLS make them longer.
+foreach(name writers topics verify members swap force transactions dead_letters)
+  spool_test(stress.${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py
+    LABELS stress threads COST 30 TIMEOUT 600)
 endforeach()
 
 # Against a real Apache Kafka, where SPOOL_KAFKA says how to run one; otherwise skipped.
 foreach(name append clone compact differential dump groups import metadata scenarios transactions)
-  add_test(NAME kafka.${name}
-    COMMAND timeout --kill-after=5 590 sh ${CMAKE_CURRENT_SOURCE_DIR}/kafka/${name}.sh)
-  set_tests_properties(kafka.${name} PROPERTIES
-    LABELS kafka
-    TIMEOUT 600
-    SKIP_RETURN_CODE 77
-    WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}
-    ENVIRONMENT "SPOOL=$<TARGET_FILE:spool>;SPOOL_GOLDEN_DIR=${SPOOL_GOLDEN_DIR};SPOOL_SANITIZE=${SPOOL_SANITIZE}")
+  spool_test(kafka.${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/kafka/${name}.sh
+    LABELS kafka COST 1 TIMEOUT 600)
 endforeach()
 
-# That the bench works; whether spool is fast, `bench/run.py --check` says on a quiet machine.
-if(NOT SPOOL_SANITIZE)
-  add_test(NAME bench.quick COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/bench/run.py --quick)
-  set_tests_properties(bench.quick PROPERTIES
-    LABELS bench
-    TIMEOUT 300
-    WORKING_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}
-    ENVIRONMENT "SPOOL=$<TARGET_FILE:spool>")
+if(SPOOL_SANITIZE)
+  add_executable(spool_planted ${PROJECT_SOURCE_DIR}/cmd/main.cc sanitizers/planted.cc)
+  target_link_libraries(spool_planted PRIVATE spool_cmd spool_flags)
+  spool_test(sanitizers.reports COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/sanitizers/reports.sh
+    LABELS threads COST 5 TIMEOUT 120 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_planted>)
+else()
+  # That the bench works; whether spool is fast, `bench/run.py --check` says on a quiet machine.
+  spool_test(bench.quick COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/bench/run.py --quick
+    LABELS bench COST 30 TIMEOUT 300)
 endif()
 
 # The house style as tests; once is enough, so not in the sanitizer builds.
 if(NOT SPOOL_SANITIZE)
-  foreach(name format tidy includes headers text shell python man options completions configs)
-    add_test(NAME lint.${name} COMMAND sh tests/lint/${name}.sh)
-    set_tests_properties(lint.${name} PROPERTIES
-      LABELS lint
-      TIMEOUT 300
-      SKIP_RETURN_CODE 77
-      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  foreach(name format tidy includes headers text shell python man options completions configs cache)
+    spool_test(lint.${name} COMMAND sh tests/lint/${name}.sh
+      LABELS lint COST 90 TIMEOUT 1800 ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})
+    set_tests_properties(lint.${name} PROPERTIES WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
   endforeach()
-  set_property(TEST lint.headers APPEND PROPERTY
-    ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER}")
-  set_property(TEST lint.options lint.completions APPEND PROPERTY
-    ENVIRONMENT "SPOOL=$<TARGET_FILE:spool>")
   add_test(NAME package.deb COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/package.sh)
   add_test(NAME package.library COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/api/installed.sh)
   set_tests_properties(package.deb package.library PROPERTIES
     LABELS package
-    TIMEOUT 120
+    COST 30
+    TIMEOUT 300
     SKIP_RETURN_CODE 77
     RESOURCE_LOCK install_manifest
     WORKING_DIRECTORY ${CMAKE_BINARY_DIR})
-  # clang-tidy keeps both cores busy by itself and takes seconds a file.
-  set_tests_properties(lint.tidy PROPERTIES LABELS "lint;tidy" TIMEOUT 1800 PROCESSORS 2)
+  # Without their cache, these keep two cores busy.
+  set_tests_properties(lint.tidy lint.headers PROPERTIES PROCESSORS 2)
 endif()

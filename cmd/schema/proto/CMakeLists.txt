@@ -8,7 +8,6 @@ target_include_directories(spool_protobuf
 target_link_libraries(spool_protobuf
   PRIVATE spool_flags PkgConfig::PROTOBUF fmt::fmt simdjson::simdjson tl::expected)
 target_link_options(spool_protobuf PRIVATE $<$<CONFIG:Release>:-s>)
-spool_fewer_checks(spool_protobuf)
 
 # Neither the compiler's dependency output nor ccache sees the file that .incbin reads, and link-time
 # optimization does not see the symbols.
