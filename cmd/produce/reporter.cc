@@ -30,6 +30,7 @@ Result<std::unique_ptr<Reporter>> Reporter::make(std::string format, schema::Ser
 void Reporter::on_stored(const StoredRecord* stored) {
   if (stored == nullptr) return flush();
   ++in_out_;
+  if (failed()) return;  // only counted, so that a signal's grace period suffices
   if (simple_) {
     fmt::format_to(std::back_inserter(out_), "{} {}\n", stored->partition.value(),
                    stored->offset.value());
