@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: long
 # The same commands on a cluster (-b): what they print, and their statuses, are those of a directory.
 # The cluster is a served directory, so that both can be compared.
 . "$(dirname "$0")/common.sh"
@@ -91,8 +92,8 @@ done
 run on consume t -n 1 --exec cat
 expect_ok
 expect_out 'b\n'
-start timeout 40 spool consume -b "$b" narrow -f --retry -p 2 2>err
-sleep 0.3
+start spool consume -b "$b" narrow -f --retry -p 2 2>err
+eventually 30 idle "$pid"
 on produce narrow --value x
 finish "$pid" 30
 expect_status 3

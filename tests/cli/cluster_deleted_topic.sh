@@ -78,7 +78,8 @@ eventually 30 lines said1 1
 seq 2 | spool produce -b "$b" t
 eventually 30 lines shown1 7
 echo 't 0 4' >&8 # late
-sleep 0.3
+eventually 30 unread 8 0
+eventually 30 idle "$pid"
 kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143

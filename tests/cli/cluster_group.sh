@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: long
 # consume with offsets that are kept, on a cluster: as in a directory.
 . "$(dirname "$0")/common.sh"
 need_librdkafka

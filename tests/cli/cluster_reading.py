@@ -14,7 +14,7 @@ import threading
 import time
 
 from cluster_tls import frame_of, send
-from serve import SLOW, SPOOL, Client, Server, batch, equal, main
+from serve import SLOW, SPOOL, Client, Server, batch, equal, main, wait_idle
 from transactions import Producer
 
 FETCH, API_VERSIONS = 1, 18
@@ -126,10 +126,11 @@ def test_a_topic_that_is_made_again(root):
             equal(run(brokers, *write, stdin=old * 16_000), (0, b"", b""))
             reader = start(brokers, *argv)
             begun = reader.stdout.read(100)  # and no more, so that it waits
-            time.sleep(0.5)
+            wait_idle(reader)
+            next_check = time.monotonic() + 1  # of the topic's id, which librdkafka does not make
             equal(run(brokers, "topics", "delete", "t", "-y")[0], 0)
             equal(run(brokers, *write, stdin=new * count), (0, b"", b""))
-            time.sleep(0.5)
+            time.sleep(max(0, next_check - time.monotonic()))
             out, err = reader.communicate(timeout=60 * SLOW)
             equal((argv, count, reader.returncode, err.startswith(b"spool: topic 't' was deleted")),
                   (argv, count, 3, True))

@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: long
 """What produce and replay to a cluster do by a signal while its answers are late, or never come: what
 was read is stored, nothing is said to be lost that is there, and a resumed replay lacks nothing."""
 
@@ -14,7 +15,7 @@ import threading
 import time
 
 from cluster_tls import Front, frame_of, send, start
-from serve import SLOW, SPOOL, equal, main, spool
+from serve import SLOW, SPOOL, equal, main, spool, wait_idle
 
 PRODUCE, END_TXN = 0, 26
 
@@ -102,7 +103,7 @@ def test_lines_that_wait_for_each_other(root):
     equal(os.write(process.stdin.fileno(), lines), len(lines))
     while struct.unpack("i", fcntl.ioctl(process.stdin, termios.FIONREAD, b"\0" * 4))[0]:
         time.sleep(0.02)
-    time.sleep(0.3)
+    wait_idle(process)
     process.send_signal(signal.SIGTERM)
     time.sleep(1)
     os.kill(server.process.pid, signal.SIGCONT)

@@ -211,6 +211,11 @@ idle() {
 		sleep 0.02
 	done
 }
+# unread FD BYTES: the pipe holds exactly that many bytes.
+unread() {
+	python3 -c 'import fcntl, struct, sys, termios
+sys.exit(struct.unpack("i", fcntl.ioctl(0, termios.FIONREAD, bytes(4)))[0] != int(sys.argv[1]))' "$2" <&"$1"
+}
 # eventually SECONDS CMD..: until CMD succeeds.
 eventually() {
 	# The limit only guards against hangs, so leave room for a loaded machine.

@@ -1,4 +1,5 @@
 #!/bin/bash
+# ctest: long
 # What a reader has not taken is not committed: exact counts for pipes, files, full disks and
 # signals.
 # shellcheck source=tests/cli/common.sh

@@ -25,8 +25,15 @@ expect_status 143
 # Without --retry it ends, and what was read of the other topic is committed.
 seq 1000 | spool produce v
 seq 1000 | spool produce w
-(spool consume v w -g h || echo $? >ended) 2>err | (sleep .5; spool topics delete v -y; sleep .5; cat) >shown
-expect_eq 3 "$(cat ended)"
+mkfifo pipe
+start sh -c 'exec spool consume v w -g h >pipe 2>err'
+exec 7<pipe
+eventually 30 unread 7 $((2 * $(seq 1000 | wc -c)))
+spool topics delete v -y
+cat <&7 >shown
+exec 7<&-
+finish "$pid" 30
+expect_status 3
 expect_err_has "topic 'v' was deleted"
 lines shown 2000 || fail 'not all was shown'
 run spool groups export h

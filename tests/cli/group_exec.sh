@@ -107,7 +107,8 @@ spool topics delete remade -y 2>deleting
 seq 3 | spool produce remade
 eventually 30 lines shown 13
 echo 'remade 0 9' >&8 # late
-sleep 0.3
+eventually 30 unread 8 0
+eventually 30 idle "$pid"
 kill -TERM "$pid"
 finish "$pid" 20
 expect_status 143

@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: long
 # The examples of the manual pages print what the pages show.
 . "$(dirname "$0")/common.sh"
 # shellcheck source=examples.sh

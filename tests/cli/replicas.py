@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads long
 """Three servers with the same topics: one is killed while somebody writes, and nothing that was
 acknowledged is lost; it comes back and has everything again, also from an empty directory; with two
 of three gone for good the third begins a new cluster with all records."""
@@ -325,7 +325,7 @@ class StuckProducer:
 
     def end(self):
         threading.Thread(target=self.feed, args=(20,), daemon=True).start()
-        time.sleep(1)
+        serve.wait_idle(self.process)
         self.process.send_signal(signal.SIGTERM)
 
     def check(self):

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads long
 """Partitions that have few replicas, or get others: one that was away begins where its leader's log
 does, over a slow link too, what was agreed on is read without the other one, a leader that could
 not begin is tried again or leaves it to another one, and nothing is left where a partition is no
 more."""
 
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -17,12 +18,12 @@ import threading
 import time
 
 import serve
-from replicas import Cluster, clean_up, create, eventually, partitions
+from replicas import Cluster, clean_up, create, eventually, latest, partitions
 from serve import SLOW, Client, batch, equal, string, values
 from serve_groups import commit_body, error_of
 from transactions import Producer
 
-OFFSET_NOT_AVAILABLE = 78
+NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE = 6, 78
 NOT_NOW = (14, 15, 16)  # a coordinator that loads, that there is none, and another node
 
 
@@ -154,7 +155,9 @@ def test_reads_without_the_other_one(cluster):
         equal(create(cluster.servers[1], topic, assignment=[2, 3]), 0)
         for number in range(5):
             equal(cluster.write(number, topic), number)
-    time.sleep(3)  # the follower hears that all have them
+    checkpoint = pathlib.Path(cluster.directory(3), "replication-offset-checkpoint")
+    eventually("the follower's high watermarks", lambda: checkpoint.exists() and
+               {f"{topic} 0 5" for topic in topics} <= set(checkpoint.read_text().splitlines()))
     writer = Client(cluster.servers[2])
     for number in range(300):
         for topic in topics:
@@ -355,7 +358,8 @@ def test_goes_on_while_a_producer_id_is_awaited(cluster):
         some.send(24, 0, string(some.name) + some.who() + struct.pack(">i", 1) +
                   string("goes-on") + struct.pack(">ii", 1, 0))
         Client(cluster.servers[1]).send(22, 1, string("other") + struct.pack(">i", 60000))
-        time.sleep(5)
+        eventually("the end of node 1's session",
+                   lambda: latest(Client(cluster.servers[1]), transactions)[0] == NOT_LEADER_OR_FOLLOWER)
     finally:
         os.kill(cluster.servers[2].process.pid, signal.SIGCONT)
     began = time.monotonic()

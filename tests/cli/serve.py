@@ -3,6 +3,7 @@
 """`spool serve`, asked byte by byte: what clients of a broker see, and what stays after it was
 killed. The small encoder here is of its own, so that it cannot share a mistake with the program."""
 
+import contextlib
 import gzip
 import os
 import shutil
@@ -61,6 +62,21 @@ def string(text):
     return struct.pack(">h", len(raw)) + raw
 
 
+def wait_idle(process, main_only=False):
+    """Waits until all threads of spool wait for an event, not for a CPU or the disk."""
+    def states():
+        threads = f"/proc/{process.pid}/task"
+        for tid in [process.pid] if main_only else os.listdir(threads):
+            with contextlib.suppress(OSError), open(f"{threads}/{tid}/stat", encoding="ascii") as f:
+                yield f.read().rsplit(") ", 1)[1][0]
+
+    end, looks = time.monotonic() + 60 * SLOW, 0
+    while looks < 3 and process.poll() is None:
+        assert time.monotonic() < end, "never idle"
+        looks = looks + 1 if set(states()) == {"S"} else looks if main_only else 0
+        time.sleep(0.02)
+
+
 class Server:
     running = []
 
@@ -74,7 +90,7 @@ class Server:
         self.port = int(line.rsplit(":", 1)[1])
         # GCC's thread sanitizer loses a signal that comes while the main thread is not waiting yet.
         if os.environ.get("SPOOL_SANITIZE") == "thread":
-            time.sleep(0.5)
+            wait_idle(self.process, main_only=True)
 
     def freeze(self):
         """Sends SIGSTOP and waits for it to take effect: until then, threads still serve requests."""
@@ -397,7 +413,7 @@ def test_told_of_errors(root):
 
     c = Client(server)
     waiting = c.send(1, 4, c.fetch_body("t", 1, wait_ms=60000 * SLOW))
-    time.sleep(0.2)
+    wait_idle(server.process)
     spool(log, "topics", "delete", "t", "-y")
     equal(c.fetched("t", c.receive(waiting))[0], 3)
     server.end()

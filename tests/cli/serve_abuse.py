@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads long
 """`spool serve` under abuse. Each time somebody else goes on meanwhile, memory stays within limits,
 and the server is well afterwards."""
 
@@ -159,8 +159,6 @@ def test_stops_reading(root):
 
 def test_stops_without_descriptors(root):
     """While a client waits to be accepted, and another for records."""
-    if SANITIZED:  # UBSan asks a pipe which memory can be read, and takes none for all that is wrong
-        return
     server = Server(root + "/log")
     client = Client(server)
     client.metadata("t")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads long
 """Local commands on a directory that `spool serve` has: they print and return what they do without a
 server, and go on when one comes, ends or is killed."""
 
@@ -16,7 +16,7 @@ import time
 
 import serve
 from replicas import free_ports
-from serve import SLOW, SPOOL, Server, equal, spool
+from serve import SLOW, SPOOL, Server, equal, spool, wait_idle
 
 
 def run(directory, argv, stdin=b""):
@@ -278,7 +278,7 @@ def test_a_signal_while_a_transaction_ends(root):
         assert late.ended.wait(60 * SLOW)
         writing.send_signal(signal.SIGTERM)
         if answered:
-            time.sleep(0.2)
+            wait_idle(writing)
             late.free.set()
         err = writing.stderr.read().replace(directory.encode(), b"DIR")
         equal((writing.wait(60 * SLOW), err), (-signal.SIGTERM, said))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads long
 """Tiered storage on S3, against moto behind a proxy: faults and transfer sizes."""
 
 import sys

@@ -122,11 +122,17 @@ TEST_F(PeerThreads, MessagesArriveInOrderAndPassALongRequest) {
     reply(std::to_string(text.size()));
   });
   std::promise<std::string> answer;
-  one->call(2, Kind::kForward, std::string(kMessageBytesMax, 'x'), 60000,
+#ifdef __SANITIZE_THREAD__
+  // Growing a larger buffer can stall the receiver for longer than the sender's TCP timeout.
+  const std::size_t bytes = kMessageBytesMax / 8;
+#else
+  const std::size_t bytes = kMessageBytesMax;
+#endif
+  one->call(2, Kind::kForward, std::string(bytes, 'x'), 60000,
             [&answer](const Result<std::string>& got) { answer.set_value(got.value_or("none")); });
   for (int i = 0; i < 3; ++i)
     one->send(2, Kind::kRaft, std::to_string(i));
-  EXPECT_EQ(answer.get_future().get(), std::to_string(kMessageBytesMax));
+  EXPECT_EQ(answer.get_future().get(), std::to_string(bytes));
   EXPECT_EQ(log.lines(), (std::vector<std::string>{"1: 0", "1: 1", "1: 2", "long"}));
 }
 
@@ -211,8 +217,9 @@ TEST_F(PeerThreads, ALongAnswerMayTakeLongerThanTheTimeout) {
   ASSERT_EQ(::bind(listener, reinterpret_cast<const sockaddr*>(&in), sizeof in), 0);
   ASSERT_EQ(::listen(listener, 1), 0);
   const std::string answer(12 * kChunkBytesMax, 'x');
+  int fd = -1;
   std::thread two([&] {
-    const int fd = ::accept(listener, nullptr, nullptr);
+    fd = ::accept(listener, nullptr, nullptr);
     const auto receive = [fd] {
       std::array<std::byte, kHeadBytes> head{};
       EXPECT_EQ(::recv(fd, head.data(), head.size(), MSG_WAITALL), kHeadBytes);
@@ -234,12 +241,12 @@ TEST_F(PeerThreads, ALongAnswerMayTakeLongerThanTheTimeout) {
     send({Type::kHello, Kind::kRaft, 0, encode(Hello{.from = 2, .to = 1})});
     send({Type::kAnswer, Kind::kReplicaFetch, receive(), answer});
     (void)receive();  // and says nothing
-    ::close(fd);
   });
   const auto one = open(1);
   EXPECT_EQ(ask(*one, 2, "x", Kind::kReplicaFetch, 1000), answer);
   EXPECT_EQ(ask(*one, 2, "x", Kind::kReplicaFetch, 100), error(Errc::kTimeout));
   two.join();
+  ::close(fd);
   ::close(listener);
 }
 
