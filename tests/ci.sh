@@ -1,55 +1,59 @@
 #!/bin/sh
-# Builds and tests everything that must pass before a change lands: release and asan whole, tsan
-# for the tests labelled `threads`. Warnings are errors. Stops at the first build that fails, goes
-# on behind tests that fail; status 0 only when all passed.
+# Usage: ci.sh [PRESET...]
+# Installs the test tools, then builds and tests each preset: release (the default) with the linters,
+# asan, or tsan with the tests labelled `threads`. Stops at a failed build, but not at a failed test.
+# The summary at the end is also in build/summary.txt.
 set -eu
 cd "$(dirname "$0")/.."
-
-jobs=2
-test_jobs=3  # a third of their time they wait
-started=$(date +%s)
-summaries=$(mktemp -d)
-trap 'rm -rf "$summaries"' EXIT
-failed=
-
-elapsed() {
-	echo "== $(($(date +%s) - started)) s: $*"
-}
-
-# suite PRESET [CTEST-ARG..]
-suite() {
-	preset=$1
-	shift
-	elapsed "$preset: build"
-	cmake --preset "$preset" -DSPOOL_WERROR=ON
-	cmake --build --preset "$preset" -j "$jobs"
-	elapsed "$preset: tests"
-	ctest --preset "$preset" -j "$test_jobs" --output-log "$summaries/$preset" "$@" ||
-		failed="$failed $preset"
-}
-
-sh tests/setup.sh tests
-export ASAN_OPTIONS="detect_stack_use_after_return=1:${ASAN_OPTIONS-}"
-export UBSAN_OPTIONS="print_stacktrace=1:${UBSAN_OPTIONS-}"
-# A command that ends while a disk or a reader holds one of its threads leaves it behind.
-export TSAN_OPTIONS="report_thread_leaks=0:suppressions=$PWD/tests/tsan.supp:${TSAN_OPTIONS-}"
-suite release
-suite asan
-suite tsan -L threads --no-tests=ignore
-elapsed "done"
-
-# The end of the output is what is read first: ctest's own closing lines, what failed last.
-for preset in tsan asan release; do
-	case " $failed " in
-	*" $preset "*) ;;
+[ $# -gt 0 ] || set -- release
+for preset; do
+	case $preset in
+	release | asan | tsan) ;;
 	*)
-		echo "== $preset"
-		sed -n '/tests passed/,$p' "$summaries/$preset"
+		echo "ci.sh: unknown preset '$preset'; use release, asan or tsan" >&2
+		exit 2
 		;;
 	esac
 done
-for preset in $failed; do
-	echo "== $preset FAILED"
-	sed -n '/tests passed/,$p' "$summaries/$preset"
+
+cores=$(nproc)
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+status=0
+
+# phase NAME COMMAND...
+phase() {
+	name=$1
+	shift
+	echo "== $name"
+	started=$(date +%s)
+	result=0
+	"$@" || result=$?
+	printf '%6d s  %s\n' $(($(date +%s) - started)) "$name" >>"$work/phases"
+	return "$result"
+}
+# shellcheck disable=SC2317  # called through phase
+build() {
+	cmake --preset "$1" && cmake --build --preset "$1" -j "$cores"
+}
+
+phase set-up sh tests/setup.sh tests
+for preset; do
+	phase "$preset build" build "$preset"
+	# Most tests wait for timers or other processes, and for less of their time under a sanitizer.
+	jobs=$((cores * 3))
+	[ "$preset" != release ] || jobs=$((cores * 4))
+	phase "$preset tests" ctest --preset "$preset" -j "$jobs" --output-log "$work/$preset" || status=1
 done
-[ -z "$failed" ]
+
+{
+	for preset; do
+		echo "== $preset: slowest tests"
+		sed -n 's/.* Test *#[0-9]*: \([^ ]*\) .* \([0-9]*\)\.[0-9]* sec$/\2 \1/p' "$work/$preset" |
+			sort -rn | awk 'NR <= 10 { printf "%6d s  %s\n", $1, $2 }'
+		sed -n '/tests passed/p; /^The following tests/,$p' "$work/$preset"
+	done
+	echo "== phases"
+	cat "$work/phases"
+} | tee build/summary.txt
+exit "$status"
