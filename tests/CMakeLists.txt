@@ -218,6 +218,4 @@ if(NOT SPOOL_SANITIZE)
     SKIP_RETURN_CODE 77
     RESOURCE_LOCK install_manifest
     WORKING_DIRECTORY ${CMAKE_BINARY_DIR})
-  # Without their cache, these keep two cores busy.
-  set_tests_properties(lint.tidy lint.headers PROPERTIES PROCESSORS 2)
 endif()
