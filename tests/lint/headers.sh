@@ -8,6 +8,8 @@ export cxx
 salt=$("$cxx" --version | salt)
 # shellcheck disable=SC2016  # the inner shell expands
 files 'lib/*.h' 'src/*.h' 'cmd/*.h' | while IFS= read -r header; do
+	# libraft's header is not valid C++.
+	! grep -q '^#include <raft.h>' "$header" || continue
 	source=${header%.h}.cc
 	if [ -f "$source" ]; then
 		first=$(grep -m 1 '^#include' "$source" | sed 's/^#include "\(.*\)"$/\1/')

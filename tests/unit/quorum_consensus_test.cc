@@ -336,6 +336,66 @@ TEST_F(QuorumConsensus, TheLeaderTellsAtOnceWhatIsCommitted) {
   EXPECT_TRUE(sent.empty());
 }
 
+consensus_message vote_request(std::uint64_t term, bool pre_vote) {
+  consensus_message m{};
+  m.type = CONSENSUS_VOTE;
+  m.term = term;
+  m.index = 11;
+  m.index_term = 3;
+  m.trial = pre_vote ? 1 : 0;
+  return m;
+}
+
+TEST_F(QuorumConsensus, AMemberThatMissedItsPromotionVotesOnceTheLeaderIsSilent) {
+  start({{1, kSpareRole}, {2, kVoter}});
+  EXPECT_EQ(entries(3, 10, 3, 10, {}), CONSENSUS_TAKEN);
+  const auto granted = [&](bool pre_vote) {
+    const consensus_message m = vote_request(4, pre_vote);
+    EXPECT_EQ(consensus_receive(c, 2, "h:2", &m), CONSENSUS_TAKEN);
+    return sent.back().second.yes != 0;
+  };
+  EXPECT_FALSE(granted(true));
+  now += 500;
+  EXPECT_TRUE(granted(true));
+  EXPECT_TRUE(granted(false));
+  EXPECT_EQ(promises.back(), (std::pair<std::uint64_t, std::uint64_t>{4, 2}));
+}
+
+TEST_F(QuorumConsensus, ARefusedPreVoteTellsTheHigherTerm) {
+  start({{1, kVoter}, {2, kVoter}, {3, kVoter}}, 6);
+  const consensus_message m = vote_request(5, true);
+  EXPECT_EQ(consensus_receive(c, 2, "h:2", &m), CONSENSUS_TAKEN);
+  EXPECT_EQ(sent.back().second.yes, 0);
+  EXPECT_EQ(sent.back().second.term, 6);
+}
+
+TEST_F(QuorumConsensus, AStaleSnapshotIsNotAcknowledged) {
+  const std::map<std::uint64_t, int> roles{{1, kVoter}, {2, kVoter}};
+  start(roles, 6);
+  EXPECT_EQ(install(5, 20, members_of(roles)), CONSENSUS_TAKEN);
+  EXPECT_TRUE(sent.empty());
+  EXPECT_TRUE(stored.empty());
+}
+
+TEST_F(QuorumConsensus, ANewLeaderCommitsInItsTermBeforeItChangesTheMembers) {
+  start({{1, kVoter}, {2, kVoter}, {3, kVoter}});
+  EXPECT_EQ(entries(4, 10, 3, 10, {}), CONSENSUS_TAKEN);
+  consensus_leader_died(c, 2);
+  consensus_message m{};
+  m.type = CONSENSUS_VOTED;
+  m.term = 5;
+  m.yes = 1;
+  EXPECT_EQ(consensus_receive(c, 3, "h:3", &m), CONSENSUS_TAKEN);
+  ASSERT_EQ(status().leads, 1);
+  ASSERT_NE(consensus_remove(c, 2), nullptr);
+
+  ASSERT_EQ(consensus_propose(c, "", 0, &m.index), nullptr);
+  finish_disk();
+  m.type = CONSENSUS_APPENDED;
+  EXPECT_EQ(consensus_receive(c, 3, "h:3", &m), CONSENSUS_TAKEN);
+  EXPECT_EQ(consensus_remove(c, 2), nullptr);
+}
+
 TEST_F(QuorumConsensus, BrokenRulesAreRefusedBeforeTheLibrarySeesThem) {
   start({{1, kVoter}, {2, kVoter}});
   EXPECT_EQ(entries(0, 10, 3, 10, {}), CONSENSUS_INVALID);

@@ -23,7 +23,7 @@ void Changes::admit(MemberId member, const std::string& address) {
 }
 
 void Changes::carry_out(const Order& order, Quorum::Done done) {
-  constexpr std::array kKinds{Kind::kPromote, Kind::kRemove, Kind::kTransfer};
+  constexpr std::array kKinds{Kind::kPromote, Kind::kRemove, Kind::kTransfer, Kind::kRemove};
   waiting_.push_back(
       {kKinds.at(static_cast<std::size_t>(order.wish)), order.node, 0, {}, std::move(done)});
 }
@@ -135,6 +135,12 @@ Changes::Outcome Changes::go_on(Change& change) {
 
 void Changes::stepped(const consensus_status& status) {
   if (waiting_.empty() || status.changing != 0) return;
+  if (status.committed_in_term == 0 && waiting_.front().kind != Kind::kTransfer) {
+    std::uint64_t index = 0;
+    if (status.applied == status.last)
+      (void)ask([&index](consensus* c) { return consensus_propose(c, "", 0, &index); });
+    return;
+  }
   // Asked for first, since the call may take further steps, which come here again.
   const Outcome outcome = go_on(waiting_.front());
   if (!outcome) return;

@@ -3,50 +3,11 @@
 
 #include "replication/quorum/consensus.h"
 
-#include <raft.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "replication/quorum/followers.h"
-#include "replication/quorum/members.h"
-#include "replication/quorum/terms.h"
+#include "replication/quorum/consensus_state.h"
 
 #if RAFT_VERSION_NUMBER < 2201
 #error "libraft before 0.22.1 loses committed entries"
 #endif
-
-/* Requests of the library stay linked in it until it has applied or forgotten them, and with an
- * own raft_io their callbacks never come. */
-struct proposal {
-  struct raft_apply request;
-  struct proposal* next;
-};
-
-struct consensus {
-  struct consensus_host host;
-  struct raft raft;
-  struct raft_io io;
-  struct raft_fsm fsm;
-  struct raft_change change;
-  struct raft_transfer transfer;
-  const struct consensus_options* start; /* while it starts */
-  raft_io_tick_cb tick;
-  raft_io_recv_cb receive;
-
-  uint64_t term;
-  uint64_t vote;
-  int promised; /* both are on disk */
-
-  struct terms terms; /* of what the log holds */
-  struct members members;
-  uint64_t read_term; /* of the snapshot that was read last */
-  uint64_t read_index;
-  int storing; /* a snapshot is; 2: one that came from elsewhere */
-  struct followers followers;
-  struct proposal* proposals;
-  struct proposal** proposals_end;
-};
 
 struct append {
   struct raft_io_append* request;
@@ -60,18 +21,6 @@ struct store {
 
 static struct consensus* of(struct raft_io* io) {
   return io->impl;
-}
-
-static void* checked(void* memory) {
-  if (memory != NULL) return memory;
-  fputs("spool: out of memory\n", stderr);
-  abort();
-}
-
-static void* copy(const void* data, size_t size) {
-  void* out = checked(raft_malloc(size < 8 ? 8 : size));
-  if (size > 0) memcpy(out, data, size);
-  return out;
 }
 
 /* --- raft_io: what the library asks for */
@@ -287,6 +236,8 @@ static int io_send(struct raft_io* io, struct raft_io_send* request, const struc
       out.term = m->request_vote_result.term;
       out.yes = m->request_vote_result.vote_granted;
       out.trial = m->request_vote_result.pre_vote;
+      /* The library echoes the term of a pre-vote, so a candidate would never learn a higher one. */
+      if (!out.yes && c->term > out.term) out.term = c->term;
       break;
     case RAFT_INSTALL_SNAPSHOT: {
       const struct raft_install_snapshot* s = &m->install_snapshot;
@@ -441,8 +392,7 @@ static void tell_committed(struct consensus* c) {
   }
 }
 
-/* Gives back the requests that the library has let go. */
-static void settle(struct consensus* c) {
+void consensus_settle(struct consensus* c) {
   keep_promise(c);
   tell_committed(c);
   members_mend(&c->members, &c->raft);
@@ -494,14 +444,14 @@ void consensus_tick(struct consensus* c) {
   if (raft_state(&c->raft) == RAFT_CANDIDATE && c->host.now(c->host.self) >= raft_timeout(&c->raft))
     c->raft.candidate_state.in_pre_vote = true;
   c->tick(&c->io);
-  settle(c);
+  consensus_settle(c);
 }
 
 void consensus_appended(struct consensus* c, void* request) {
   struct append* a = request;
   a->request->cb(a->request, 0);
   free(a);
-  settle(c);
+  consensus_settle(c);
 }
 
 void consensus_snapshot_stored(struct consensus* c, void* request, int stored) {
@@ -510,7 +460,7 @@ void consensus_snapshot_stored(struct consensus* c, void* request, int stored) {
   s->request->cb(s->request, stored ? 0 : RAFT_NOSPACE);
   raft_free(s->members.base);
   free(s);
-  settle(c);
+  consensus_settle(c);
 }
 
 void consensus_snapshot_read(struct consensus* c, void* request,
@@ -531,7 +481,7 @@ void consensus_snapshot_read(struct consensus* c, void* request,
     out->bufs[0].len = snapshot->state_size;
   }
   get->cb(get, out, out == NULL ? RAFT_NOTFOUND : 0);
-  settle(c);
+  consensus_settle(c);
 }
 
 /* --- messages */
@@ -590,11 +540,32 @@ static void receive_entries(struct consensus* c, struct raft_message* m,
   c->receive(&c->io, m);
 }
 
+/* A member must vote whatever its own log says about its role, because it may have missed the entry
+ * that made it a voter (Ongaro's dissertation, 4.1). The library refuses unless it is a voter, and
+ * only a voter ever forgets a silent leader. */
+static void receive_vote_request(struct consensus* c, struct raft_message* m) {
+  struct raft_server* self =
+      (struct raft_server*)(uintptr_t)members_find(&c->raft.configuration, c->raft.id);
+  if (self == NULL || self->role == RAFT_VOTER) {
+    c->receive(&c->io, m);
+    return;
+  }
+  if (c->host.now(c->host.self) - c->heard_leader >= c->raft.election_timeout)
+    m->request_vote.disrupt_leader = true;
+  const int role = self->role;
+  self->role = RAFT_VOTER;
+  c->receive(&c->io, m);
+  self->role = role;
+}
+
 enum consensus_received consensus_receive(struct consensus* c, uint64_t from, const char* address,
                                           const struct consensus_message* in) {
   struct raft_message m = {
       .type = (enum raft_message_type)in->type, .server_id = from, .server_address = address};
   if (in->term == 0 || from == 0) return CONSENSUS_INVALID;
+  if ((in->type == CONSENSUS_APPEND || in->type == CONSENSUS_INSTALL) &&
+      in->term >= raft_current_term(&c->raft))
+    c->heard_leader = c->host.now(c->host.self);
   switch (in->type) {
     case CONSENSUS_APPEND: {
       const enum consensus_received fits = check_entries(c, in);
@@ -633,7 +604,7 @@ enum consensus_received consensus_receive(struct consensus* c, uint64_t from, co
                                                   .last_log_term = in->index_term,
                                                   .disrupt_leader = in->yes != 0,
                                                   .pre_vote = in->trial != 0};
-      c->receive(&c->io, &m);
+      receive_vote_request(c, &m);
       break;
     case CONSENSUS_VOTED:
       /* The library would look into the state of a candidate. */
@@ -650,6 +621,9 @@ enum consensus_received consensus_receive(struct consensus* c, uint64_t from, co
       if (in->index == 0 || in->index_term == 0 || in->index_term > in->term ||
           in->other > in->index || !members_fit(in->snapshot.members, in->snapshot.members_size))
         return CONSENSUS_INVALID;
+      /* The library would acknowledge a stale one in the current term, with an uninitialised index.
+       * If the sender has been re-elected since, it would count entries as stored. */
+      if (in->term < raft_current_term(&c->raft)) break;
       /* The library follows a null pointer when one arrives while it stores its own, and leaks one
        * that arrives while it installs another. */
       if (c->storing == 1) return CONSENSUS_LATER;
@@ -677,7 +651,7 @@ enum consensus_received consensus_receive(struct consensus* c, uint64_t from, co
     default:
       return CONSENSUS_INVALID;
   }
-  settle(c);
+  consensus_settle(c);
   return CONSENSUS_TAKEN;
 }
 
@@ -695,106 +669,7 @@ void consensus_leader_died(struct consensus* c, uint64_t leader) {
   consensus_receive(c, leader, "", &m);
 }
 
-/* --- the leader's */
-
-static const char* not_now(const struct consensus* c, int change) {
-  if (c->raft.state != RAFT_LEADER) return "this node is not the quorum leader";
-  if (c->raft.leader_state.transferee != 0) return "a leadership transfer is in progress";
-  if (change &&
-      (c->raft.configuration_uncommitted_index != 0 || c->raft.leader_state.promotee_id != 0))
-    return "another membership change is in progress";
-  return NULL;
-}
-
-const char* consensus_propose(struct consensus* c, const void* command, size_t size,
-                              uint64_t* index) {
-  const char* problem = not_now(c, 0);
-  if (problem != NULL) return problem;
-  const struct raft_buffer buffer = {copy(command, size), size};
-  struct proposal* p = checked(calloc(1, sizeof *p));
-  const int rv = raft_apply(&c->raft, &p->request, &buffer, 1, NULL);
-  if (rv != 0) {
-    raft_free(buffer.base);
-    free(p);
-    return raft_strerror(rv);
-  }
-  *index = p->request.index;
-  *c->proposals_end = p;
-  c->proposals_end = &p->next;
-  settle(c);
-  return NULL;
-}
-
-static const char* outcome(struct consensus* c, int rv) {
-  settle(c);
-  return rv == 0 ? NULL : raft_strerror(rv);
-}
-
-const char* consensus_add(struct consensus* c, uint64_t id, const char* address) {
-  const char* problem = not_now(c, 1);
-  if (problem != NULL) return problem;
-  return outcome(c, raft_add(&c->raft, &c->change, id, address, NULL));
-}
-
-const char* consensus_assign(struct consensus* c, uint64_t id, enum consensus_role role) {
-  const int roles[] = {RAFT_VOTER, RAFT_STANDBY, RAFT_SPARE};
-  const char* problem = not_now(c, 1);
-  if (problem != NULL) return problem;
-  return outcome(c, raft_assign(&c->raft, &c->change, id, roles[role], NULL));
-}
-
-const char* consensus_remove(struct consensus* c, uint64_t id) {
-  const char* problem = not_now(c, 1);
-  if (problem != NULL) return problem;
-  if (members_find(&c->raft.configuration, id) == NULL) return "no such member";
-  return outcome(c, raft_remove(&c->raft, &c->change, id, NULL));
-}
-
-const char* consensus_transfer(struct consensus* c, uint64_t id) {
-  const char* problem = not_now(c, 0);
-  if (problem != NULL) return problem;
-  return outcome(c, raft_transfer(&c->raft, &c->transfer, id, NULL));
-}
-
-int consensus_catching_up(const struct consensus* c, uint64_t id) {
-  return c->raft.state == RAFT_LEADER && c->raft.leader_state.promotee_id == id;
-}
-
-void consensus_get_status(const struct consensus* c, struct consensus_status* status) {
-  struct raft* r = (struct raft*)(uintptr_t)&c->raft; /* it only looks */
-  raft_id leader = 0;
-  const char* address = NULL;
-  raft_leader(r, &leader, &address);
-  status->leads = raft_state(r) == RAFT_LEADER;
-  status->leader = leader;
-  status->term = raft_current_term(r);
-  status->last = raft_last_index(r);
-  status->applied = raft_last_applied(r);
-  status->members_index = r->configuration_committed_index;
-  status->changing =
-      r->configuration_uncommitted_index != 0 || (status->leads && not_now(c, 1) != NULL);
-  status->alone = r->configuration.n == 1 && status->leads;
-}
-
-int consensus_get_member(const struct consensus* c, unsigned n, struct consensus_member* member) {
-  if (n >= c->raft.configuration.n) return 0;
-  const struct raft_server* s = &c->raft.configuration.servers[n];
-  member->id = s->id;
-  member->address = s->address;
-  member->role = s->role == RAFT_VOTER     ? CONSENSUS_VOTER
-                 : s->role == RAFT_STANDBY ? CONSENSUS_STANDBY
-                                           : CONSENSUS_SPARE;
-  return 1;
-}
-
-void* consensus_first_members(uint64_t id, const char* address, size_t* size) {
-  struct raft_configuration members;
-  struct raft_buffer out = {NULL, 0};
-  raft_configuration_init(&members);
-  if (raft_configuration_add(&members, id, address, RAFT_VOTER) != 0 ||
-      raft_configuration_encode(&members, &out) != 0)
-    checked(NULL);
-  raft_configuration_close(&members);
-  *size = out.len;
-  return out.base;
+void consensus_step_down(struct consensus* c) {
+  raise_term(c);
+  consensus_settle(c);
 }

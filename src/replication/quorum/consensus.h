@@ -115,6 +115,7 @@ struct consensus_status {
   uint64_t applied;
   uint64_t members_index; /* of the last members that are committed */
   int changing;           /* a change of the members, or of the leader, is under way */
+  int committed_in_term;  /* a leader may change the members only then */
   int alone;              /* nobody else is a member: no timer is needed */
 };
 
@@ -148,6 +149,9 @@ enum consensus_received consensus_receive(struct consensus* c, uint64_t from, co
                                           const struct consensus_message* message);
 /* The process of that member is dead: if it led, this node stands for election at once. */
 void consensus_leader_died(struct consensus* c, uint64_t leader);
+
+/* Starts a new term without a leader, so that the next one probes all logs again. */
+void consensus_step_down(struct consensus* c);
 
 /* 0, or the reason why nothing was done. */
 const char* consensus_propose(struct consensus* c, const void* command, size_t size,

@@ -258,6 +258,20 @@ void Engine::receive(NodeId from, std::string bytes) {
     follower = {m.term, m.index, loop_->now_ms(), follower.caught_up_ms};
     if (m.index >= status().last) follower.caught_up_ms = follower.contact_ms;
   }
+  if (const consensus_message& m = message->message; m.type == CONSENSUS_APPENDED && m.other != 0 &&
+                                                     status().leads != 0 &&
+                                                     m.term == status().term) {
+    // Within a term the library never sends entries again that a follower has acknowledged.
+    const auto known = progress_.find(message->envelope.from);
+    if (known != progress_.end() && known->second.term == m.term &&
+        m.index < known->second.stored && m.other <= known->second.stored) {
+      handlers_.notice(
+          fmt::format("node {} has lost metadata that it had acknowledged, as after a restore from "
+                      "a backup; starting an election so that it catches up",
+                      from));
+      return step(consensus_step_down);
+    }
+  }
   auto received = CONSENSUS_TAKEN;
   step([&](consensus* c) {
     received = consensus_receive(c, message->envelope.from, std::to_string(from).c_str(),
