@@ -189,6 +189,10 @@ Result<void> OffsetStore::catch_up(Part& part) {
       continue;
     }
     if (step.error().code != Errc::kCorrupt) return fail(step.error());
+    if (skip_damage_ && !skip_damage_(part.stream->position(), step.error())) {
+      read_anew(part, Offset(0));
+      return fail(Errc::kUnreachable, step.error().message() + "; it is being repaired");
+    }
     store_.env().notice(
         fmt::format("{}; the offsets committed there are lost", step.error().message()));
     part.stream->skip_damage();
@@ -275,7 +279,7 @@ Result<std::optional<GroupRecord>> OffsetStore::group(const std::string& name) {
   if (found == nullptr) return std::optional<GroupRecord>();
   const GroupEntries::Group* group = found->entries.find(name);
   if (group == nullptr || group->entries.empty()) return std::optional<GroupRecord>();
-  return std::optional(record_of(*group));
+  return std::optional(without_stale(record_of(*group)));
 }
 
 Result<std::int32_t> OffsetStore::generation(const std::string& name) {
@@ -284,7 +288,29 @@ Result<std::int32_t> OffsetStore::generation(const std::string& name) {
   return found == nullptr ? -1 : generation_of(found->entries, name);
 }
 
+static std::string raw_id(const Uuid& id) {
+  return {id.bytes().begin(), id.bytes().end()};
+}
+
+bool OffsetStore::is_stale(const std::string& topic, const OffsetValue& value) const {
+  const auto id = id_of_(topic);
+  return !id || (!value.topic_id.empty() && value.topic_id != raw_id(*id));
+}
+
+GroupRecord OffsetStore::without_stale(GroupRecord record) const {
+  if (id_of_)
+    std::erase_if(record.offsets, [&](const auto& o) { return is_stale(o.first.topic, o.second); });
+  return record;
+}
+
 Result<std::map<std::string, GroupRecord>> OffsetStore::groups() {
+  TRY_ASSIGN(auto all, stored_groups());
+  for (auto& [name, group] : all)
+    group = without_stale(std::move(group));
+  return all;
+}
+
+Result<std::map<std::string, GroupRecord>> OffsetStore::stored_groups() {
   const std::lock_guard guard(mutex_);
   std::map<std::string, GroupRecord> out;
   TRY_ASSIGN(const bool there, open_topic());
@@ -355,7 +381,7 @@ namespace {
 using RawRecords = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
 RawRecords offset_records(const std::string& name, const std::vector<OffsetChange>& changes,
-                          TimestampMs now) {
+                          TimestampMs now, const OffsetStore::TopicId& id_of) {
   RawRecords out;
   for (const OffsetChange& c : changes) {
     std::optional<std::string> value;
@@ -365,6 +391,7 @@ RawRecords offset_records(const std::string& name, const std::vector<OffsetChang
       v.metadata = c.metadata;
       v.leader_epoch = c.leader_epoch;
       v.commit_time = now;
+      if (const auto id = id_of ? id_of(c.at.topic) : std::nullopt) v.topic_id = raw_id(*id);
       value = encode_offset_value(v);
     }
     out.emplace_back(encode_offset_key(name, c.at.topic, c.at.partition), std::move(value));
@@ -410,7 +437,7 @@ Result<void> OffsetStore::commit(const std::string& name, std::int32_t generatio
                                  const std::function<Result<void>()>& still) {
   if (changes.empty()) return {};
   const std::lock_guard guard(mutex_);
-  return write(name, offset_records(name, changes, store_.env().clock.now()),
+  return write(name, offset_records(name, changes, store_.env().clock.now(), id_of_),
                [&](Part& part) -> Result<void> {
                  const std::int32_t now = generation_of(part.entries, name);
                  if (now == generation) return still ? still() : Result<void>();
@@ -431,7 +458,7 @@ Result<std::int32_t> OffsetStore::change(const std::string& name,
     const std::int32_t generation = before == nullptr ? -1 : generation_of(before->entries, name);
     if (changes.empty() && !raise) return generation;
     const TimestampMs now = store_.env().clock.now();
-    Records records = offset_records(name, changes, now);
+    Records records = offset_records(name, changes, now, id_of_);
     if (raise) {
       GroupValue value;
       value.protocol_type = "consumer";
@@ -500,7 +527,7 @@ Result<void> OffsetStore::commit_in_transaction(const std::string& name, std::in
   const std::lock_guard guard(mutex_);
   producer_ = {producer_id, epoch};
   auto done = write(
-      name, offset_records(name, changes, store_.env().clock.now()),
+      name, offset_records(name, changes, store_.env().clock.now(), id_of_),
       [&](Part& part) -> Result<void> {
         const std::lock_guard one(admit_mutex_);
         if (admitted_[part.place.partition].has(producer_id, epoch)) return {};
@@ -580,11 +607,23 @@ Result<void> OffsetStore::remove_topic(const std::string& topic) {
     for (const PartitionId p : topic_->partitions)
       TRY(store_.env().locks.lock_append(kOffsetsTopic, p));
   }
-  TRY_ASSIGN(const auto all, groups());
+  return remove_offsets([&](const std::string& name, const OffsetValue& value) {
+    // Not what was committed for its successor meanwhile.
+    return name == topic && (value.topic_id.empty() || !id_of_ || is_stale(name, value));
+  });
+}
+
+Result<void> OffsetStore::remove_deleted_topics() {
+  return remove_offsets(std::bind_front(&OffsetStore::is_stale, this));
+}
+
+Result<void> OffsetStore::remove_offsets(
+    const std::function<bool(const std::string& topic, const OffsetValue&)>& which) {
+  TRY_ASSIGN(const auto all, stored_groups());
   for (const auto& [name, group] : all) {
     std::vector<OffsetChange> changes;
     for (const auto& [at, value] : group.offsets)
-      if (at.topic == topic) changes.push_back({at, std::nullopt, ""});
+      if (which(at.topic, value)) changes.push_back({at, std::nullopt, ""});
     if (changes.empty()) continue;
     TRY(change(name, changes, false));
   }

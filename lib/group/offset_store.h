@@ -72,6 +72,14 @@ class OffsetStore {
   /// Where this store appends by itself, `tell` hears of it. Must not wait. Before anything else.
   using Tell = std::function<void(PartitionId partition)>;
   void tell_appended(Tell tell) { tell_ = std::move(tell); }
+  /// In a cluster a topic can be deleted while no coordinator runs. Commits then carry the id that
+  /// `id_of` gives for a topic's name, and count only while it is the same. Before anything else.
+  using TopicId = std::function<std::optional<Uuid>(const std::string& topic)>;
+  void identify_topics_by(TopicId id_of) { id_of_ = std::move(id_of); }
+  /// `skip` is told of damage at an offset of the log, and says whether to read on without the lost
+  /// records. If not, the call fails with Errc::kUnreachable. Before anything else.
+  using SkipDamage = std::function<bool(Offset offset, const Error& error)>;
+  void on_damage(SkipDamage skip) { skip_damage_ = std::move(skip); }
   /// Others have written to the topic: all is read again, when it is needed.
   void read_again();
 
@@ -133,6 +141,9 @@ class OffsetStore {
   /// or refused.
   [[nodiscard]] Result<void> remove_topic(const std::string& topic);
 
+  /// The same for all topics that no longer exist; see identify_topics_by().
+  [[nodiscard]] Result<void> remove_deleted_topics();
+
   /// Renews the recovery point of the topic's partitions, and the snapshot where much was read
   /// behind the last one. Leaving it out costs time later, nothing else.
   void close();
@@ -183,6 +194,11 @@ class OffsetStore {
   [[nodiscard]] Result<void> append(Part& to, MutableBytes batch,
                                     const std::function<Result<void>(Part&)>& check);
   [[nodiscard]] Result<void> renew_snapshot();
+  [[nodiscard]] bool is_stale(const std::string& topic, const OffsetValue& value) const;
+  [[nodiscard]] GroupRecord without_stale(GroupRecord record) const;
+  [[nodiscard]] Result<std::map<std::string, GroupRecord>> stored_groups();
+  [[nodiscard]] Result<void> remove_offsets(
+      const std::function<bool(const std::string& topic, const OffsetValue&)>& which);
 
   Store& store_;
   std::mutex mutex_;  ///< guards all below
@@ -197,6 +213,8 @@ class OffsetStore {
   std::optional<std::pair<std::int64_t, std::int16_t>> producer_;
   Append append_;  ///< empty: an appender of each partition's own
   Tell tell_;
+  TopicId id_of_;
+  SkipDamage skip_damage_;
 };
 
 }  // namespace spool

@@ -165,7 +165,14 @@ Result<void> Appender::refresh(const DirLocks::ByteLock& byte) {
   if (open_ && !same) {
     TRY_ASSIGN(same, unchanged());
   }
+  const Offset end = tail_.next_offset;
   if (!same) TRY(open_again());
+  if (place_.replicated && tail_.next_offset < end) {
+    // Appending would give those offsets to other records.
+    lost_end_ = true;
+    failed_ = Error{Errc::kIo, 0, fmt::format("'{}' has lost the end of its log", place_.dir)};
+    return fail(*failed_);
+  }
   turn_ = byte.turn();
   return {};
 }

@@ -78,7 +78,7 @@ class Appender {
 
   /// For a partition that has replicas elsewhere, which agree on who leads: what is appended from
   /// now on has this leader epoch, which must not be below that of any batch here. Durable on
-  /// return.
+  /// return or, on a full disk, before the next append.
   [[nodiscard]] Result<void> lead(Epoch epoch);
   /// Cuts the log to end at `end`, or before the batch that holds it: what is behind is another
   /// replica's to say, and kept as `spool.cut-OFFSET`. Durable on return, so that a power cut
@@ -118,6 +118,10 @@ class Appender {
     Epoch epoch;  ///< the leader epoch that the next batch gets
   };
   [[nodiscard]] End end() const { return {tail_.base, tail_.size, tail_.next_offset, epoch_}; }
+
+  /// Whether a replica's log was found shorter than this appender left it. Nothing works after
+  /// that.
+  [[nodiscard]] bool lost_end() const { return lost_end_; }
 
   [[nodiscard]] const PartitionPlace& place() const { return place_; }
   [[nodiscard]] Offset next_offset() const { return tail_.next_offset; }
@@ -213,6 +217,7 @@ class Appender {
 
   std::mutex sync_mutex_;  ///< one sync in flight; taken after mutex_ by roll, alone by sync
   std::atomic<bool> sync_failed_{false};
+  std::atomic<bool> lost_end_{false};
 };
 
 }  // namespace spool

@@ -20,7 +20,8 @@ Result<void> Appender::lead(Epoch epoch) {
   TRY(refresh(byte));
   // The file has the epoch already in a folder that was just made.
   if (std::exchange(epoch_, epoch) != epoch) epoch_is_new_ = true;
-  return raise_epoch();
+  const auto written = raise_epoch();
+  return written || written.error().code == Errc::kNoSpace ? Result<void>() : written;
 }
 
 Result<void> Appender::cut_back(Offset end) {

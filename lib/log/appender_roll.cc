@@ -7,6 +7,7 @@
 
 #include "base/sum.h"
 #include "log/appender.h"
+#include "log/inventory.h"
 #include "log/remove_segments.h"
 #include "log/retention.h"
 #include "log/segment.h"
@@ -97,7 +98,8 @@ Result<void> Appender::roll(std::int64_t growth, Offset at) {
   renew_config();
   // First, so that a disk that is full has room for what follows; begin_segment() syncs the folder.
   expire_due_ = expire_due_ || place_.config.retention_ms >= 0 || place_.config.tier.enabled;
-  compact_due_ = place_.config.compact;
+  compact_due_ =
+      place_.config.compact || (agreed_ == kNoneAgreed && place_.config.retention_bytes >= 0);
   const auto expired =
       expire_by_size(env_, place_, std::max(growth, place_.config.segment_bytes), agreed_);
   // What could not be removed is said then; and the epoch file follows.
@@ -105,6 +107,7 @@ Result<void> Appender::roll(std::int64_t growth, Offset at) {
   TRY(indexes_->close_segment(*tail_.file));
   // Nobody opens them for writing again: what a power cut takes from them would stay missing.
   TRY(indexes_->sync());
+  TRY(edit_inventory(env_, place_, tail_.base, kOffsetMax, {{tail_.base, tail_.size}}));
   return begin_segment(at);
 }
 

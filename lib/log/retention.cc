@@ -117,6 +117,14 @@ std::size_t agreed_on(std::span<const Offset> bases, std::size_t count, Offset a
   return count;
 }
 
+/// How many segments both rules take, of which `aged` are too old.
+std::size_t count_expired(const PartitionPlace& place, std::span<const Offset> bases,
+                          std::span<const std::int64_t> sizes, std::size_t aged, Offset agreed) {
+  const std::size_t large = over_size(sizes.first(sizes.size() - 1), place.config.retention_bytes,
+                                      std::max(sizes.back(), place.config.segment_bytes));
+  return agreed_on(bases, std::max(aged, large), agreed);
+}
+
 /// How many of the segments that were judged are still there as they were, from the first on.
 std::size_t still_there(const LogEnv& env, const PartitionPlace& place, const PartitionFiles& files,
                         const std::vector<Judged>& judged) {
@@ -174,7 +182,7 @@ Result<void> end_if_expired(const LogEnv& env, const PartitionPlace& place) {
 Result<Expired> expire_by_size(const LogEnv& env, const PartitionPlace& place, std::int64_t growth,
                                Offset agreed) {
   Expired out;
-  if (place.config.retention_bytes < 0) return out;
+  if (place.config.retention_bytes < 0 || agreed == kNoneAgreed) return out;
   TRY_ASSIGN(const bool tiered, has_remote_tier(env, place));
   if (tiered) return out;  // left to expire(), which may take the `topics` lock
   TRY_ASSIGN(const PartitionFiles files, list_partition(env.fs, place.dir));
@@ -199,6 +207,7 @@ Result<Expired> expire(const LogEnv& env, const PartitionPlace& place, Offset ag
     return out;
   TRY_ASSIGN(const bool tiered, has_remote_tier(env, place));
   if (tiered) return expire_tiered(env, place, agreed);
+  if (agreed == kNoneAgreed) return out;
   auto looked = list_partition(env.fs, place.dir);
   if (!looked && looked.error().code == Errc::kNotFound) return out;
   if (!looked) return fail(looked.error());
@@ -218,11 +227,8 @@ Result<Expired> expire(const LogEnv& env, const PartitionPlace& place, Offset ag
   if (files.segments.size() < 2) return out;
   const std::span bases(files.segments);
   TRY_ASSIGN(const auto sizes, sizes_of(env, place, bases));
-  const std::size_t aged = still_there(env, place, files, *old);
-  const std::size_t large =
-      over_size(std::span(sizes).first(sizes.size() - 1), place.config.retention_bytes,
-                std::max(sizes.back(), place.config.segment_bytes));
-  const std::size_t count = agreed_on(bases, std::max(aged, large), agreed);
+  const std::size_t count =
+      count_expired(place, bases, sizes, still_there(env, place, files, *old), agreed);
   for (std::size_t i = 0; i < count; ++i)
     out.bytes += sizes[i];
   out.segments = static_cast<std::int64_t>(count);
@@ -230,6 +236,20 @@ Result<Expired> expire(const LogEnv& env, const PartitionPlace& place, Offset ag
   // Also where the size rule went before, when the disk may have been full.
   TRY(cut_epochs(env, place, bases[count]));
   return out;
+}
+
+Result<Offset> expired_below(const LogEnv& env, const PartitionPlace& place, Offset agreed) {
+  if ((place.config.retention_ms < 0 && place.config.retention_bytes < 0) ||
+      !env.fs.stat(place.dir))
+    return Offset(0);
+  TRY_ASSIGN(const bool tiered, has_remote_tier(env, place));
+  if (tiered) return expired_below_tiered(env, place, agreed);
+  TRY_ASSIGN(const PartitionFiles files, list_partition(env.fs, place.dir));
+  if (files.segments.size() < 2) return Offset(0);
+  TRY_ASSIGN(const auto old, too_old(env, place, files));
+  TRY_ASSIGN(const auto sizes, sizes_of(env, place, files.segments));
+  const std::size_t count = count_expired(place, files.segments, sizes, old.size(), agreed);
+  return count == 0 ? Offset(0) : files.segments[count];
 }
 
 }  // namespace spool

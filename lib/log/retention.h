@@ -51,6 +51,10 @@ inline constexpr std::int64_t kSizeSlack = 16;
 /// however old or large the log is.
 inline constexpr Offset kAllAgreed{std::numeric_limits<std::int64_t>::max()};
 
+/// For a replica, whose log start offset moves only when a majority of the replicas agrees. Local
+/// copies of offloaded segments still expire.
+inline constexpr Offset kNoneAgreed{0};
+
 struct Expired {
   std::int64_t segments = 0;
   std::int64_t bytes = 0;  ///< of their .log files
@@ -66,5 +70,9 @@ struct Expired {
 /// Errc::kDeleted when the topic was deleted or made again.
 [[nodiscard]] Result<Expired> expire(const LogEnv& env, const PartitionPlace& place,
                                      Offset agreed = kAllAgreed);
+
+/// The log start offset that expire() would leave, or 0 if it would not move. Takes no lock.
+[[nodiscard]] Result<Offset> expired_below(const LogEnv& env, const PartitionPlace& place,
+                                           Offset agreed);
 
 }  // namespace spool

@@ -10,6 +10,7 @@
 #include "log/cluster_member.h"
 #include "log/find_batch.h"
 #include "log/index_file.h"
+#include "log/inventory.h"
 #include "log/old_format.h"
 #include "log/walk.h"
 #include "record/batch.h"
@@ -70,10 +71,9 @@ class Headers {
   std::size_t got_ = 0;
 };
 
-/// Repair does not change the directory of a cluster node.
+/// A cluster node repairs itself, and logs what to do if it cannot.
 std::string damage_advice(const LogEnv& env, const PartitionPlace& place) {
-  if (in_cluster(env, place)) return "see 'Damaged logs' in spool-cluster(7)";
-  return fmt::format("see 'spool topics repair {}'", place.topic);
+  return in_cluster(env, place) ? "" : fmt::format("; see 'spool topics repair {}'", place.topic);
 }
 
 }  // namespace
@@ -93,6 +93,41 @@ std::int64_t sendable_bytes(const Slice& slice, Offset* end) {
     if (end != nullptr && bytes <= slice.bytes) *end = expected;
   }
   return slice.bytes;
+}
+
+IntactBatches intact_batches(Bytes bytes, Offset from, const BatchRules& rules) {
+  IntactBatches out{0, from};
+  while (bytes.size() >= kBatchHeaderBytes) {
+    BatchHeader header = BatchHeader::decode(bytes.data());
+    if (!header.plausible() || header.size() > std::ssize(bytes)) break;
+    if (rules.crc && check_batch(bytes, header) != BatchState::kWhole) break;
+    const bool first = out.bytes == 0;
+    if (header.next_offset() <= out.end || (!first && header.base_offset < out.end) ||
+        (rules.dense && header.base_offset > out.end))
+      break;
+    const auto epoch =
+        std::ranges::upper_bound(rules.epochs, header.base_offset, {}, &EpochStart::start);
+    if (header.count > 0 && epoch != rules.epochs.begin() && epoch[-1].epoch != header.leader_epoch)
+      break;
+    bytes = bytes.subspan(static_cast<std::size_t>(header.size()));
+    out = {out.bytes + header.size(), header.next_offset()};
+  }
+  return out;
+}
+
+Result<IntactBatches> read_intact(const Slice& slice, Offset from, BatchRules rules,
+                                  std::string& out) {
+  out.resize(static_cast<std::size_t>(slice.limits.dense ? slice.bytes : sendable_bytes(slice)));
+  TRY_ASSIGN(
+      const std::size_t got,
+      slice.file->read_at({reinterpret_cast<std::byte*>(out.data()), out.size()}, slice.position));
+  rules.dense = slice.limits.dense;
+  const IntactBatches intact = intact_batches(as_bytes(out).first(got), from, rules);
+  out.resize(static_cast<std::size_t>(intact.bytes));
+  if (intact.bytes > 0) return intact;
+  return fail(Errc::kCorrupt,
+              fmt::format("'{}' is damaged at byte {}: the batch with offset {} is corrupt",
+                          slice.file->path(), slice.position, from.value()));
 }
 
 void Slices::forget() {
@@ -182,8 +217,13 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
   for (; at != bases_.end() && *at <= end.segment; ++at) {
     if (strict && *at > offset && at != bases_.begin() && place_.dense && !gaps_allowed_)
       return fail(Errc::kCorrupt,
-                  fmt::format("'{}' is damaged: offsets {} to {} are missing; {}", place_.dir,
+                  fmt::format("'{}' is damaged: offsets {} to {} are missing{}", place_.dir,
                               offset.value(), at->value() - 1, damage_advice(env_, place_)));
+    if (strict && *at > offset && at != bases_.begin() && place_.replicated) {
+      TRY_ASSIGN(const auto operation, env_.locks.begin());
+      TRY_ASSIGN(const auto lock, env_.locks.lock_append(place_.topic, place_.partition));
+      TRY(check_inventory(env_, place_, at[-1], *at));
+    }
     TRY_ASSIGN(Open * open, segment(*at));
     const std::int64_t limit = *at == end.segment ? end.position : open->size;
     TRY_ASSIGN(std::int64_t position, hint(*at, *open, offset));
@@ -223,7 +263,7 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
     if (corrupt_at >= 0)
       return fail(Errc::kCorrupt,
                   fmt::format("'{}' is damaged at byte {}: the batch expected at offset {} has a "
-                              "corrupt base offset; {}",
+                              "corrupt base offset{}",
                               segment_path(place_.dir, *at, kLogSuffix), corrupt_at,
                               expected.value(), damage_advice(env_, place_)));
     if (position < limit) {

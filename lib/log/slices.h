@@ -6,10 +6,13 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
+#include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "log/appender.h"
+#include "log/epochs.h"
 #include "log/place.h"
 #include "log/segment.h"
 
@@ -37,6 +40,23 @@ struct Slice {
 /// least the first batch. The CRC does not cover the base offset, so a client cannot check it.
 /// Walks the batch headers; needs no lock. `end` gets the offset after the last complete batch.
 [[nodiscard]] std::int64_t sendable_bytes(const Slice& slice, Offset* end = nullptr);
+
+/// What intact_batches() checks, besides that offsets ascend.
+struct BatchRules {
+  bool crc = true;
+  bool dense = false;
+  /// The CRC does not cover the leader epoch. Batches before the first entry may have any.
+  std::span<const EpochStart> epochs = {};
+};
+struct IntactBatches {
+  std::int64_t bytes = 0;
+  Offset end;  ///< the offset after the last one
+};
+/// The intact batches at the start of `bytes`, which were read for offset `from`.
+[[nodiscard]] IntactBatches intact_batches(Bytes bytes, Offset from, const BatchRules& rules);
+/// Reads those of a slice that is not empty. Errc::kCorrupt if the first one is damaged.
+[[nodiscard]] Result<IntactBatches> read_intact(const Slice& slice, Offset from, BatchRules rules,
+                                                std::string& out);
 
 /// Not thread-safe. For the process that has the directory alone, and knows where the log ends.
 class Slices {

@@ -47,25 +47,9 @@ std::size_t count_over(const std::vector<std::int64_t>& sizes, std::int64_t limi
 
 /// Applies retention.ms and retention.bytes to both tiers.
 Result<Expired> expire_both(const LogEnv& env, const PartitionPlace& place, Offset agreed) {
-  const auto cutoff = retention_cutoff(env, place.config.retention_ms);
-  if (!cutoff && place.config.retention_bytes < 0) return Expired{};
-  TRY_ASSIGN(const PartitionView view, view_partition(env, place));
-  const std::vector<Offset> bases = view.all_segments();
-  TRY_ASSIGN(const auto sizes, segment_sizes(env, place, view, bases));
-  std::size_t count = count_over(sizes, place.config.retention_bytes);
-  for (; cutoff && count + 1 < bases.size(); ++count) {
-    if (bases[count + 1] <= view.log_start) continue;
-    const RemoteSegment* const remote = view.remote_segment(bases[count]);
-    TRY_ASSIGN(const bool old, remote != nullptr
-                                   ? Result<bool>(remote->newest() < *cutoff)
-                                   : segment_older(env, place, bases[count], *cutoff));
-    if (!old) break;
-  }
-  while (count > 0 && bases[count] > agreed)
-    --count;
-  if (count == 0 || bases[count] <= view.log_start) return Expired{};
-  TRY_ASSIGN(const TrimResult done,
-             trim_partition(env, place, bases[count], TrimBelowStart::kNothing));
+  TRY_ASSIGN(const Offset start, expired_below_tiered(env, place, agreed));
+  if (start == Offset(0)) return Expired{};
+  TRY_ASSIGN(const TrimResult done, trim_partition(env, place, start, TrimBelowStart::kNothing));
   return Expired{done.segments, done.bytes};
 }
 
@@ -127,11 +111,43 @@ Result<bool> offload_due(const LogEnv& env, const PartitionPlace& place) {
   return place.config.tier.uploads && offloaded + 1 < view.files.segments.size();
 }
 
+Result<std::int64_t> offload_backlog(const LogEnv& env, const PartitionPlace& place,
+                                     const RemoteLogPtr& known) {
+  if (!place.config.tier.uploads) return 0;
+  TRY_ASSIGN(const PartitionView view, view_partition(env, place, known));
+  TRY_ASSIGN(const std::size_t offloaded, count_offloaded(env, place, view));
+  TRY_ASSIGN(const auto sizes, segment_sizes(env, place, view, view.files.segments));
+  if (sizes.empty()) return 0;
+  return std::accumulate(sizes.begin() + static_cast<std::ptrdiff_t>(offloaded), sizes.end() - 1,
+                         std::int64_t{0});
+}
+
 Result<bool> has_remote_tier(const LogEnv& env, const PartitionPlace& place) {
   if (place.config.tier.enabled) return true;
   if (place.config.tier.discards) return false;
   TRY_ASSIGN(const RemoteLogPtr log, read_remote_log(env, place));
   return log && !log->segments.empty();
+}
+
+Result<Offset> expired_below_tiered(const LogEnv& env, const PartitionPlace& place, Offset agreed) {
+  const auto cutoff = retention_cutoff(env, place.config.retention_ms);
+  if ((!cutoff && place.config.retention_bytes < 0) || agreed == kNoneAgreed) return Offset(0);
+  TRY_ASSIGN(const PartitionView view, view_partition(env, place));
+  const std::vector<Offset> bases = view.all_segments();
+  TRY_ASSIGN(const auto sizes, segment_sizes(env, place, view, bases));
+  std::size_t count = count_over(sizes, place.config.retention_bytes);
+  for (; cutoff && count + 1 < bases.size(); ++count) {
+    if (bases[count + 1] <= view.log_start) continue;
+    const RemoteSegment* const remote = view.remote_segment(bases[count]);
+    TRY_ASSIGN(const bool old, remote != nullptr
+                                   ? Result<bool>(remote->newest() < *cutoff)
+                                   : segment_older(env, place, bases[count], *cutoff));
+    if (!old) break;
+  }
+  while (count > 0 && bases[count] > agreed)
+    --count;
+  if (count == 0 || bases[count] <= view.log_start) return Offset(0);
+  return bases[count];
 }
 
 Result<Expired> expire_tiered(const LogEnv& env, const PartitionPlace& place, Offset agreed) {

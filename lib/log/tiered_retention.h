@@ -16,8 +16,16 @@ namespace spool {
 /// Whether there is a segment to upload or an object to delete.
 [[nodiscard]] Result<bool> offload_due(const LogEnv& env, const PartitionPlace& place);
 
+/// The bytes of the closed segments that are still to be uploaded.
+[[nodiscard]] Result<std::int64_t> offload_backlog(const LogEnv& env, const PartitionPlace& place,
+                                                   const RemoteLogPtr& known);
+
 /// Whether retention must go through expire_tiered().
 [[nodiscard]] Result<bool> has_remote_tier(const LogEnv& env, const PartitionPlace& place);
+
+/// Like expired_below(), for both tiers.
+[[nodiscard]] Result<Offset> expired_below_tiered(const LogEnv& env, const PartitionPlace& place,
+                                                  Offset agreed);
 
 /// Like expire(), and also takes the `topics` lock.
 [[nodiscard]] Result<Expired> expire_tiered(const LogEnv& env, const PartitionPlace& place,

@@ -35,4 +35,11 @@ Result<void> release_reserve(const LogEnv& env) {
   return unlink_if_there(env.fs, join_path(env.root, kReserveFile));
 }
 
+Result<void> using_reserve(const LogEnv& env, const std::function<Result<void>()>& write) {
+  auto written = write();
+  if (written || written.error().code != Errc::kNoSpace) return written;
+  TRY(release_reserve(env));
+  return write();
+}
+
 }  // namespace spool

@@ -12,4 +12,8 @@ namespace spool {
 void fill_reserve(const LogEnv& env);
 [[nodiscard]] Result<void> release_reserve(const LogEnv& env);
 
+/// Calls `write` once more, with the reserve released, if the disk is full.
+[[nodiscard]] Result<void> using_reserve(const LogEnv& env,
+                                         const std::function<Result<void>()>& write);
+
 }  // namespace spool

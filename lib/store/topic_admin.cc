@@ -314,7 +314,8 @@ Result<TopicInfo> Store::alter_topic(const std::string& name, const TopicChange&
   const bool same = entry.config == before.config && entry.partitions == before.partitions &&
                     entry.dense == before.dense;
   if (dry_run || same) return after;
-  TRY(write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode));
+  TRY(using_reserve(
+      env_, [&] { return write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode); }));
   fill_reserve(env_);
   return after;
 }

@@ -6,7 +6,9 @@
 
 #include "io/atomic_file.h"
 #include "log/appender.h"
+#include "log/inventory.h"
 #include "log/producer_replay.h"
+#include "log/remove_segments.h"
 #include "log/state_file.h"
 
 namespace spool {
@@ -39,6 +41,7 @@ Result<void> PartitionRepair::run(bool apply) {
   const auto folder = env_.fs.stat(place_.dir);
   if (!folder && folder.error().code == Errc::kNotFound) return {};
   if (!folder) return fail(folder.error());
+  if (apply_) TRY(unlink_if_there(env_.fs, path(kInventoryFile)));
   TRY(finish_swaps());
   TRY(repair_logs());
   return repair_small_files();

@@ -7,8 +7,10 @@
 #include "io/atomic_file.h"
 #include "log/appender.h"
 #include "log/batch_reader.h"
+#include "log/check/refetch.h"
 #include "log/checkpoint.h"
 #include "log/find_batch.h"
+#include "log/inventory.h"
 #include "log/records_flaw.h"
 #include "log/remote_log.h"
 #include "log/state_file.h"
@@ -38,6 +40,7 @@ std::string leftover(std::string_view name) {
     return "bytes that recovery or repair removed from the log and saved";
   if (name.starts_with("spool.salvaged-")) return "truncated bytes that repair has salvaged";
   if (name.starts_with("spool.bad-")) return "a damaged file that repair replaced and kept";
+  if (name == kLostFile) return "a note that no replica has an intact copy of some records";
   if (name == "spool.upkeep") return "the reason why the last compaction failed, or an offload";
   if (name.ends_with(".tmp")) return "a temporary file left by an interrupted write";
   if (name.ends_with(".swap")) return "an unfinished compaction; 'spool topics repair' finishes it";
@@ -91,7 +94,7 @@ void PartitionCheck::check_names(const std::vector<DirEntry>& entries) {
       continue;
     }
     if (e.name == kEpochFile || e.name == kMetadataFile || e.name == kStateFile) continue;
-    if (e.name == kSyncedFile || e.name.starts_with(kRemoteLogFile) ||
+    if (e.name == kSyncedFile || e.name == kInventoryFile || e.name.starts_with(kRemoteLogFile) ||
         e.name.ends_with(kCheckpointSuffix))
       continue;
     if (!is_segment_file(e.name)) {
@@ -254,6 +257,15 @@ std::int64_t PartitionCheck::records() const {
 Result<void> PartitionCheck::finish() {
   if (!reports_.empty()) {
     join_segments();
+    // Without the append lock, only what fails twice is not a compaction in progress.
+    const auto listed = [this] {
+      return check_inventory(env_, place_, files_.segments.front(), files_.segments.back());
+    };
+    if (!listed()) {
+      wait_(kEpochLookMs);
+      if (const auto again = listed(); !again && env_.fs.stat(reports_.front().log_path))
+        findings_.push_back(damage_in(path(kInventoryFile), again.error().message()));
+    }
     check_last_batch();
     check_end();
     TRY(check_epochs());

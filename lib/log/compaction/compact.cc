@@ -9,6 +9,7 @@
 #include "log/appender.h"
 #include "log/checkpoint.h"
 #include "log/cursor.h"
+#include "log/inventory.h"
 #include "log/lookup.h"
 #include "log/remove_segments.h"
 #include "log/retention.h"
@@ -323,8 +324,12 @@ Result<void> Compaction::replace(const std::vector<CompactSource>& sources,
       return fail(Errc::kOutOfRange, "a segment changed during compaction; try again");
     bases.push_back(s.base);
   }
+  TRY(check_inventory(env_, place_, bases.front(), bases.back() + 1));
+  TRY(edit_inventory(env_, place_, bases.front(), bases.back() + 1, {}));
   made.hand_over();
-  return swap_in_cleaned(env_, place_, bases);
+  TRY(swap_in_cleaned(env_, place_, bases));
+  return edit_inventory(env_, place_, bases.front(), bases.front(),
+                        {{bases.front(), made.bytes_out()}});
 }
 
 /// Where the next run begins.
