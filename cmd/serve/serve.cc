@@ -14,6 +14,7 @@
 
 #include "broker/broker.h"
 #include "broker/listeners.h"
+#include "broker/replication/leave_cluster.h"
 #include "cli/context.h"
 #include "commands.h"
 #include "replication/quorum/quorum.h"
@@ -30,8 +31,10 @@ constexpr std::int64_t kOrderMs = 20'000;
 
 /// SIGHUP reloads the certificates of a broker that has some, and stops any other. Returns a
 /// descriptor that receives the signal, or -1. Call it before any thread starts.
-int watch_sighup(const broker::BrokerOptions& options) {
-  if (std::ranges::none_of(options.listeners, [](const auto& l) { return l.tls.has_value(); }))
+int watch_sighup(const ServeOptions& options) {
+  if (!(options.cluster && options.cluster->certificates) &&
+      std::ranges::none_of(options.broker.listeners,
+                           [](const auto& l) { return l.tls.has_value(); }))
     return -1;
   sigset_t set;
   sigemptyset(&set);
@@ -101,9 +104,24 @@ int give_order(const ServeOptions& options, std::int64_t timeout_ms) {
   nodes.plaintext = options.cluster->plaintext;
   for (const quorum::Member& m : options.cluster->peers)
     nodes.peers[m.id] = m.address;
-  const auto done = options.remove_node
-                        ? quorum::remove_node(nodes, *options.remove_node, timeout_ms)
-                        : quorum::transfer_leader(nodes, *options.transfer_leader, timeout_ms);
+  auto done = options.remove_node
+                  ? quorum::remove_node(nodes, *options.remove_node, timeout_ms)
+                  : quorum::transfer_leader(nodes, *options.transfer_leader, timeout_ms);
+  if (!done && done.error().code == Errc::kConflict && options.force) {
+    const std::string refusal = done.error().message();
+    say(refusal.substr(0, refusal.find(';')) +
+        "; removing it leaves that offline until a node with its ID joins, or the topic is "
+        "deleted");
+    done = quorum::remove_node(nodes, *options.remove_node, timeout_ms, /*force=*/true);
+  }
+  return done ? status::kOk : report_error(done.error());
+}
+
+int leave_cluster(const Common& common) {
+  const auto store = Store::open_for_writing(store_options(common), common.dir, false);
+  if (!store) return report_open_error(store.error(), common.dir);
+  Result<void> done = (*store)->env().locks.take_over({});
+  if (done) done = broker::become_standalone(**store, [](const std::string& text) { say(text); });
   return done ? status::kOk : report_error(done.error());
 }
 
@@ -115,8 +133,9 @@ int run_serve(const Args& args) {
   auto serve = read_serve_options(args, common->dir);
   if (!serve) return usage_error("serve", serve.error());
   if (serve->remove_node || serve->transfer_leader) return give_order(*serve, kOrderMs);
+  if (serve->leave_cluster) return leave_cluster(*common);
   install_signals();
-  const int sighup = watch_sighup(serve->broker);
+  const int sighup = watch_sighup(*serve);
   std::signal(SIGPIPE, SIG_IGN);  // sendfile(2) has no flag for a client that has left
   const auto log = [least = common->quiet     ? broker::LogLevel::kError
                             : common->verbose ? broker::LogLevel::kInfo
@@ -142,7 +161,7 @@ int run_serve(const Args& args) {
   if (!serve->cluster && (*store)->env().fs.stat(join_path(common->dir, "spool.quorum")))
     return report_error({Errc::kConflict, 0,
                          fmt::format("'{}' belongs to a cluster node: start it with --peers, or "
-                                     "see spool-cluster(7) to continue without the other nodes",
+                                     "see --leave-cluster in spool-cluster(7)",
                                      common->dir)});
   broker::Broker broker(**store, std::move(serve->broker));
   Refusal refusal;

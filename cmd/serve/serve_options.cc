@@ -332,7 +332,12 @@ Result<ServeOptions> read_serve_options(const Args& args, const std::string& dir
     return fail(Errc::kUsage, fmt::format("unexpected '{}'", args.words().front()));
   TRY_ASSIGN(out.cluster, read_cluster_options(args));
   TRY(read_orders(args, out));
-  if (out.remove_node || out.transfer_leader) return out;
+  out.force = args.has("force");
+  if (out.force && !out.remove_node) return fail(Errc::kUsage, "--force needs --remove-node");
+  out.leave_cluster = args.has("leave-cluster");
+  if (out.leave_cluster && out.cluster)
+    return fail(Errc::kUsage, "--leave-cluster cannot be used with --peers or --join");
+  if (out.remove_node || out.transfer_leader || out.leave_cluster) return out;
   TRY(read_configs(args, dir, out));
   TRY(read_rack(args, out));
   if (const auto text = args.value("node-id")) {

@@ -20,6 +20,8 @@ struct ServeOptions {
   std::optional<std::int32_t> remove_node;
   std::optional<std::int32_t> transfer_leader;
   std::optional<int> ready_fd;
+  bool force = false;  ///< of remove_node
+  bool leave_cluster = false;
   bool print_address = false;
   bool stdin_eof_exits = false;
   /// What was said and does nothing here, a sentence each.

@@ -6,8 +6,12 @@
 
 #include <fmt/format.h>
 
+#include "log/check/refetch.h"
 #include "log/check/repair.h"
 #include "log/check/salvage.h"
+#include "log/cluster_member.h"
+#include "log/inventory.h"
+#include "log/remove_segments.h"
 #include "store/rebuild.h"
 #include "tier/restore.h"
 #include "topics/topics_damage.h"
@@ -64,18 +68,45 @@ Result<bool> repair_list(Store& store, bool apply, const Common& common, std::ve
   return true;
 }
 
+constexpr std::string_view kLeftToTheNode =
+    "stays: the running node repairs it from another replica, or logs that it cannot";
+
+void sleep_ms(int ms) {
+  std::this_thread::sleep_for(std::chrono::milliseconds(ms));
+}
+
 /// Repairs the log, then salvages what was truncated from it before this run.
 Result<void> repair_partition(const LogEnv& env, const PartitionPlace& place,
                               const PartitionFacts& facts, bool apply,
                               std::vector<RepairStep>& steps) {
+  // On a cluster node, dropping records that another replica has would make the replicas differ.
+  const std::string lost = join_path(place.dir, kLostFile);
+  if (is_cluster_node(env) && !env.fs.stat(lost)) {
+    PartitionRepair plan(env, place, facts, sleep_ms);
+    TRY(plan.run(false));
+    for (RepairStep step : plan.steps()) {
+      if (!step.file.ends_with(kLogSuffix)) continue;
+      step.what = kLeftToTheNode;
+      step.possible = false;
+      steps.push_back(std::move(step));
+    }
+    const auto segments = list_partition(env.fs, place.dir).value_or(PartitionFiles()).segments;
+    if (!segments.empty() && !check_inventory(env, place, segments.front(), segments.back())) {
+      RepairStep& step = steps.emplace_back();
+      step.file = join_path(place.dir, kInventoryFile);
+      step.what = fmt::format("lists a lost segment, which {}", kLeftToTheNode);
+      step.possible = false;
+    }
+    if (!steps.empty()) return {};
+  }
   TRY(tier::repair_manifest(env, place, apply, steps));
   if (!steps.empty() && !(apply && steps.back().possible)) return {};  // the rest needs it
   TRY_ASSIGN(const auto cuts, list_cut_files(env, place));
-  const auto wait = [](int ms) { std::this_thread::sleep_for(std::chrono::milliseconds(ms)); };
-  PartitionRepair repair(env, place, facts, wait);
+  PartitionRepair repair(env, place, facts, sleep_ms);
   const auto repaired = repair.run(apply);
   steps.insert(steps.end(), repair.steps().begin(), repair.steps().end());
   TRY(repaired);
+  if (apply) TRY(unlink_if_there(env.fs, lost));
   return salvage_cut_files(env, place, cuts, apply, steps);
 }
 
@@ -90,6 +121,9 @@ int topics_repair(const TopicsCall& call) {
   const auto store = apply ? Store::open_for_writing(options, call.common.dir, false)
                            : Store::open(options, call.common.dir);
   if (!store) return report_open_error(store.error(), call.common.dir);
+  if (apply && is_cluster_node((*store)->env()) && !(*store)->env().locks.take_over({}))
+    return report_error(
+        {Errc::kConflict, 0, fmt::format("'{}' is in use; stop the node first", call.common.dir)});
   std::vector<Row> rows;
   const auto more = repair_list(**store, apply, call.common, rows);
   if (!more) return report_error(more.error());

@@ -7,6 +7,7 @@
 #include "backend/directory/directory_admin.h"
 #include "backend/directory/tier_admin.h"
 #include "cli/progress.h"
+#include "log/cluster_member.h"
 #include "tier/object_store.h"
 #include "tier/owner.h"
 #include "tier/restore.h"
@@ -74,6 +75,12 @@ Result<int> topics_tier(TopicsCall& call) {
   TRY_ASSIGN(const std::string url, tier::normalize_store_url(call.words.front()));
   TRY(call.open(Intent::kCreate));
   Store& store = *call.backend->store();
+  if (call.args.has("take-over") && is_cluster_node(store.env())) {
+    TRY_ASSIGN(const TierFile file, require_tier_file(store.env()));
+    if (file.url != url)
+      return fail(Errc::kConflict, fmt::format("the store of this cluster is '{}'", file.url));
+    TRY(store.env().locks.take_over({}));  // fails while the node runs
+  }
   TRY(call.args.has("take-over") ? tier::set_store(store, url, true)
                                  : TierAdmin(store).set_store(url));
   return status::kOk;

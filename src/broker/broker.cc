@@ -187,7 +187,22 @@ Result<void> Broker::begin_cluster() {
     if (safe.get_future().get()) return {};
     return fail(Errc::kUnreachable, to->place().name() + " is no longer led by this broker");
   });
-  cluster_->watch(std::string(kOffsetsTopic), [this](bool here) { return groups_->serve(here); });
+  offsets_.identify_topics_by([this](const std::string& name) {
+    const auto topic = cluster_->image()->topic(name);
+    return topic ? std::optional(topic->id) : std::nullopt;
+  });
+  offsets_.on_damage([this](Offset offset, const Error& error) {
+    const TopicPtr topic = topics_.find(kOffsetsTopic);
+    return topic && cluster_->scrubber().report({*topic->info.id, 0}, offset, error.message()) ==
+                        DamageState::kLost;
+  });
+  cluster_->watch(std::string(kOffsetsTopic), [this](bool here) {
+    if (!groups_->serve(here)) return false;
+    // A topic may have been deleted while there was no coordinator. Those offsets are hidden from
+    // clients already, so a failure costs nothing.
+    if (here) groups_->write([this] { (void)offsets_.remove_deleted_topics(); });
+    return true;
+  });
   cluster_->watch(std::string(kTransactionTopic),
                   [this](bool here) { return transactions_->serve(here); });
   cluster_->answer_by([this](NodeId, std::string request, peer::Channel::Reply reply) {
@@ -202,6 +217,10 @@ Result<void> Broker::begin_cluster() {
 void Broker::join_cluster(ClusterOptions options) {
   cluster_ = std::make_unique<ClusterNode>(*this, std::move(options));
   metadata_ = replicated_metadata(*this, *cluster_);
+}
+
+bool Broker::ready() const {
+  return ready_ && (!cluster_ || cluster_->serving());
 }
 
 bool Broker::leads(std::string_view topic) const {
@@ -238,8 +257,9 @@ Result<void> Broker::open_watchers() {
     TRY_ASSIGN(auto server,
                net::HttpServer::open(
                    loop, *options_.health, [this](const std::string&, const Answer& answer) {
-                     answer(ready_ ? net::HttpAnswer{200, {}, "ready\n"}
-                                   : net::HttpAnswer{503, {}, "starting or stopping\n"});
+                     if (!ready_) return answer({503, {}, "starting or stopping\n"});
+                     answer(ready() ? net::HttpAnswer{200, {}, "ready\n"}
+                                    : net::HttpAnswer{503, {}, cluster_->why_not_serving() + '\n'});
                    }));
     watchers_.push_back(std::move(server));
   }

@@ -105,6 +105,8 @@ class Broker {
   [[nodiscard]] cluster::ReplicationWindows* replication_windows() const;
   [[nodiscard]] RequestTimes& request_times() { return request_times_; }
   [[nodiscard]] std::size_t connections() const { return connections_; }
+  /// Serves clients; a node also needs a quorum for that.
+  [[nodiscard]] bool ready() const;
   /// Nobody is to wait any more.
   [[nodiscard]] bool ends() const { return ends_; }
   [[nodiscard]] std::int64_t fetch_bytes_max() const { return fetch_bytes_max_; }

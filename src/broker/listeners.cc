@@ -5,8 +5,10 @@
 
 #include <fmt/format.h>
 
+#include "broker/replication/cluster_node.h"
 #include "net/tls_server.h"
 #include "replication/peer/dial.h"
+#include "replication/peer/tls.h"
 
 namespace spool::broker {
 
@@ -134,25 +136,49 @@ std::vector<cluster::Endpoint> Listeners::endpoints(const net::Address& register
   return out;
 }
 
+static std::shared_ptr<peer::TlsContext> peer_tls(const Broker& broker) {
+  return broker.cluster() != nullptr ? broker.cluster()->peer_tls() : nullptr;
+}
+
 Result<void> Listeners::reload_certificates(std::string_view name) {
   const std::lock_guard guard(reload_mutex_);
   Result<void> result;
-  for (Entry& entry : entries_) {
-    if (!entry.tls || (!name.empty() && name != entry.config.name)) continue;
-    const auto changed = entry.tls->reload();
+  const auto note = [&](const std::string& subject, const Result<bool>& changed,
+                        std::string& last_error) {
     if (changed) {
-      entry.reload_error.clear();
-      if (*changed)
-        broker_.log(fmt::format("listener {} reloaded its certificates", entry.config.name),
-                    LogLevel::kInfo);
-      continue;
+      last_error.clear();
+      if (*changed) broker_.log(subject + " reloaded its certificates", LogLevel::kInfo);
+      return;
     }
-    const std::string why = fmt::format("listener {} keeps its previous certificates: {}",
-                                        entry.config.name, changed.error().message());
-    if (std::exchange(entry.reload_error, why) != why) broker_.log(why);
+    const std::string why =
+        fmt::format("{} keeps its previous certificates: {}", subject, changed.error().message());
+    if (std::exchange(last_error, why) != why) broker_.log(why);
     result = fail(Errc::kUsage, why);
+  };
+  for (Entry& entry : entries_)
+    if (entry.tls && (name.empty() || name == entry.config.name))
+      note("listener " + entry.config.name, entry.tls->reload(), entry.reload_error);
+  if (const auto tls = peer_tls(broker_); tls && name.empty())
+    note("the peer port", tls->reload(), peer_reload_error_);
+
+  constexpr std::int64_t kDay = 86'400;
+  const std::int64_t now = broker_.store().env().clock.now().value() / 1000;
+  for (const auto& [listener, expiry] : certificate_expiries()) {
+    if (expiry - now > 14 * kDay || now - warned_at_[listener] < kDay) continue;
+    warned_at_[listener] = now;
+    broker_.log(fmt::format(
+        "the certificate of listener {} {}; replace its files to renew it", listener,
+        expiry < now ? "has expired" : fmt::format("expires in {} hours", (expiry - now) / 3600)));
   }
   return result;
+}
+
+std::map<std::string, std::int64_t> Listeners::certificate_expiries() const {
+  std::map<std::string, std::int64_t> out;
+  for (const Entry& entry : entries_)
+    if (entry.tls) out.emplace(entry.config.name, entry.tls->expiry());
+  if (const auto tls = peer_tls(broker_)) out.emplace("peer", tls->expiry());
+  return out;
 }
 
 }  // namespace spool::broker

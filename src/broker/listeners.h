@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -43,9 +44,13 @@ class Listeners {
   [[nodiscard]] Result<net::Address> registered_address() const;
   [[nodiscard]] std::vector<cluster::Endpoint> endpoints(const net::Address& registered) const;
 
-  /// Rereads the TLS files of the listeners called `name`, or of all, and logs what changed. A
-  /// listener whose files are unusable keeps its certificate. Blocks.
+  /// Rereads the TLS files of the listeners called `name`, or of all and of the peer port. Logs
+  /// what changed or expires soon. A listener whose files are unusable keeps its certificate.
+  /// Blocks.
   [[nodiscard]] Result<void> reload_certificates(std::string_view name = {});
+
+  /// In seconds since 1970, by listener name; "peer" is the port for other nodes.
+  [[nodiscard]] std::map<std::string, std::int64_t> certificate_expiries() const;
 
  private:
   struct Entry {
@@ -60,7 +65,9 @@ class Listeners {
   Broker& broker_;
   std::vector<Entry> entries_;
   std::vector<std::unique_ptr<net::Listener>> sockets_;
-  std::mutex reload_mutex_;
+  std::mutex reload_mutex_;  ///< guards both below
+  std::string peer_reload_error_;
+  std::map<std::string, std::int64_t> warned_at_;  ///< of an expiry, in seconds since 1970
 };
 
 }  // namespace spool::broker

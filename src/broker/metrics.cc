@@ -2,15 +2,19 @@
 
 #include <algorithm>
 #include <sys/resource.h>
+#include <sys/statvfs.h>
 
 #include <fmt/format.h>
 
 #include "base/printable.h"
 #include "broker/broker.h"
+#include "broker/listeners.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/security/security_service.h"
+#include "broker/tier/tier_service.h"
 #include "group/offset_records.h"
 #include "log/lookup.h"
+#include "log/tiered_retention.h"
 
 namespace spool::broker {
 
@@ -36,12 +40,16 @@ Replicas look_at_replicas(const Broker& broker) {
   Replicas out;
   const ClusterNode* const node = broker.cluster();
   if (node == nullptr) return out;
-  out.controller = node->controller() == node->me();
-  for (const auto& [name, topic] : node->image()->topics())
+  // Without a quorum the metadata is outdated, and this node can serve no partition.
+  const bool serving = node->serving();
+  out.controller = serving && node->controller() == node->me();
+  const auto image = node->image();
+  for (const auto& [name, topic] : image->topics())
     for (const cluster::PartitionState& p : topic->partitions) {
-      if (p.leader == cluster::kNobody) ++out.offline;
-      if (p.leader == node->me() && p.isr.size() < p.replicas.size()) ++out.lacking;
+      if (p.leader == cluster::kNobody || !serving) ++out.offline;
+      if (p.leader == node->me() && (p.isr.size() < p.replicas.size() || !serving)) ++out.lacking;
     }
+  if (!serving) out.offline = std::max<std::int64_t>(out.offline, 1);
   return out;
 }
 
@@ -113,6 +121,7 @@ std::string MetricsReader::read() {
   read_partitions();
   MetricsText out;
   write_server(out);
+  write_health(out);
   write_requests(out);
   write_topics(out);
   write_partitions(out);
@@ -180,6 +189,7 @@ void MetricsReader::write_partitions(MetricsText& out) const {
 
 void MetricsReader::write_groups(MetricsText& out) const {
   const auto groups = broker_.offsets().groups();
+  if (!groups && groups.error().code == Errc::kUnreachable) return;  // being repaired
   if (!groups) return broker_.log(groups.error().message());
   const auto write = [&](std::string_view name, std::string_view help, auto value) {
     out.family(name, "gauge", help);
@@ -223,6 +233,44 @@ void MetricsReader::write_requests(MetricsText& out) const {
     out.value({{"request", api.name}}, static_cast<double>(times->sum_us) / 1e6, "_sum");
     out.value({{"request", api.name}}, upto, "_count");
   }
+}
+
+void MetricsReader::write_health(MetricsText& out) const {
+  const auto write = [&](std::string_view name, std::string_view help, std::int64_t number) {
+    out.family(name, name.ends_with("_total") ? "counter" : "gauge", help);
+    out.value({}, number);
+  };
+  const LogEnv& env = broker_.store().env();
+  write("spool_ready", "Whether this broker serves clients.", broker_.ready() ? 1 : 0);
+  if (struct statvfs disk{}; ::statvfs(env.root.c_str(), &disk) == 0) {
+    write("spool_disk_free_bytes", "Free space of the log directory's file system.",
+          static_cast<std::int64_t>(disk.f_bavail * disk.f_frsize));
+    write("spool_disk_size_bytes", "Size of the log directory's file system.",
+          static_cast<std::int64_t>(disk.f_blocks * disk.f_frsize));
+  }
+  if (ClusterNode* const node = broker_.cluster()) {
+    const Scrubber::Counts counts = node->scrubber().counts();
+    write("spool_damaged_partitions", "Replicas with damage that is not repaired yet.",
+          counts.damaged);
+    write("spool_unrepairable_partitions", "Replicas with damage that no replica can repair.",
+          counts.unrepairable);
+    write("spool_repairs_total", "Segments that were repaired.", counts.repairs);
+    write("spool_scrubbed_bytes_total", "Bytes that the scrub has verified.",
+          counts.scrubbed_bytes);
+  }
+  std::int64_t backlog = 0;
+  for (const TopicPtr& topic : broker_.topics().all())
+    for (const auto& partition : topic->partitions)
+      if (partition && partition->standing() != Partition::Standing::kElsewhere)
+        backlog += offload_backlog(env, partition->place(), partition->remote()).value_or(0);
+  write("spool_offload_backlog_bytes", "Bytes of closed segments that wait to be offloaded.",
+        backlog);
+  write("spool_offload_errors_total", "Failed attempts to upload or delete objects.",
+        broker_.tier().errors());
+  out.family("spool_certificate_expiry_timestamp_seconds", "gauge",
+             "When the certificate expires.");
+  for (const auto& [listener, expiry] : broker_.listeners().certificate_expiries())
+    out.value({{"listener", listener}}, expiry);
 }
 
 void MetricsReader::write_server(MetricsText& out) const {

@@ -90,6 +90,7 @@ class MetricsReader {
   void write_partitions(MetricsText& out) const;
   void write_groups(MetricsText& out) const;
   void write_requests(MetricsText& out) const;
+  void write_health(MetricsText& out) const;
   void write_server(MetricsText& out) const;
 
   Broker& broker_;

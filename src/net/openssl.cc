@@ -1,5 +1,6 @@
 #include "net/openssl.h"
 
+#include <ctime>
 #include <dlfcn.h>
 
 #include <fmt/format.h>
@@ -44,6 +45,13 @@ Result<const OpenSsl*> load_openssl() {
   static const Result<OpenSsl> loaded = load();
   if (!loaded) return fail(loaded.error());
   return &*loaded;
+}
+
+std::int64_t certificate_expiry(const OpenSsl& o, const SSL_CTX* context) {
+  std::tm end{};
+  if (o.ASN1_TIME_to_tm(o.X509_get0_notAfter(o.SSL_CTX_get0_certificate(context)), &end) != 1)
+    return 0;
+  return ::timegm(&end);
 }
 
 }  // namespace spool::net

@@ -19,6 +19,7 @@ namespace spool::net {
   X(ASN1_STRING_get0_data)                  \
   X(ASN1_STRING_length)                     \
   X(ASN1_STRING_to_UTF8)                    \
+  X(ASN1_TIME_to_tm)                        \
   X(BIO_clear_flags)                        \
   X(BIO_ctrl_pending)                       \
   X(BIO_free)                               \
@@ -113,7 +114,6 @@ namespace spool::net {
   X(X509_STORE_add_cert)                    \
   X(X509_STORE_set_flags)                   \
   X(X509_VERIFY_PARAM_set1_ip_asc)          \
-  X(X509_cmp_current_time)                  \
   X(X509_free)                              \
   X(X509_get0_notAfter)                     \
   X(X509_get_ext_d2i)                       \
@@ -130,5 +130,8 @@ struct OpenSsl {
 
 /// Thread-safe; stays open. Errc::kUnsupported says which package is missing.
 [[nodiscard]] Result<const OpenSsl*> load_openssl();
+
+/// When the context's own certificate expires, in seconds since 1970.
+[[nodiscard]] std::int64_t certificate_expiry(const OpenSsl& o, const SSL_CTX* context);
 
 }  // namespace spool::net

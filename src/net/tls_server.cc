@@ -1,6 +1,7 @@
 #include "net/tls_server.h"
 
 #include <algorithm>
+#include <ctime>
 #include <mutex>
 #include <optional>
 #include <sstream>
@@ -192,6 +193,8 @@ class ReloadingServer final : public TlsServer {
     return true;
   }
 
+  std::int64_t expiry() override { return certificate_expiry(o_, current().get()); }
+
   std::unique_ptr<TlsStream> accept(int fd) override {
     return TlsStream::accept(o_, current(), fd);
   }
@@ -202,8 +205,7 @@ class ReloadingServer final : public TlsServer {
     return context_;
   }
   [[nodiscard]] bool expired(const ServerContext& c) const {
-    return o_.X509_cmp_current_time(o_.X509_get0_notAfter(o_.SSL_CTX_get0_certificate(c.get()))) <
-           0;
+    return certificate_expiry(o_, c.get()) < std::time(nullptr);
   }
 
   const OpenSsl& o_;

@@ -38,6 +38,8 @@ class TlsServer {
   /// Reads the files again and returns whether new connections now get different ones. After an
   /// error the previous files stay in use. Cheap if nothing changed, so it may be polled.
   [[nodiscard]] virtual Result<bool> reload() = 0;
+  /// When the certificate expires, in seconds since 1970.
+  [[nodiscard]] virtual std::int64_t expiry() = 0;
   /// Starts the server's side of a connection on a non-blocking socket, which it borrows.
   [[nodiscard]] virtual std::unique_ptr<TlsStream> accept(int fd) = 0;
 };

@@ -66,7 +66,7 @@ class Offload {
 
   /// Also renews view_.
   Result<void> apply_retention() {
-    const auto gone = expire(env_, place_, options_.stable);
+    const auto gone = expire(env_, place_, options_.commit ? kNoneAgreed : options_.stable);
     if (options_.changed) options_.changed();
     TRY(gone);
     TRY_ASSIGN(view_, view_partition(env_, place_, view_.remote));
@@ -120,10 +120,7 @@ class Offload {
 
   /// Offloading is what frees a full disk, so it may use the reserve.
   Result<void> write_locally(const RemoteLog& next) {
-    auto written = write_remote_log(env_, place_, next);
-    if (written || written.error().code != Errc::kNoSpace) return written;
-    TRY(release_reserve(env_));
-    return write_remote_log(env_, place_, next);
+    return using_reserve(env_, [&] { return write_remote_log(env_, place_, next); });
   }
 
   /// False if the segment has an open transaction.

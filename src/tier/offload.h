@@ -20,7 +20,8 @@ struct OffloadOptions {
   std::function<void()> changed = {};
 
   // In a cluster these go through the controller, which fails them unless the caller still leads
-  // and `current` is the newest manifest. On success the directory has the change.
+  // and `current` is the newest manifest. On success the directory has the change. There the
+  // replicas agree on the log start offset, so an offload does not move it.
   std::function<Result<void>(const RemoteLogPtr& current, const RemoteLog& next)> commit = {};
   std::function<Result<void>(const RemoteLogPtr& current)> change_owner = {};
 };

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "log/inventory.h"
 #include "log/transactions.h"
 #include "log/walk.h"
 #include "tier/layout.h"
@@ -57,6 +58,7 @@ Result<void> scan_segment(const LogEnv& env, const PartitionPlace& place,
   };
   BatchReader reader(log, 0, std::size_t{1} << 18);
   const bool dense = place.dense_now();
+  if (!dense) TRY(check_inventory(env, place, out.base, out.end));
   TRY_ASSIGN(const WalkEnd end,
              walk_segment(reader, out.base, out.base, {.dense = dense}, on_batch, {}));
   object.size = end.size;

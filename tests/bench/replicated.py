@@ -2,9 +2,10 @@
 """Three servers beside a real Apache Kafka of three nodes, in one run: how long two million lines take
 until all replicas have them, and what the nodes of each cluster cost meanwhile, all together.
 
-    replicated.py [--spool PROGRAM] [--quick] [--json]
+    replicated.py [--spool PROGRAM] [--before PROGRAM] [--quick] [--json]
 
-Prints lines as run.py does; without a Kafka the columns beside stay empty.
+Prints lines as run.py does; without a Kafka the columns beside stay empty. With --before, the other cluster
+is an earlier spool instead, and this one scrubs its logs all the time.
 
   $BENCH_BOOTSTRAP    HOST:PORT,.. of a warm Apache Kafka of three nodes that topics may be made on
   $BENCH_KAFKA_PIDS   its processes, whose time on the processor and memory are read
@@ -45,28 +46,36 @@ class Side:
         self.memory.append(sum(map(resident_mb, self.pids)))
 
 
-def cases(bench, spool, kafka, turns):
-    sys.path.insert(0, os.path.join(HERE, "..", "cli"))
+def start_cluster(bench, program, name, *options):
     import replicas
     import serve
+    serve.SPOOL = program
+    cluster = replicas.Cluster(bench.fresh(name))
+    for node in replicas.NODES:
+        cluster.start(node, *options)
+    replicas.eventually("topic t", lambda: replicas.partitions(cluster.servers[1], "t", True))
+    cluster.all_in_sync()
+    servers = list(cluster.servers.values())
+    return Side(",".join(f"127.0.0.1:{s.port}" for s in servers), [s.process.pid for s in servers])
+
+
+def cases(bench, spool, other, before, turns):
+    sys.path.insert(0, os.path.join(HERE, "..", "cli"))
+    import serve
     try:
-        cluster = replicas.Cluster(bench.fresh("replicated"))
-        for node in replicas.NODES:
-            cluster.start(node)
-        replicas.eventually("topic t", lambda: replicas.partitions(cluster.servers[1], "t", True))
-        cluster.all_in_sync()
-        servers = list(cluster.servers.values())
-        ours = Side(",".join(f"127.0.0.1:{s.port}" for s in servers), [s.process.pid for s in servers])
+        ours = start_cluster(bench, spool, "replicated", *(("-c", "log.scrub.interval.ms=1") if before else ()))
+        if before:
+            other = start_cluster(bench, os.path.abspath(before), "before")
         for turn in range(turns + 1):  # the first one is for warming up
-            for side in (ours, kafka):
+            for side in (ours, other):
                 if side:
                     side.produce(bench, spool, f"spool-bench-{os.getpid()}-{turn}")
-        for name, unit, scale, limit in (("seconds", "s", 1, 1.0), ("cpu", "s", 1, 0.333),
-                                         ("memory", "MB", 1, 0.1)):
+        rows = (("seconds", "s", 1, 1.0), ("cpu", "s", 1, 0.333), ("memory", "MB", 1, 0.1))
+        for name, unit, scale, limit in (("seconds", "s", 1, 1.05),) if before else rows:
             mine = statistics.median(getattr(ours, name)[1:]) * scale
-            other = statistics.median(getattr(kafka, name)[1:]) * scale if kafka else 0
-            yield bench.row(f"replicated-{name}", unit, mine, other, "ratio" if kafka else "most",
-                            limit if kafka else 1e6)
+            theirs = statistics.median(getattr(other, name)[1:]) * scale if other else 0
+            yield bench.row(f"replicated-{name}", unit, mine, theirs, "ratio" if other else "most",
+                            limit if other else 1e6)
     finally:
         for process in serve.Server.running:
             if process.poll() is None:
@@ -77,6 +86,7 @@ def cases(bench, spool, kafka, turns):
 def main():
     parser = argparse.ArgumentParser(usage="replicated.py [OPTIONS]; see the head of the file")
     parser.add_argument("--spool", default=os.environ.get("SPOOL", "build/release/spool"))
+    parser.add_argument("--before")
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
@@ -87,7 +97,7 @@ def main():
     kafka = Side(address, pids) if address and pids else None
     with tempfile.TemporaryDirectory(prefix="spool-bench.") as root:
         bench = run.Bench(spool, args.quick, root)
-        for row in cases(bench, spool, kafka, 1 if args.quick else 3):
+        for row in cases(bench, spool, kafka, args.before, 1 if args.quick else 9 if args.before else 3):
             print(json.dumps(row), flush=True) if args.json else run.show(row)
     return 0
 

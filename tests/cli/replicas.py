@@ -228,15 +228,19 @@ def test_describes_cluster(cluster):
 
 def test_removes_node(cluster, node):
     """One that is gone for good gets no new partitions; one that nobody knows is an error."""
-    def remove(number):
+    def remove(number, *more):
         at = f"{NODES[0]}@127.0.0.1:{cluster.ports[NODES[0]]}"
-        return subprocess.run([serve.SPOOL, "serve", "--peers", at, "--remove-node", str(number)],
+        return subprocess.run([serve.SPOOL, "serve", "--peers", at, "--remove-node", str(number), *more],
                               capture_output=True, text=True, timeout=60)
     unknown = remove(7)
     equal((unknown.returncode, unknown.stderr),
           (3, "spool: node 7 is not a member of the cluster\n"))
+    equal(create(cluster.servers[node], "stranded", assignment=[node]), 0)
+    cluster.leader("stranded")
     cluster.kill(node)
-    equal(remove(node).returncode, 0)
+    refused = remove(node)
+    equal((refused.returncode, "stranded-0" in refused.stderr), (4, True))
+    equal(remove(node, "--force").returncode, 0)
     some = cluster.servers[NODES[0]]
     eventually("no more places", lambda: create(some, "no", 3, only_check=True) ==
                INVALID_REPLICATION_FACTOR)

@@ -59,7 +59,7 @@ class ProxiedCluster(Cluster):
 
 def healthy(cluster):
     def seen_by(node):
-        out = run("-d", cluster.directory(node), "topics", "describe", "--cluster").stdout
+        out = run("-d", cluster.directory(node), "topics", "describe", "--cluster", status=None).stdout
         return "NODES: 1,2,3" in out and "UNDER-REPLICATED: 0  OFFLINE: 0" in out
     eventually("a healthy cluster", lambda: all(map(seen_by, NODES)))
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A rolling upgrade under load loses nothing, and new metadata waits for the last node.
 
-Skipped unless SPOOL_OLD names a spool binary of commit 304a14e.
+Skipped unless SPOOL_OLD names a spool binary of an earlier release.
 """
 
 import concurrent.futures
@@ -110,11 +110,20 @@ def upgrade(cluster, pool, stop_producer, stop_group):
         eventually("more records", lambda: len(seen) >= wanted)
         healthy(cluster)
 
+    old_has_users = "users" in subprocess.run([os.environ["SPOOL_OLD"], "serve", "--help"], capture_output=True,
+                                              text=True, check=True).stdout
+    run("produce", "trimmed", "-b", cluster.brokers, stdin="x\n" * 10)
     make_progress()
     for node in NODES:
         cluster.start(node, SPOOL)
         make_progress()
-        check_new_metadata(cluster, node, accepted=node == NODES[-1])
+        if not old_has_users:
+            check_new_metadata(cluster, node, accepted=node == NODES[-1])
+        run("topics", "trim", "trimmed", "-o", str(node), "-y", "-b", cluster.brokers)
+        for other in NODES:
+            equal(run("-d", cluster.directory(other), "consume", "trimmed").stdout, "x\n" * (10 - node))
+        with open(os.path.join(cluster.directory(1), "spool.quorum-log"), "rb") as log:
+            equal(b"#enabled" in log.read(), node == NODES[-1])
     stop_producer.set()
     expected = list(range(1, produced.result() + 1))
     eventually("the group to read every record", lambda: seen == set(expected))

@@ -64,7 +64,8 @@ def allowed(client, topic):
     """Whether the client may describe a topic that does not exist."""
     reply = client.ask(3, 4, struct.pack(">i", 1) + string(topic) + b"\0")
     error = struct.unpack_from(">h", reply, reply.rindex(string(topic)) - 2)[0]
-    return {UNKNOWN_TOPIC: True, TOPIC_DENIED: False}[error]
+    no_quorum = 5  # LEADER_NOT_AVAILABLE
+    return {UNKNOWN_TOPIC: True, no_quorum: True, TOPIC_DENIED: False}[error]
 
 
 def test_changes(directory):

@@ -294,7 +294,9 @@ def test_metrics_and_health(root):
         assert re.fullmatch(r'# (HELP|TYPE) .+|[a-z_]+({([a-z]+="[^"]*",?)+})? [-+0-9.e]+', line), line
     names = re.findall(r"^# TYPE (\S+)", text, re.M)
     equal(len(names), len(set(names)))
-    equal(set(names), metrics_of_the_manual())
+    of_nodes = {"spool_damaged_partitions", "spool_unrepairable_partitions", "spool_repairs_total",
+                "spool_scrubbed_bytes_total"}
+    equal(set(names), metrics_of_the_manual() - of_nodes)
     # One that is made anew under the same name has nothing of the other's.
     end = 'kafka_log_log_logendoffset{topic="t",partition="0"} '
     spool(root + "/log", "topics", "delete", "t", "--yes")

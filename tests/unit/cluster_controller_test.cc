@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "replication/controller/config_records.h"
 #include "replication/controller/controller.h"
 #include "replication/controller/pack.h"
 
@@ -510,6 +511,87 @@ TEST(ImageTest, WhatDoesNotReadIsRefused) {
     EXPECT_EQ(decode_change(good.substr(0, n)).error().code, Errc::kCorrupt) << n;
   EXPECT_EQ(decode_change(good + "x").error().code, Errc::kCorrupt);
   EXPECT_EQ(decode_change("\x02").error().code, Errc::kUnsupported);
+}
+
+class ReplicaRecordsTest : public ControllerTest {
+ protected:
+  ReplicaRecordsTest() {
+    for (NodeId id = 1; id <= 3; ++id) {
+      EXPECT_EQ(controller_.enable_replica_records({1, 2, 3}).change, "") << "before node " << id;
+      (void)controller_.set_configs({metadata_version_record(id, lives_[id])});
+    }
+    EXPECT_NE(controller_.enable_replica_records({1, 2, 3}).change, "");
+  }
+  /// Returns the start offset afterwards, or -1.
+  std::int64_t vote(NodeId id, std::int64_t start) {
+    (void)controller_.vote_start({id, {id_, 0}, Offset(start), 1000});
+    (void)controller_.commit_voted_starts();
+    return agreed_start(controller_.draft(), {id_, 0}).value_or(Offset(-1)).value();
+  }
+  void report(NodeId id, Health health) { (void)controller_.report_health({id, {id_, 0}, health}); }
+};
+
+TEST_F(ReplicaRecordsTest, TheStartOffsetNeedsAMajorityOfCurrentVotes) {
+  EXPECT_EQ(vote(1, 7), -1);
+  EXPECT_EQ(vote(2, 5), -1);
+  EXPECT_EQ(vote(3, 5), 5) << "the lowest one of a partition that is older than the records";
+  EXPECT_EQ(vote(1, 100), 5);
+  EXPECT_EQ(vote(2, 50), 50);
+  come_back(1);
+  EXPECT_EQ(vote(2, 90), 50) << "a restart voids a vote";
+  pass(1100);
+  EXPECT_EQ(vote(3, 90), 50) << "and so does time";
+  EXPECT_EQ(vote(1, 80), 80);
+}
+
+TEST_F(ReplicaRecordsTest, RemovedNodesDoNotBlockRetention) {
+  (void)controller_.set_configs({start_record({id_, 0}, Offset(0))});
+  for (const NodeId id : {2, 3})
+    (void)controller_.gone(id);
+  EXPECT_EQ(vote(1, 7), 0);
+  (void)controller_.remove_others({1});
+  EXPECT_EQ(vote(1, 7), 7);
+}
+
+TEST_F(ReplicaRecordsTest, OnlyTheLeaderDeletesRecordsAlone) {
+  const auto order = [&](NodeId id) {
+    return controller_.vote_start({id, {id_, 0}, Offset(9), 0, state().leader_epoch}).error;
+  };
+  EXPECT_EQ(order(2), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(order(1), ErrorCode::kNone);
+  EXPECT_EQ(agreed_start(controller_.draft(), {id_, 0}), Offset(9));
+}
+
+TEST_F(ReplicaRecordsTest, ADamagedReplicaLeadsOnlyIfNoIntactOneCan) {
+  report(2, Health::kDamaged);
+  report(1, Health::kDamaged);
+  EXPECT_EQ(state().leader, 3);
+  EXPECT_EQ(controller_.elect(id_, 0, false).error, ErrorCode::kPreferredLeaderNotAvailable);
+  (void)controller_.gone(3);
+  EXPECT_EQ(state().leader, 1);
+  report(2, Health::kIntact);
+  EXPECT_EQ(state().leader, 2);
+}
+
+TEST_F(ReplicaRecordsTest, AReassignmentWaitsUntilTheRemainingCopyIsVerified) {
+  EXPECT_EQ(controller_.reassign(id_, 0, {3}).error, ErrorCode::kNone);
+  EXPECT_EQ(replica_health(controller_.draft(), {id_, 0}, 3), Health::kUnchecked);
+  report(3, Health::kDamaged);
+  EXPECT_EQ(state().replicas, (Nodes{3, 1, 2}));
+  report(3, Health::kIntact);
+  EXPECT_EQ(state().replicas, Nodes{3});
+  EXPECT_EQ(stranded_by_removal(controller_.draft(), 3), "t-0");
+  EXPECT_EQ(stranded_by_removal(controller_.draft(), 1), "");
+}
+
+TEST_F(ReplicaRecordsTest, Version6RecordsAreReadAndGoWithTheirTopic) {
+  const std::string name = id_.text() + "/0";
+  (void)controller_.set_configs({{-5, name, "42"}, {-5, name + "/2", "damaged"}});
+  EXPECT_EQ(controller_.draft().configs().at({-5, "#enabled"}), "1");
+  EXPECT_EQ(agreed_start(controller_.draft(), {id_, 0}), Offset(42));
+  EXPECT_EQ(replica_health(controller_.draft(), {id_, 0}, 2), Health::kDamaged);
+  (void)controller_.delete_topic(id_);
+  EXPECT_EQ(controller_.draft().configs().size(), 4) << "#enabled, and the nodes' versions";
 }
 
 }  // namespace

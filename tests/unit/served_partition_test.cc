@@ -91,7 +91,7 @@ TEST_F(ServedPartitionThreads, FlushConfigsCountFromTheLastSync) {
   workers.stop();
 }
 
-TEST_F(ServedPartitionThreads, MissingSegmentFailsConsumersButNotFollowers) {
+TEST_F(ServedPartitionThreads, MissingSegmentFailsConsumersAndFollowers) {
   for (const char* value : {"a", "b", "c", "d"}) {
     append(value);
     must(partition->end_segment());
@@ -117,8 +117,8 @@ TEST_F(ServedPartitionThreads, MissingSegmentFailsConsumersButNotFollowers) {
   fetch.last = partition->appended().epoch;
   must(partition->lead(state, 1));
   const broker::ReplicaNews news = partition->tell(2, 1, fetch, 1000, 0);
-  ASSERT_FALSE(news.records.empty());
-  EXPECT_EQ(BatchHeader::decode(as_bytes(news.records).data()).base_offset, Offset(2));
+  EXPECT_EQ(news.records, "");
+  EXPECT_EQ(news.error, kafka::ErrorCode::kKafkaStorageError);
 
   std::promise<bool> visible;
   partition->when_on_disk(Offset(4), [&](bool ok) { visible.set_value(ok); });
@@ -391,6 +391,9 @@ TEST_F(ServedPartitionThreads, RetentionLeavesWhatOthersHaveNotGotYet) {
   partition->when_on_disk(append("more", std::nullopt).upto, [&](bool ok) { told.set_value(ok); });
   EXPECT_TRUE(told.get_future().get());
   append("more", std::nullopt);
+  EXPECT_TRUE(exists(log_file(0))) << "until a majority agrees";
+  EXPECT_TRUE(partition->set_agreed_start(Offset(40)));
+  must(partition->trim_to_agreed_start());
   EXPECT_FALSE(exists(log_file(0)));
 }
 

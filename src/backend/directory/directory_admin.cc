@@ -7,6 +7,7 @@
 #include "backend/directory/open_transactions.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/tier_admin.h"
+#include "client/cluster_status.h"
 #include "kafka/messages/metadata.h"
 #include "log/lookup.h"
 #include "replication/quorum/vote_file.h"
@@ -20,6 +21,7 @@ namespace {
 Result<void> read_broker_metadata(const LogEnv& env, ClusterDescription& out) {
   TRY_ASSIGN(const auto server, client::connect_local(env.fs, env.root, server_options()));
   if (!server) return {};
+  TRY(client::require_quorum(*server));
   kafka::MetadataRequest all;
   all.topics.reset();
   TRY_ASSIGN(const auto reply, server->call<kafka::MetadataResponse>(all));
@@ -79,6 +81,9 @@ Result<ClusterDescription> DirectoryAdmin::describe_cluster() {
     out.id = member->cluster_id;
     out.node = std::to_string(member->node);
     TRY(read_broker_metadata(env, out));
+  } else if (env.fs.stat(join_path(env.root, "spool.node"))) {
+    return fail(Errc::kUnreachable,
+                fmt::format("the node of '{}' has not joined its cluster", env.root));
   } else if (const auto properties = read_file(env.fs, join_path(env.root, "meta.properties"))) {
     out.kind = ClusterDescription::Kind::kKafka;
     out.id = property(*properties, "cluster.id");

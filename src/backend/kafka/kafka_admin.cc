@@ -11,6 +11,7 @@
 #include "client/cluster/open_transactions.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
+#include "client/cluster_status.h"
 #include "rdkafka/admin.h"
 #include "rdkafka/reader.h"
 
@@ -25,6 +26,11 @@ class KafkaAdmin final : public Admin {
   Features features() const override { return {}; }
 
   Result<ClusterDescription> describe_cluster() override {
+    const auto& options = backend_.options();
+    if (const auto connecting = remote::own_connections(options, "describe");
+        connecting && backend_.capabilities().native())
+      if (const auto broker = remote::connect_any(options.settings, *connecting))
+        TRY(client::require_quorum(**broker));
     TRY_ASSIGN(const auto metadata, client_.metadata(std::nullopt));
     ClusterDescription out;
     out.id = client_.cluster_id();

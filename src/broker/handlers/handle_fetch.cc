@@ -34,6 +34,16 @@ ErrorCode code_for_reader(Errc code) {
   return ErrorCode::kKafkaStorageError;
 }
 
+/// A replica checks the CRCs that many clients do not, so that damage gets repaired, not consumed.
+Result<IntactBatches> verify_slice(Slice slice) {
+  constexpr std::int64_t kVerifiedBytesMax = std::int64_t{4} << 20;
+  thread_local std::string buffer;
+  slice.bytes = std::min(slice.bytes, std::max(slice.checked_bytes, kVerifiedBytesMax));
+  auto intact = read_intact(slice, slice.checked_end - 1, {}, buffer);
+  if (buffer.capacity() > 2 * kVerifiedBytesMax) std::string().swap(buffer);
+  return intact;
+}
+
 std::int64_t record_bytes(const wire::Records& records) {
   if (const auto* slice = std::get_if<wire::FileSlice>(&records)) return slice->bytes;
   const auto* bytes = std::get_if<Bytes>(&records);
@@ -70,7 +80,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   [[nodiscard]] bool ends_backlog(std::int64_t bytes);
   void look_and_answer();
   void wait();
-  static void validate(Found& found);
+  void validate(Found& found) const;
   static void count(const Found& found);
   void answer(Found found);
   void reply(kafka::FetchResponse& response) const;
@@ -151,7 +161,8 @@ Result<void> Fetch::read_records(const FetchPart& part, std::int64_t bytes_max, 
   const bool whole_first = found.bytes == 0;
   auto slice = part.partition->read(part.offset, bytes_max, whole_first, committed_);
   if (const Bounds now = slice ? Bounds() : part.partition->bounds();
-      !slice && part.offset >= now.start && part.offset < now.local_start) {
+      !slice && slice.error().code == Errc::kOutOfRange && part.offset >= now.start &&
+      part.offset < now.local_start) {
     RemoteFetches& fetches = context_.broker.tier().fetches();
     const std::uint64_t loads = fetches.loads();
     TRY_ASSIGN(const auto remote,
@@ -172,8 +183,11 @@ Result<void> Fetch::read_records(const FetchPart& part, std::int64_t bytes_max, 
     slice =
         part.partition->read(*remote->local, bytes_max, whole_first, committed_).value_or(Slice{});
   }
-  if (!slice && slice.error().code != Errc::kOutOfRange)
+  if (!slice && context_.broker.cluster() != nullptr && is_damage(slice.error())) {
+    row.error_code = part.partition->report_damage(part.offset, slice.error());
+  } else if (!slice && slice.error().code != Errc::kOutOfRange) {
     context_.broker.log(slice.error().message());
+  }
   if (!slice) return fail(slice.error());
   if (slice->bytes == 0) return {};
   row.records = wire::FileSlice{slice->file->descriptor(), slice->position,
@@ -225,7 +239,7 @@ Fetch::Row Fetch::read(FetchPart& part, std::int64_t budget, Found& found) {
       std::clamp<std::int64_t>(std::min(part.bytes_max, budget), 0, kSliceMax);
   if (committed_) out.aborted_transactions.emplace();  // for local records, filled by validate()
   if (const auto read = read_records(part, bytes_max, out, found); !read) {
-    out.error_code = code_for_reader(read.error().code);
+    if (out.error_code == ErrorCode::kNone) out.error_code = code_for_reader(read.error().code);
     out.aborted_transactions.reset();
     return out;
   }
@@ -327,7 +341,7 @@ void Fetch::wait() {
 
 /// Ends each row before its first corrupt batch, and lists the aborted transactions that overlap
 /// the rest. Runs once per response, not on every wake-up of a fetch that waits for min_bytes.
-void Fetch::validate(Found& found) {
+void Fetch::validate(Found& found) const {
   auto slice = found.slices.begin();
   auto next_part = found.with_records.begin();
   for (auto& topic : found.response.responses)
@@ -338,7 +352,16 @@ void Fetch::validate(Found& found) {
       if (records == nullptr) continue;
       const Offset from = std::max(part.offset, slice->segment);
       Offset end;
-      records->bytes = static_cast<std::uint32_t>(sendable_bytes(*slice++, &end));
+      if (context_.broker.cluster() == nullptr) {
+        records->bytes = static_cast<std::uint32_t>(sendable_bytes(*slice++, &end));
+      } else if (const auto intact = verify_slice(*slice++)) {
+        records->bytes = static_cast<std::uint32_t>(intact->bytes);
+        end = intact->end;
+      } else {
+        row.records = Bytes{};
+        row.error_code = part.partition->report_damage(from, intact.error());
+        continue;
+      }
       if (!row.aborted_transactions) continue;
       for (const AbortedEntry& e : part.partition->aborted(part.offset, end))
         row.aborted_transactions->push_back({e.producer_id, e.first.value()});

@@ -6,6 +6,7 @@
 
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/whereabouts.h"
+#include "broker/replication/cluster_node.h"
 #include "broker/security/access.h"
 #include "replication/controller/config_records.h"
 #include "store/internal_topics.h"
@@ -92,8 +93,12 @@ void answer_now(const Context& context, const std::optional<std::vector<Metadata
   };
   // The response borrows their names.
   std::vector<TopicPtr> topics;
+  // Without a quorum this node cannot tell whether a topic exists.
+  const bool outdated = broker.cluster() != nullptr && !broker.cluster()->serving();
   if (!wanted) {
     topics = broker.topics().all();
+    // The response has no error code, so the client has to ask another node.
+    if (outdated && topics.empty()) return context.close();
     for (const TopicPtr& t : topics)
       if (has_right(context, right::kDescribeTopic, t->info.name)) add_topic(describe(where, *t));
     return context.reply(out);
@@ -108,6 +113,8 @@ void answer_now(const Context& context, const std::optional<std::vector<Metadata
     }
     kafka::MetadataResponse::Topic missing;
     missing.error_code = found.missing;
+    if (outdated && found.missing != ErrorCode::kTopicAuthorizationFailed)
+      missing.error_code = ErrorCode::kLeaderNotAvailable;
     if (const auto problem = problems.find(w.name); problem != problems.end())
       missing.error_code = problem->second;
     missing.topic_id = w.id.value_or(Uuid());
@@ -197,7 +204,7 @@ void handle(const Context& context, const kafka::MetadataRequest& request) {
   });
 }
 
-void handle(const Context& context, const kafka::DescribeClusterRequest& request) {
+static void describe_cluster(const Context& context, const kafka::DescribeClusterRequest& request) {
   const Whereabouts where(context);
   kafka::DescribeClusterResponse out;
   out.endpoint_type = request.endpoint_type;
@@ -208,11 +215,22 @@ void handle(const Context& context, const kafka::DescribeClusterRequest& request
     out.error_message = "this endpoint is a broker, not a controller";
     return context.reply(out);
   }
+  if (const ClusterNode* const node = context.broker.cluster();
+      node != nullptr && !node->serving()) {
+    const std::string why = node->why_not_serving();
+    out.error_code = ErrorCode::kBrokerNotAvailable;
+    out.error_message = why;
+    return context.reply(out);
+  }
   for (const Whereabouts::Node& n : where.nodes())
     out.brokers.push_back({n.id, n.host, n.port, n.rack, false});
   if (request.include_cluster_authorized_operations)
     out.cluster_authorized_operations = authorized_operations(context, right::Type::kCluster);
   context.reply(out);
+}
+
+void handle(const Context& context, const kafka::DescribeClusterRequest& request) {
+  when_agreed(context, [context, request] { describe_cluster(context, request); });
 }
 
 }  // namespace spool::broker

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "broker/handlers/handlers.h"
+#include "broker/replication/cluster_node.h"
 #include "broker/security/access.h"
 #include "store/internal_topics.h"
 
@@ -117,8 +118,9 @@ kafka::DeleteRecordsResponse::Partition cut(const Context& context, const TopicP
   }
   const auto start = [&]() -> Result<Offset> {
     TRY(partition->open());
-    if (c.offset == kHighWatermark) return partition->trim(std::nullopt);
-    return partition->trim(Offset(c.offset));
+    const auto target = c.offset == kHighWatermark ? std::nullopt : std::optional(Offset(c.offset));
+    ClusterNode* const node = context.broker.cluster();
+    return node != nullptr ? node->delete_records(*partition, target) : partition->trim(target);
   }();
   if (start) {
     out.low_watermark = start->value();

@@ -6,9 +6,11 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "log/inventory.h"
 #include "log/lookup.h"
 #include "log/state_file.h"
 #include "log/trim.h"
+#include "store/reserve.h"
 
 namespace spool::broker {
 
@@ -42,6 +44,7 @@ bool Partition::takes_appends() {
 
 bool Partition::has_log() {
   const std::lock_guard guard(mutex_);
+  close_if_end_is_lost();
   used_ms_ = steady_ms();
   return appender_ != nullptr;
 }
@@ -84,6 +87,7 @@ Result<void> Partition::open_now_if_written() {
   PartitionPlace place;
   {
     const std::lock_guard guard(mutex_);
+    close_if_end_is_lost();
     if (appender_ || parked_) return {};
     place = place_;
   }
@@ -97,7 +101,9 @@ Result<void> Partition::open_now_if_written() {
 /// Needs both mutexes.
 void Partition::begin_without_files() {
   end_ = Appender::End();
-  on_disk_ = log_start_ = start_ = Offset(0);
+  on_disk_ = log_start_ = start_ = restarted_at_ = Offset(0);
+  start_lost_ = false;
+  ++truncations_;
   remote_.reset();
   slices_.emplace(env_, place_);
   producers_.unload();
@@ -143,6 +149,7 @@ void Partition::park(std::int64_t idle_ms) {
 Result<void> Partition::open_now() {
   PartitionPlace place;
   std::optional<Epoch> leads;
+  Offset synced_end(0);
   {
     const std::lock_guard guard(mutex_);
     place = place_;
@@ -154,15 +161,20 @@ Result<void> Partition::open_now() {
                                            "cluster metadata; try again",
                                            place_.name()));
       place.replicated = assigned != std::vector{replicas_->me()};
+      synced_end = std::max(on_disk_, replicas_->high().next_offset);
     }
     // There was no folder to write it down in, see open_if_written().
     if (parked_ && replicas_ && replicas_->leader())
       leads = Epoch(replicas_->leader()->leader_epoch());
   }
   auto appender = std::make_shared<Appender>(env_, place);
+  if (replicas_) appender->agree(kNoneAgreed);
   TRY(appender->open());
-  if (leads) TRY(appender->lead(*leads));
+  const bool shorter = appender->next_offset() < synced_end;
+  if (leads && !shorter) TRY(appender->lead(*leads));
   const std::lock_guard guard(mutex_);
+  if (!std::exchange(closed_for_lost_end_, false) && shorter) note_lost_end();
+  renew_inventory();
   used_ms_ = steady_ms();
   if (std::exchange(parked_, false) && appender->end().next_offset == end_.next_offset) {
     end_ = appender->end();
@@ -187,12 +199,14 @@ Result<void> Partition::open_now() {
 Result<void> Partition::look_at_start() {
   if (replicated_remote_ && env_.fs.stat(place_.dir) &&
       read_remote_log(env_, place_, replicated_remote_) != replicated_remote_)
-    TRY(write_remote_log(env_, place_, *replicated_remote_));
+    TRY(using_reserve(env_,
+                      [this] { return write_remote_log(env_, place_, *replicated_remote_); }));
   TRY_ASSIGN(const PartitionView view,
              view_partition(env_, place_, replicated_remote_ ? replicated_remote_ : remote_));
   log_start_ = view.local_start;
   start_ = view.log_start;
   remote_ = view.remote;
+  if (agreed_start_) check_start();
   producers_.drop_aborted_before_start();
   return {};
 }
@@ -224,7 +238,6 @@ void Partition::note_placed(const BatchView& placed, const Appender::End& before
 Appended Partition::place(MutableBytes batch) {
   Appended out;
   const Appender::End before = end_;
-  if (replicas_) appender_->agree(replicas_->high().next_offset);
   const auto done = appender_->append(batch);
   if (!done) {
     const ErrorCode code = kafka::error_code_of(done.error());
@@ -233,6 +246,7 @@ Appended Partition::place(MutableBytes batch) {
       tell_again_ms_ = now + kAppendErrorLogMs;
       env_.notice(place_.name() + ": cannot append: " + done.error().message());
     }
+    close_if_end_is_lost();
     return refused(code == ErrorCode::kUnknownServerError ? ErrorCode::kKafkaStorageError : code,
                    done.error().message());
   }
@@ -408,18 +422,36 @@ Result<Slice> Partition::read(Offset offset, std::int64_t bytes_max, bool whole_
                               bool committed) {
   const std::lock_guard guard(mutex_);
   if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
-  if (offset < std::max(start_, log_start_) || offset > end_.next_offset)
-    return fail(Errc::kOutOfRange,
-                fmt::format("offset {} is out of range ({} to {})", offset.value(),
-                            log_start_.value(), end_.next_offset.value()));
+  if (offset < start_) return fail(Errc::kOutOfRange, "the offset is below the log start offset");
   const Appender::End& end = committed ? stable() : shown();
   if (offset < end.next_offset) used_ms_ = steady_ms();
-  auto slice = slices_->find(offset, bytes_max, whole_first, end, /*strict=*/true);
+  return find_slice(offset, bytes_max, whole_first, end);
+}
+
+/// Needs the mutex.
+Result<Slice> Partition::find_slice(Offset offset, std::int64_t bytes_max, bool whole_first,
+                                    const Appender::End& end) {
+  const auto find = [&]() -> Result<Slice> {
+    if (start_lost_ && offset >= due_local_start() && offset < log_start_)
+      return fail(lost_start());
+    if (offset < log_start_ || offset > end_.next_offset)
+      return fail(Errc::kOutOfRange,
+                  fmt::format("offset {} is out of range ({} to {})", offset.value(),
+                              log_start_.value(), end_.next_offset.value()));
+    auto found = slices_->find(offset, bytes_max, whole_first, end, /*strict=*/true);
+    if (!replicas_ || !found || found->file || !whole_first || offset >= end.next_offset ||
+        (end.next_offset < end_.next_offset &&
+         env_.fs.stat(segment_path(place_.dir, end.segment, kLogSuffix))))
+      return found;
+    return fail(Errc::kCorrupt, fmt::format("'{}' has lost the records from offset {} on",
+                                            place_.dir, offset.value()));
+  };
+  auto slice = find();
   if (!slice && slice.error().code == Errc::kNotFound) {
     slices_->forget();
+    close_if_folder_is_lost();
     TRY(look_at_start());
-    if (offset < log_start_) return fail(Errc::kOutOfRange, "the segment was deleted by retention");
-    slice = slices_->find(offset, bytes_max, whole_first, end, /*strict=*/true);
+    slice = find();
   }
   if (slices_->has_files() && descriptors_.few()) slices_->forget();
   return slice;
@@ -447,8 +479,13 @@ Result<Offset> Partition::trim(std::optional<Offset> target) {
                                                  target->value(), start_.value(), limit.value()));
     place = place_;
   }
-  TRY(trim_partition(env_, place, *target, TrimBelowStart::kNothing));
+  // On a full disk it may fail after it has deleted segments.
+  const auto done = trim_partition(env_, place, *target, TrimBelowStart::kNothing);
   const Result<Offset> start = trimmed();
+  if (replicas_ && done && done->new_start > done->old_start)
+    env_.notice(fmt::format("{}: deleted offsets {} to {}, {} bytes", place.name(),
+                            done->old_start.value(), done->new_start.value() - 1, done->bytes));
+  TRY(done);
   if (replicas_) longer();  // followers hear of the new start
   return start;
 }
@@ -457,7 +494,10 @@ Result<Offset> Partition::trim(std::optional<Offset> target) {
 Result<Offset> Partition::trimmed() {
   const std::lock_guard guard(mutex_);
   if (!appender_) return fail(Errc::kIo, place_.name() + " was closed");
-  TRY(appender_->open());  // the segment that it appends to may be a new one
+  ++truncations_;
+  const auto opened = appender_->open();  // the segment that it appends to may be a new one
+  close_if_end_is_lost();
+  TRY(opened);
   end_ = appender_->end();
   slices_->forget();
   TRY(look_at_start());
@@ -473,8 +513,9 @@ Result<void> Partition::end_segment() {
   if (!has_log()) TRY(open_now());
   const std::lock_guard guard(mutex_);
   if (!appender_) return fail(Errc::kIo, place_.name() + " was closed");
-  if (replicas_) appender_->agree(replicas_->high().next_offset);
-  TRY(appender_->end_segment());
+  const auto rolled = appender_->end_segment();
+  close_if_end_is_lost();
+  TRY(rolled);
   const Offset ended = end_.segment;
   end_ = appender_->end();
   if (end_.segment != ended) producers_.save_snapshot(ended);

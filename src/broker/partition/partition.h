@@ -12,6 +12,7 @@
 /// Where other nodes have the partition too, one of them leads: only it takes appends, what clients
 /// see ends at the high watermark, and "on disk" means on the disks of all in sync.
 
+#include <cerrno>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -25,6 +26,7 @@
 #include "broker/partition/descriptors.h"
 #include "broker/partition/producer_state.h"
 #include "broker/partition/replica_state.h"
+#include "log/check/refetch.h"
 #include "log/remote_log.h"
 
 namespace spool::broker {
@@ -37,6 +39,19 @@ struct Bounds {
   Epoch epoch;
   Offset local_start;  ///< records from `start` up to here are only in the store
   Offset segment;      ///< the base offset of the active segment
+};
+
+/// Whether a failed read of a log means that its bytes are bad. A flipped magic byte reads as an
+/// unsupported format.
+[[nodiscard]] inline bool is_damage(const Error& error) {
+  return error.code == Errc::kCorrupt || error.code == Errc::kUnsupported || error.sys_errno == EIO;
+}
+
+/// What is known of damage at an offset of a replica.
+enum class DamageState : std::uint8_t {
+  kRepairing,
+  kWaiting,  ///< for a replica that is not available
+  kLost,     ///< no replica has an intact copy
 };
 
 /// Thread-safe.
@@ -153,7 +168,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   /// Whether segments that take no more may be removed or compacted: not while other replicas may
   /// still have a say in them.
   [[nodiscard]] bool may_be_cleaned();
-  /// Up to where they have none, for expire().
+  /// The high watermark of a replica, for retention.
   [[nodiscard]] Offset agreed();
   /// After the log start was moved, or segments were replaced.
   void look_again();
@@ -224,7 +239,44 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void answered(const cluster::IsrProposal& proposal, cluster::LeaderState::Answer answer,
                 std::int64_t now_ms);
 
+  /// The node has registered anew, so this replica is in no ISR.
+  void left_isr();
+
+  // A replica's integrity; partition_repair.cc.
+
+  /// Must not block or call this partition. Before anybody can find the partition.
+  using DamageListener = std::function<DamageState(Offset offset, const std::string& what)>;
+  void on_damage(DamageListener listener);
+  /// Returns the error for a client, which is retriable while a repair is likely.
+  kafka::ErrorCode report_damage(Offset offset, const Error& error);
+  /// The log start offset in the cluster metadata. Returns whether there are records below it.
+  [[nodiscard]] bool set_agreed_start(Offset start);
+  /// The same as the leader has announced it, which may be before the metadata arrives.
+  void adopt_leader_start(Offset start);
+  [[nodiscard]] Result<void> trim_to_agreed_start();
+  /// Whether the log starts after the agreed offset.
+  [[nodiscard]] bool has_lost_start() const;
+  /// Rereads the list of files, and returns the first offset that must be in the local log.
+  [[nodiscard]] Offset begin_scrub();
+  /// Reads about a megabyte of verified batches into `out`; none at the end. A `limit` below the
+  /// log end stands for the high watermark. Errc::kCorrupt, Errc::kOutOfRange.
+  [[nodiscard]] Result<IntactBatches> read_verified(Offset offset, Offset limit, std::string& out);
+  /// Rewrites the segment that should hold `offset`. Errc::kCorrupt if no replica can help.
+  [[nodiscard]] Result<void> refetch(Offset offset, const BatchSource& peers);
+
  private:
+  [[nodiscard]] Result<Slice> find_slice(Offset offset, std::int64_t bytes_max, bool whole_first,
+                                         const Appender::End& end);
+  [[nodiscard]] Offset due_start() const;
+  [[nodiscard]] Offset due_local_start() const;
+  void check_start();
+  void renew_inventory();
+  [[nodiscard]] Result<bool> mend_epochs(Offset offset, Bytes theirs);
+  [[nodiscard]] Error lost_start() const;
+  void note_lost_end();
+  void close_if_end_is_lost();
+  void close_if_folder_is_lost();
+  void close_as_lost();
   [[nodiscard]] Result<void> open_now();
   [[nodiscard]] Result<void> open_now_if_written();
   [[nodiscard]] std::unique_lock<std::mutex> lock_open();
@@ -285,6 +337,12 @@ class Partition : public std::enable_shared_from_this<Partition> {
   WaitingFetches followers_;
   std::unique_ptr<ReplicaState> replicas_;  ///< empty on a standalone broker
   std::function<void()> lost_;              ///< see replicate()
+  DamageListener damage_listener_;
+  std::optional<Offset> agreed_start_;
+  Offset restarted_at_{0};  ///< where the leader had this log begin anew
+  bool start_lost_ = false;
+  bool closed_for_lost_end_ = false;  ///< the next open() need not report that again
+  std::uint64_t truncations_ = 0;     ///< at either end; they void a repair in progress
 };
 
 }  // namespace spool::broker

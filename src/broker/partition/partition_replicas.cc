@@ -40,6 +40,12 @@ void Partition::replicate(NodeId me, std::function<void()> lost) {
 void Partition::know_end() {
   ReplicaState& r = *replicas_;
   if (auto epochs = read_epochs(env_.fs, place_.dir)) r.epochs() = std::move(*epochs);
+  // On a full disk a leader's epoch is not in the file yet.
+  if (r.state().leader == r.me() && end_.epoch == Epoch(r.state().leader_epoch) &&
+      (r.epochs().empty() || r.epochs().back().epoch < end_.epoch)) {
+    cluster::cut_epochs(r.epochs(), end_.next_offset);
+    r.epochs().push_back({end_.epoch, end_.next_offset});
+  }
   r.reopened(log_start_, end_, [this](Offset offset) { return end_at(offset); });
 }
 
@@ -55,6 +61,41 @@ Appender::End Partition::end_at(Offset offset) {
   const Offset next = std::min(offset, BatchHeader::decode(raw.data()).base_offset);
   if (next <= replicas_->high().next_offset) return replicas_->high();
   return {slice->segment, slice->position, next, end_.epoch};
+}
+
+/// Needs the mutex. The log is shorter than it was while this replica may be in the ISR: it must
+/// neither lead nor be counted on, until the node has registered anew.
+void Partition::note_lost_end() {
+  ++truncations_;
+  if (!replicas_->lose_end()) return;
+  env_.notice(fmt::format("{}: the end of the log was lost, up to offset {}; fetching it again",
+                          place_.name(), end_.next_offset.value()));
+  workers_.run(lost_);
+}
+
+/// Needs the mutex.
+void Partition::close_if_end_is_lost() {
+  if (appender_ && appender_->lost_end()) close_as_lost();
+}
+
+/// Needs the mutex. A topic that is being deleted has no replicas any more.
+void Partition::close_if_folder_is_lost() {
+  if (!replicas_ || replicas_->state().replicas.empty() || end_.next_offset == Offset(0)) return;
+  const auto folder = env_.fs.stat(place_.dir);
+  if ((appender_ || parked_) && !folder && folder.error().code == Errc::kNotFound) close_as_lost();
+}
+
+/// Needs the mutex.
+void Partition::close_as_lost() {
+  appender_.reset();
+  parked_ = false;
+  closed_for_lost_end_ = true;
+  note_lost_end();
+}
+
+void Partition::left_isr() {
+  const std::lock_guard guard(mutex_);
+  replicas_->left_isr();
 }
 
 Result<void> Partition::set_remote(RemoteLogPtr log) {
@@ -128,30 +169,40 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
     const std::lock_guard one(open_mutex_);
     const Epoch epoch(state.leader_epoch);
     std::shared_ptr<Appender> appender;
-    Offset offloaded_end;
+    Offset least_end;
     {
       const std::lock_guard guard(mutex_);
-      if (replicated_remote_) offloaded_end = replicated_remote_->end();
+      least_end = std::max(agreed_start_.value_or(Offset(0)),
+                           replicated_remote_ ? replicated_remote_->end() : Offset(0));
       replicas_->step_down();  // of an epoch before: nothing is appended under that any more
       if (!appender_ && !parked_) return fail(Errc::kIo, place_.name() + " was closed");
     }
     // The epoch is written down where there are records.
-    if (std::max(log_end(), offloaded_end) > Offset(0) && !has_log()) TRY(open_now());
+    if (std::max(log_end(), least_end) > Offset(0) && !has_log()) TRY(open_now());
     {
       const std::lock_guard guard(mutex_);
       appender = appender_;
-      // After an unclean election the store can have more than this replica.
-      if (appender && end_.next_offset < offloaded_end) TRY(begin_anew(offloaded_end, true));
-      if (offloaded_end > Offset(0)) TRY(look_at_start());
+      // After an unclean election this log may end before the store's, or below the agreed start.
+      if (appender && end_.next_offset < least_end) TRY(begin_anew(least_end, true));
+      if (least_end > Offset(0)) TRY(look_at_start());
     }
-    if (appender) TRY(appender->lead(epoch));
+    const auto led = appender ? appender->lead(epoch) : Result<void>();
     const std::lock_guard guard(mutex_);
+    close_if_end_is_lost();
+    TRY(led);
+    if (!replicas_->may_lead(state.leader_epoch))
+      return fail(Errc::kIo, place_.name() + " has lost records and needs a new leader epoch");
     if (appender_ != appender) return fail(Errc::kIo, place_.name() + " was closed");
     if (appender) end_ = appender->end();
     end_.epoch = epoch;
     know_end();
     ReplicaState& r = *replicas_;
     if (!appender) r.epochs() = {{epoch, Offset(0)}};
+    if (end_.next_offset < r.checkpoint())
+      env_.notice(fmt::format(
+          "{}: leading without the acknowledged records at offsets {} to {}; new records reuse "
+          "these offsets, so reset the groups that have committed one of them",
+          place_.name(), end_.next_offset.value(), r.checkpoint().value() - 1));
     producers_.verifications().clear();  // their coordinator is asked again
     r.become_leader(state, min_isr, end_.next_offset, on_disk_);
   }
@@ -319,7 +370,10 @@ Result<void> Partition::cut(Offset end) {
       fmt::format("{}: truncating from offset {} to {}, where the log diverges from the leader's; "
                   "the removed records are kept in '{}'",
                   place_.name(), end_.next_offset.value(), end.value(), cut_path(place_, end)));
+  const Offset high = replicas_->high().next_offset;
   TRY(appender_->cut_back(end));
+  // Damage before `end` makes the truncation go further.
+  if (appender_->next_offset() < high && end >= high) note_lost_end();
   return look_at_cut();
 }
 
@@ -334,13 +388,14 @@ Result<void> Partition::begin_anew(Offset start, bool expired) {
                     place_.name(), start.value(), log_start_.value(), end_.next_offset.value() - 1,
                     expired ? "" : fmt::format("; they are kept in '{}/spool.cut-*'", place_.dir)));
   TRY(appender_->begin_anew(start, !expired));
-  on_disk_ = start;
+  on_disk_ = restarted_at_ = start;
   return look_at_cut();
 }
 
 /// Needs the mutex.
 Result<void> Partition::look_at_cut() {
   ReplicaState& r = *replicas_;
+  ++truncations_;
   producers_.unload();
   end_ = appender_->end();
   on_disk_ = std::min(on_disk_, end_.next_offset);
@@ -373,7 +428,6 @@ Result<void> Partition::take_batches(Bytes batches) {
     }
     if (view.header.producer_id >= 0) TRY(producers_.ensure_loaded());
     const Appender::End before = end_;
-    appender_->agree(r.high().next_offset);
     TRY(appender_->append_as_it_stands(view.bytes, before.next_offset));
     if (r.epochs().empty() || r.epochs().back().epoch != view.header.leader_epoch) {
       cluster::cut_epochs(r.epochs(), view.header.base_offset);
@@ -420,6 +474,7 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
       if (end_.next_offset > asked.offset) upto = end_.next_offset;
       raise_high(std::min(news.high, end_.next_offset), later);
     }
+    close_if_end_is_lost();
   }
   run_all(later);
   if (!taken) env_.notice(taken.error().message());
@@ -439,6 +494,8 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
   out.asked = asked.offset;
   DeferredCalls later;
   Result<Slice> slice;
+  std::vector<EpochStart> epochs;
+  bool check_crc = true;
   {
     const std::lock_guard guard(mutex_);
     if (!replicas_ || (!appender_ && !parked_) || !replicas_->leads_in(asked.leader_epoch)) {
@@ -447,7 +504,8 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     }
     ReplicaState& r = *replicas_;
     // One that may lead as well knows better: what was acknowledged is gone here without a trace.
-    if (asked.high > end_.next_offset && cluster::contains(r.state().eligible, follower)) {
+    if (asked.high > end_.next_offset && (cluster::contains(r.state().eligible, follower) ||
+                                          cluster::contains(r.state().isr, follower))) {
       env_.notice(fmt::format(
           "{}: resigning as leader: the log ends at offset {}, but node {} has high watermark {}",
           place_.name(), end_.next_offset.value(), follower, asked.high.value()));
@@ -456,8 +514,8 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
       out.error = ErrorCode::kNotLeaderOrFollower;
       return out;
     }
-    out.log_start = log_start_;
-    if (asked.offset < log_start_) {
+    out.log_start = std::min(log_start_, due_local_start());
+    if (asked.offset < out.log_start) {
       out.error = ErrorCode::kOffsetOutOfRange;
       return out;
     }
@@ -468,26 +526,27 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     if (r.leader()->fetched(follower, life, asked.offset, now_ms))
       raise_high(r.leader()->high(), later);
     out.high = r.leader()->high();
-    if (bytes_max > 0) slice = slices_->find(asked.offset, bytes_max, true, end_);
-    const bool deleted = !slice && slice.error().code == Errc::kNotFound;
-    if (deleted || descriptors_.few()) slices_->forget();
-    if (deleted && look_at_start()) slice = Slice{};  // the follower asks again
+    if (bytes_max > 0) {
+      // The follower checks the CRC of new records, and asks again if it is wrong.
+      check_crc = r.asks_again(follower, asked.offset, end_.next_offset) || asked.offset < out.high;
+      slice = find_slice(asked.offset, bytes_max, true, end_);
+      if (!slice && slice.error().code == Errc::kOutOfRange) slice = Slice{};  // it asks again
+      if (slice && slice->bytes > 0) epochs = r.epochs();
+    }
   }
   run_all(later);
-  if (!slice) {
-    out.error = ErrorCode::kKafkaStorageError;
-    env_.notice(slice.error().message());
-    return out;
+  if (slice && slice->bytes == 0) return out;
+  const auto intact =
+      slice ? read_intact(*slice, asked.offset, {.crc = check_crc, .epochs = epochs}, out.records)
+            : fail(slice.error());
+  if (intact) return out;
+  out.records.clear();
+  out.error = ErrorCode::kKafkaStorageError;
+  if (is_damage(intact.error())) {
+    (void)report_damage(asked.offset, intact.error());
+  } else {
+    env_.notice(intact.error().message());
   }
-  if (slice->bytes == 0) return out;
-  out.records.resize(static_cast<std::size_t>(sendable_bytes(*slice)));
-  const auto got = slice->file->read_at(
-      {reinterpret_cast<std::byte*>(out.records.data()), out.records.size()}, slice->position);
-  if (!got) {
-    out.error = ErrorCode::kKafkaStorageError;
-    env_.notice(got.error().message());
-  }
-  out.records.resize(got.value_or(0));
   return out;
 }
 
@@ -530,7 +589,9 @@ void Partition::synced_for_followers(bool ok) {
       r.abandon_epoch();
       replicas_->fail_pending();
       later.push_back(lost_);
-    } else if (r.leader() && r.leader()->synced(on_disk_)) {
+    } else if (r.leader()) {
+      // A new leader that is alone in the ISR has raised its high watermark already.
+      (void)r.leader()->synced(on_disk_);
       raise_high(r.leader()->high(), later);
     }
   }

@@ -21,6 +21,13 @@ void ReplicaState::step_down() {
   reservations_.clear();
 }
 
+bool ReplicaState::lose_end() {
+  checkpoint_ = std::max(checkpoint_, high_.next_offset);
+  if (leader_) abandon_epoch();
+  fail_pending();
+  return !std::exchange(lost_end_, true);
+}
+
 bool ReplicaState::hand_over() {
   constexpr std::int64_t kBackoffMs = 30'000;
   const std::int64_t now = steady_ms();
@@ -44,7 +51,7 @@ bool ReplicaState::raise_high(Offset high, const Appender::End& end, DeferredCal
 }
 
 Offset ReplicaState::renew_checkpoint() {
-  const bool has_all = leader_ || (follows_ && cluster::contains(state_.isr, me_));
+  const bool has_all = leader_ || (follows_ && !lost_end_ && cluster::contains(state_.isr, me_));
   checkpoint_ = has_all ? high_.next_offset : std::max(checkpoint_, high_.next_offset);
   return checkpoint_;
 }

@@ -30,7 +30,9 @@ class ReplicaState {
   [[nodiscard]] bool follows() const { return follows_; }
   [[nodiscard]] bool suspended() const { return suspended_; }
   [[nodiscard]] bool enough_in_sync() const { return leader_ && leader_->enough(); }
-  [[nodiscard]] bool may_lead(std::int32_t epoch) const { return epoch > lost_epoch_; }
+  [[nodiscard]] bool may_lead(std::int32_t epoch) const {
+    return epoch > lost_epoch_ && !lost_end_;
+  }
 
   /// Adopts the controller's decision, and stops following until become_follower().
   void assign(const cluster::PartitionState& state);
@@ -41,6 +43,9 @@ class ReplicaState {
   void step_down();
   /// Stops leading after losing records, whose offsets must not be reused in the same epoch.
   void abandon_epoch() { lost_epoch_ = std::exchange(leader_, std::nullopt)->leader_epoch(); }
+  /// The log has lost synced records: stops leading until left_isr(). False if that was known.
+  [[nodiscard]] bool lose_end();
+  void left_isr() { lost_end_ = false; }
   /// Steps down after a write error, unless the ISR has no other member or it did so recently.
   [[nodiscard]] bool hand_over();
   /// Returns whether that changed anything.
@@ -65,6 +70,10 @@ class ReplicaState {
   /// Frees the reservations and fails pending acks, in a worker because they may need the mutex.
   void fail_pending();
 
+  /// Whether the follower was sent the records at `offset` last time too. `end` is the log end.
+  [[nodiscard]] bool asks_again(NodeId follower, Offset offset, Offset end) {
+    return offset < end && std::exchange(sent_[follower], offset) == offset;
+  }
   void follower_starts_at(NodeId follower, Offset start) { starts_[follower] = start; }
   [[nodiscard]] bool trimmed_everywhere(Offset start) const;
 
@@ -76,6 +85,7 @@ class ReplicaState {
   bool follows_ = false;
   bool suspended_ = false;  ///< leads, but may have been replaced
   std::int32_t lost_epoch_ = -1;
+  bool lost_end_ = false;
   std::int64_t next_hand_over_ms_ = 0;
   Appender::End high_;
   Offset checkpoint_{0};  ///< the high watermark that is on disk, or is written next
@@ -84,6 +94,7 @@ class ReplicaState {
   std::vector<EpochStart> epochs_;
   PendingAcks acks_;
   std::multimap<Offset, cluster::ReplicationWindows::Reservation> reservations_;  ///< by batch end
+  std::map<NodeId, Offset> sent_;
   std::map<NodeId, Offset> starts_;  ///< the followers' log start offsets
 };
 

@@ -29,15 +29,7 @@ constexpr milliseconds kCleanerBackoffMax = std::chrono::hours(24 * 365);
 /// A node that was down or is cut off may have missed a change of retention or cleanup policy.
 bool has_current_configs(const Broker& broker) {
   const ClusterNode* const node = broker.cluster();
-  return node == nullptr || (node->up_to_date() && node->sure());
-}
-
-/// Of all that wait for the disk this thread is the last.
-void yield_the_disk() {
-  constexpr int kThisThread = 1;
-  constexpr int kBestEffort = 2 << 13;
-  constexpr int kLast = 7;
-  (void)::syscall(SYS_ioprio_set, kThisThread, 0, kBestEffort | kLast);
+  return node == nullptr || node->serving();
 }
 
 /// Whether all records of the segment that is appended to are older than `age_ms`, so that it can
@@ -66,6 +58,13 @@ std::vector<OffsetChange> forgotten(const GroupRecord& record, TimestampMs cutof
 }
 
 }  // namespace
+
+void yield_the_disk() {
+  constexpr int kThisThread = 1;
+  constexpr int kBestEffort = 2 << 13;
+  constexpr int kLast = 7;
+  (void)::syscall(SYS_ioprio_set, kThisThread, 0, kBestEffort | kLast);
+}
 
 void Upkeep::begin() {
   thread_ = std::thread([this] { run(); });
@@ -160,10 +159,12 @@ void Upkeep::look_at(const Topic& topic, std::int32_t number) {
   if (!has_current_configs(broker_)) return;
   const auto partition = topic.partition(number);
   const TopicInfo kept = broker_.topics().effective(topic.info);
-  if (!partition || !kept.config_known || !partition->may_be_cleaned()) return;
+  if (!partition || !kept.config_known || (broker_.cluster() != nullptr && !partition->knows_log()))
+    return;
   const auto done = [&]() -> Result<void> {
     TRY(expire(kept, *partition, PartitionId(number)));
-    if (kept.config.compacts()) TRY(compact(topic, *partition, PartitionId(number)));
+    if (kept.config.compacts() && partition->may_be_cleaned())
+      TRY(compact(topic, *partition, PartitionId(number)));
     return {};
   }();
   const auto harmless = [](Errc code) {
@@ -192,12 +193,23 @@ Result<void> Upkeep::expire(const TopicInfo& kept, Partition& partition, Partiti
   }
   TRY_ASSIGN(const bool old, end_is_older(env, place, age));
   const bool assigned = broker_.cluster() == nullptr || !partition.replicas().replicas.empty();
-  if (old && assigned) {
-    TRY(partition.open());
-    TRY(partition.end_segment());
+  // A roll needs space, and the other segments must expire on a full disk too.
+  Result<void> rolled;
+  if (old && assigned && partition.may_be_cleaned()) {
+    rolled = partition.open();
+    if (rolled) rolled = partition.end_segment();
   }
-  TRY_ASSIGN(const Expired gone, spool::expire(env, place, partition.agreed()));
+  ClusterNode* const node = broker_.cluster();
+  TRY_ASSIGN(const Expired gone,
+             spool::expire(env, place, node != nullptr ? kNoneAgreed : kAllAgreed));
   if (gone.segments > 0) partition.look_again();
+  if (node != nullptr && assigned) {
+    const auto start = expired_below(env, place, partition.agreed());
+    // A trim may delete a segment at any time.
+    if (!start && start.error().code != Errc::kNotFound) return fail(start.error());
+    if (start) TRY(node->propose_start(partition, *start));
+  }
+  TRY(rolled);
   return {};
 }
 
@@ -209,11 +221,16 @@ void Upkeep::compact(const std::string& name, std::int32_t number) {
     topic = broker_.topics().find(name);
   }
   const auto partition = topic ? topic->partition(number) : nullptr;
-  if (!partition || !broker_.topics().effective(topic->info).config.compacts()) return;
+  if (!partition) return;
+  const TopicInfo kept = broker_.topics().effective(topic->info);
+  // A replica's appender leaves retention.bytes to this thread.
+  const bool votes = broker_.cluster() != nullptr && kept.config.retention_bytes() >= 0;
+  if (!kept.config.compacts() && !votes) return;
   if (!partition->may_be_cleaned() || !has_current_configs(broker_)) {
     deferred_.emplace(name, number);
     return;
   }
+  if (votes) return look_at(*topic, number);
   const auto done = compact(*topic, *partition, PartitionId(number));
   if (!done && done.error().code != Errc::kCancelled && done.error().code != Errc::kDeleted)
     broker_.log(fmt::format("cannot compact {}-{}: {}", name, number, done.error().message()));
@@ -222,6 +239,10 @@ void Upkeep::compact(const std::string& name, std::int32_t number) {
 Result<void> Upkeep::compact(const Topic& topic, Partition& partition, PartitionId number) {
   Settings& settings = broker_.settings();
   if (!settings.flag("log.cleaner.enable")) return {};
+  ClusterNode* const node = broker_.cluster();
+  if (node != nullptr && !topic.info.config.is_set("cleanup.policy") &&
+      !node->majority_compacts_by_default())
+    return {};
   LogEnv env = broker_.store().env();
   env.stop = [this] { return stopping(); };
   const TopicInfo before = broker_.topics().effective(topic.info);
@@ -247,6 +268,8 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   };
   auto done = spool::compact(env, place, rules, options);
   partition.look_again();
+  if (!done && node != nullptr && is_damage(done.error()))
+    node->scrubber().check({*info.id, number.value()});
   if (!done) return fail(done.error());
   return {};
 }

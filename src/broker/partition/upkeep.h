@@ -20,6 +20,9 @@ namespace spool::broker {
 
 class Broker;
 
+/// Gives the calling thread the lowest I/O priority.
+void yield_the_disk();
+
 /// Thread-safe, but for begin() and stop().
 class Upkeep {
  public:

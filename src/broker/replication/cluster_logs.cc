@@ -21,6 +21,20 @@ std::string watermarks_path(const LogEnv& env) {
   return join_path(env.root, kWatermarkCheckpoint);
 }
 
+/// Empty unless all replicas are running and this one cannot be elected.
+std::string why_offline(const cluster::Image& image, const cluster::PartitionState& state,
+                        const cluster::LogTold& log) {
+  const auto is_down = [&](NodeId id) {
+    return image.node(id) != nullptr && image.node(id)->fenced;
+  };
+  if (std::ranges::any_of(state.replicas, is_down)) return {};
+  if (log.end == Offset(0) && (state.eligible.empty() || log.high > log.end))
+    return "this node has none of its records; if its disk is not mounted, mount it and restart";
+  if (log.end >= log.high || state.replicas.size() == 1) return {};
+  return fmt::format("this node has lost the acknowledged records at offsets {} to {}",
+                     log.end.value(), log.high.value() - 1);
+}
+
 }  // namespace
 
 /// Kafka's file, and read as Kafka does: a line that is damaged costs its own partition what it
@@ -108,6 +122,12 @@ void ClusterNode::tell_logs(const cluster::Image& image) {
         failed(partition->place().name() + ": " + log.error().message());
         continue;
       }
+      if (const std::string why = why_offline(image, state, *log); !why.empty())
+        broker_.log(fmt::format("{} is offline, and {}. If no replica has them, continue without "
+                                "them by 'spool topics alter {} -c "
+                                "unclean.leader.election.enable=true'",
+                                partition->place().name(), why, name),
+                    LogLevel::kError);
       told_logs_.emplace(topic->id, number, state.leader_epoch, told.life);
       told.logs.push_back(*log);
       one = true;

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "broker/broker.h"
 #include "broker/listeners.h"
+#include "broker/replication/leave_cluster.h"
 #include "broker/security/replicated_security.h"
 #include "broker/tier/tier_service.h"
 #include "io/atomic_file.h"
@@ -27,6 +28,8 @@ constexpr std::int64_t kMeetAgainMs = 500;
 /// Nodes whose connection was refused try again twice a second.
 constexpr std::int64_t kCalledMs = 1000;
 constexpr std::int64_t kRememberedMs = 10'000;
+constexpr std::int64_t kWatchMs = 1000;
+constexpr std::int64_t kNotServingMs = 10'000;
 constexpr const char* kNodeFile = "spool.node";
 constexpr std::string_view kNodeHead = "spool node 1";
 constexpr std::string_view kDirectoryHead = "directory ";
@@ -60,10 +63,15 @@ void ClusterNode::prepare() {
 void ClusterNode::join(Partition& partition) {
   partition.replicate(me_, [this] {
     broker_.log(
-        "a storage failure affected partitions that this node leads; giving up their leadership",
+        "a storage failure affected a partition; this node gives up its leaderships and catches up "
+        "with the other replicas",
         LogLevel::kError);
     control_->register_again();
   });
+  const PartitionPlace place = partition.place();
+  partition.on_damage(std::bind_front(
+      &Scrubber::report, &scrubber_,
+      cluster::PartitionKey{place.topic_id.value_or(Uuid()), place.partition.value()}));
 }
 
 /// Which directory this is, and of which cluster: it is known there when what was agreed on is
@@ -156,6 +164,7 @@ Result<void> ClusterNode::start(const net::Address& address) {
     if (m.id == me_) peers.listen = options_.listen.value_or(m.address);
   }
   TRY_ASSIGN(channel_, peer::TcpChannel::open(peers));
+  peer_tls_ = channel_->tls();
   Control::Hooks hooks;
   hooks.image = [this] { return image(); };
   hooks.lives = [this](std::int64_t life) {
@@ -177,6 +186,8 @@ Result<void> ClusterNode::start(const net::Address& address) {
     if (const cluster::Node* const was = image_->node(node)) gone_[node] = was->life;
   };
   hooks.log = [this](const std::string& text) { broker_.log(text, LogLevel::kInfo); };
+  hooks.warn = [this](const std::string& text) { broker_.log(text); };
+  hooks.clock = [this] { return broker_.store().env().clock.now().value(); };
   control_ = std::make_unique<Control>(control_options(address), *channel_, hooks);
   server_ = std::make_unique<ReplicaServer>(
       broker_.topics(), replicas_, control_->loop(), leader_throttle_,
@@ -192,6 +203,10 @@ Result<void> ClusterNode::start(const net::Address& address) {
   channel_->serve(peer::Kind::kTier,
                   [this](NodeId, const std::string& request, const peer::Channel::Reply& reply) {
                     reply(broker_.tier().answer_node(request));
+                  });
+  channel_->serve(peer::Kind::kRepair,
+                  [this](NodeId, const std::string& request, const peer::Channel::Reply& reply) {
+                    makers_.run([this, request, reply] { reply(scrubber_.answer(request)); });
                   });
   channel_->serve(peer::Kind::kKnown,
                   [this](NodeId, const std::string& request, peer::Channel::Reply reply) {
@@ -234,12 +249,24 @@ Result<void> ClusterNode::start(const net::Address& address) {
   events.leadership = [this](const quorum::Leadership& l) { control_->on_leadership(l); };
   events.notice = [this](const std::string& text) { broker_.log(text); };
   events.refused = [this](const Error& error) {
+    refused_ = true;
+    suspend_all();
     if (options_.refused) options_.refused(error);
+  };
+  events.may_remove = [this](NodeId node) -> Result<void> {
+    const std::string stranded = cluster::stranded_by_removal(*image(), node);
+    if (stranded.empty()) return {};
+    return fail(Errc::kConflict,
+                fmt::format("node {0} has the only complete copy of {1}; move its partitions with "
+                            "'spool topics reassign --drain {0}', or add --force to give them up",
+                            node, stranded));
   };
   TRY_ASSIGN(quorum_, quorum::open(options, *channel_, *this, std::move(events)));
   control_->begin(*quorum_);
   look_at_all_isr();
   keep_watermarks();
+  watch_cluster();
+  scrubber_.start();
   return {};
 }
 
@@ -273,11 +300,9 @@ Result<void> ClusterNode::leave_lost_cluster() {
                     quorum));
     return {};
   }
-  for (const char* name : {"spool.quorum-log", "spool.quorum-snapshot", "spool.quorum"}) {
-    const std::string path = join_path(env.root, name);
-    const auto moved = env.fs.rename(path, path + ".lost");
-    if (!moved && moved.error().code != Errc::kNotFound) return moved;
-  }
+  TRY(leave_cluster(broker_.store(), [this](const std::string& text) {
+    broker_.log("--new-cluster: " + text, LogLevel::kError);
+  }));
   // Also where there was none: the next start must not leave the new one.
   TRY(env.fs.open(quorum + ".lost", OpenMode::kCreate, env.file_mode));
   return env.fs.sync_dir(env.root);
@@ -330,7 +355,7 @@ Result<std::optional<std::string>> ClusterNode::first_image() {
 }
 
 void ClusterNode::leave(std::int64_t for_ms) {
-  if (!control_ || life_ < 0) return;
+  if (!control_ || life_ < 0 || refused_) return;
   std::mutex mutex;
   std::condition_variable changed;
   bool left = false;
@@ -352,12 +377,14 @@ void ClusterNode::stop() {
     for (std::int64_t ms = 0; ms < kStopMs && !*moved; ms += 5)
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
   }
+  scrubber_.stop();
   windows_->cancel_all();
   fetcher_->stop();
   channel_->serve(peer::Kind::kReplicaFetch, {});
   channel_->serve(peer::Kind::kForward, {});
   channel_->serve(peer::Kind::kTier, {});
   channel_->serve(peer::Kind::kKnown, {});
+  channel_->serve(peer::Kind::kRepair, {});
   roles_.stop();
   // Whoever waits for the disks of others hears that it was in vain: those that follow here too.
   cluster::PartitionState nobody;
@@ -404,6 +431,38 @@ bool ClusterNode::up_to_date() const {
   return life_ >= 0 && acted_ >= life_;
 }
 
+std::string ClusterNode::why_not_serving() const {
+  std::string others;
+  const std::vector<quorum::Member> members = quorum_->members();
+  for (const quorum::Member& m : members.empty() ? options_.peers : members)
+    if (m.id != me_) others += (others.empty() ? "" : ", ") + net::format_address(m.address);
+  if (controller() != cluster::kNobody && !up_to_date())
+    return fmt::format("node {} has not caught up with the cluster metadata", me_);
+  return fmt::format(
+      "node {} {}; check that a majority of the nodes is running and can reach each "
+      "other{}",
+      me_, life_ < 0 ? "has not joined its cluster" : "has no quorum",
+      others.empty() ? "" : fmt::format(" (the others were at {})", others));
+}
+
+void ClusterNode::watch_cluster() {
+  control_->loop().post([this] {
+    control_->loop().after(kWatchMs, [this] {
+      roles_.run([this] {
+        compare_defaults();
+        if (serving()) served_ms_ = steady_ms();
+        if (steady_ms() - served_ms_ > kNotServingMs) broker_.log(why_not_serving());
+        watch_cluster();
+      });
+    });
+  });
+}
+
+void ClusterNode::report_health(const cluster::HealthReport& report) {
+  if (cluster::has_replica_records(*image()))
+    control_->ask(ControlOp::kReportHealth, report, kOthersMs, false, [](const ControlTold&) {});
+}
+
 // --- what the quorum agreed on
 
 void ClusterNode::apply(std::uint64_t, std::string_view command) {
@@ -428,14 +487,22 @@ Result<void> ClusterNode::restore(std::string_view snapshot) {
 }
 
 void ClusterNode::learn(ImagePtr image) {
+  std::vector<std::string> deaths;
+  const bool current = up_to_date();  // otherwise this is history
   {
     const std::lock_guard guard(mutex_);
     for (const auto& [id, node] : image->nodes()) {
       const cluster::Node* const before = image_ ? image_->node(id) : nullptr;
-      if (node.fenced && before != nullptr && !before->fenced) left_at_ms_[id] = steady_ms();
+      if (!node.fenced || before == nullptr || before->fenced) continue;
+      left_at_ms_[id] = steady_ms();
+      if (current && id != me_ && node.life == before->life && !before->leaving)
+        deaths.push_back(
+            fmt::format("node {} is down or unreachable (broker epoch {})", id, node.life));
     }
     image_ = std::move(image);
   }
+  for (const std::string& death : deaths)
+    broker_.log(death);
   security_->on_image(*this->image());
   control_->learned();
   act_soon();

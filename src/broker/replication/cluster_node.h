@@ -17,11 +17,13 @@
 #include <utility>
 #include <vector>
 
+#include "base/clock.h"
 #include "broker/metadata/topics.h"
 #include "broker/replication/cluster_options.h"
 #include "broker/replication/control.h"
 #include "broker/replication/replica_fetcher.h"
 #include "broker/replication/replica_server.h"
+#include "broker/replication/scrubber.h"
 #include "net/workers.h"
 #include "replication/controller/config_records.h"
 #include "replication/controller/replication_window.h"
@@ -51,7 +53,7 @@ class ClusterNode : private quorum::StateMachine {
   [[nodiscard]] ImagePtr image() const;
   [[nodiscard]] NodeId me() const { return me_; }
   /// False: others may have taken over what this node led.
-  [[nodiscard]] bool sure() const { return sure_; }
+  [[nodiscard]] bool sure() const { return sure_ && !refused_; }
   [[nodiscard]] NodeId controller() const { return control_->controller(); }
   [[nodiscard]] std::string cluster_id() const;
   /// A node's process is gone, and in a moment others will lead what it led: who asks for leaders
@@ -66,6 +68,23 @@ class ClusterNode : private quorum::StateMachine {
   /// This node does by what was agreed on since it began. Before, it knows no more than what its
   /// directory had when it ended.
   [[nodiscard]] bool up_to_date() const;
+
+  /// Has joined the cluster, and is in contact with a quorum.
+  [[nodiscard]] bool serving() const { return sure() && up_to_date(); }
+  /// For an operator, while it is not.
+  [[nodiscard]] std::string why_not_serving() const;
+
+  /// This replica finds the records below `start` expired. They are deleted once a majority does.
+  [[nodiscard]] Result<void> propose_start(Partition& partition, Offset start);
+  /// Like Partition::trim(), for all replicas of a partition that this node leads. Waits like
+  /// agree().
+  [[nodiscard]] Result<Offset> delete_records(Partition& partition, std::optional<Offset> target);
+  /// Whether this node's default of cleanup.policy=compact is not just its own mistake.
+  [[nodiscard]] bool majority_compacts_by_default() const;
+  void report_health(const cluster::HealthReport& report);
+  [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
+  /// nullptr without --peer-cert.
+  [[nodiscard]] std::shared_ptr<peer::TlsContext> peer_tls() const { return peer_tls_; }
 
   /// For what has to be agreed on: runs the job where it may wait for that.
   void patiently(std::function<void()> job) { patient_.run(std::move(job)); }
@@ -124,6 +143,9 @@ class ClusterNode : private quorum::StateMachine {
   [[nodiscard]] std::set<NodeId> all_nodes(const cluster::Image& image) const;
   void apply_broker_configs(const cluster::Image& image);
   void apply_security(const cluster::Image& image);
+  void apply_replica_records(const cluster::Image& image);
+  void compare_defaults();
+  void watch_cluster();
   void act_soon();
   void act();
   void act_later();
@@ -175,10 +197,14 @@ class ClusterNode : private quorum::StateMachine {
   ReplicationThrottle follower_throttle_;
   std::unique_ptr<ReplicaServer> server_;
   std::unique_ptr<ReplicaFetcher> fetcher_;
+  Scrubber scrubber_{broker_, *this};
+  std::shared_ptr<peer::TlsContext> peer_tls_;
   std::atomic<std::int64_t> life_{-1};
   std::atomic<cluster::MetadataVersion> supported_{cluster::MetadataVersion::kInitial};
   std::atomic<bool> sure_{false};
   std::atomic<bool> stop_{false};
+  std::atomic<bool> refused_{false};  ///< removed from the cluster: serves nothing any more
+  std::atomic<bool> acts_later_{false};
   /// Held while partitions are told of `sure_`: what was told last is what holds.
   std::mutex suspend_mutex_;
 
@@ -207,6 +233,9 @@ class ClusterNode : private quorum::StateMachine {
   /// What the controller was told of logs that nobody leads: partition, leader epoch, our life.
   std::set<std::tuple<Uuid, std::int32_t, std::int32_t, std::int64_t>> told_logs_;
   bool tells_again_ = false;
+  std::string defaults_difference_;  ///< at the last comparison
+  std::int64_t next_start_votes_ms_ = 0;
+  std::int64_t served_ms_ = steady_ms();  ///< when serving() was true last
   std::shared_ptr<const cluster::Image::Configs> applied_configs_;
   std::set<std::string> failures_;  ///< of this look at the image, and of the one before
   std::set<std::string> told_failures_;

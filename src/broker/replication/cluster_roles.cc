@@ -30,7 +30,13 @@ void ClusterNode::act_soon() {
 }
 
 void ClusterNode::act_later() {
-  control_->loop().post([this] { control_->loop().after(kActAgainMs, [this] { act_soon(); }); });
+  if (acts_later_.exchange(true)) return;
+  control_->loop().post([this] {
+    control_->loop().after(kActAgainMs, [this] {
+      acts_later_ = false;
+      act_soon();
+    });
+  });
 }
 
 /// It is tried again, and said once.
@@ -58,6 +64,7 @@ void ClusterNode::act() {
     if (const auto applied = broker_.tier().replicated().apply(*now); !applied)
       failed(applied.error().message());
     broker_.tier().start_if_configured();
+    apply_replica_records(*now);
   }
   take_roles(*now);
   if (current) tell_logs(*now);
@@ -98,7 +105,12 @@ bool ClusterNode::mirror(const cluster::Image& image) {
       // Who waits for the disks of others hears that it was in vain.
       if (here->partitions[p]) (void)here->partitions[p]->follow({});
     }
-    if (const auto gone = broker_.topics().remove(*here); !gone) failed(gone.error().message());
+    if (const auto gone = broker_.topics().remove(*here); !gone) {
+      failed(gone.error().message());
+    } else {
+      broker_.log(fmt::format("deleted topic '{}' ({})", here->info.name,
+                              here->info.id.value_or(Uuid()).text()));
+    }
     if (broker_.groups().here() == kafka::ErrorCode::kNone) forget_offsets(here->info.name);
   }
   for (const auto& [name, topic] : image.topics()) {
@@ -162,6 +174,7 @@ void ClusterNode::take_role(const cluster::Image& image, const cluster::TopicSta
   const Role now{partition, state.partition_epoch, life, topic.min_isr};
   Role& role = held_[{topic.id, number}];
   if (role == now) return;
+  if (role.life != now.life) partition->left_isr();
   role = now;
   const bool current = life >= 0;
   const bool mine =
@@ -171,7 +184,7 @@ void ClusterNode::take_role(const cluster::Image& image, const cluster::TopicSta
       fetcher_->forget(partition.get());
       {
         const std::lock_guard guard(suspend_mutex_);
-        partition->suspend(!sure_);
+        partition->suspend(!sure());
       }
       TRY(partition->lead(state, topic.min_isr));
       broker_.log(fmt::format("{}-{}: leader in epoch {}, ISR size {}", topic.name, number,
@@ -230,8 +243,9 @@ void ClusterNode::take_duties(const cluster::Image& image) {
                        role->second.partition->standing() != Partition::Standing::kElsewhere;
     if (entry.second == leads) continue;
     entry.second = leads;
-    duties_thread_.run([this, &duty = entry, leads] {
-      if (duty.first(leads)) return;
+    duties_thread_.run([this, &duty = entry, leads, id = topic ? topic->id : Uuid()] {
+      // A coordinator that loaded a damaged log would silently lose offsets or transactions.
+      if ((!leads || scrubber_.verify_now({id, 0})) && duty.first(leads)) return;
       roles_.run([&duty, leads] {
         if (duty.second == leads) duty.second.reset();
       });
@@ -242,7 +256,7 @@ void ClusterNode::take_duties(const cluster::Image& image) {
 
 void ClusterNode::suspend_all() {
   const std::lock_guard guard(suspend_mutex_);
-  const bool sure = sure_;
+  const bool sure = this->sure();
   for (const TopicPtr& topic : broker_.topics().all())
     for (const auto& p : topic->partitions)
       if (p) p->suspend(!sure);

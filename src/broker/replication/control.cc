@@ -22,6 +22,7 @@ constexpr std::int64_t kTickMs = 50;
 constexpr std::int64_t kBeatMs = 500;
 constexpr std::int64_t kAnswerMs = 2000;
 constexpr std::int64_t kAgainMs = 20;
+constexpr std::int64_t kClockSkewMs = 5000;
 
 template <class T>
 T body_of(const ControlAsk& ask, bool& good) {
@@ -58,7 +59,6 @@ void Control::begin(quorum::Quorum& quorum) {
       const cluster::Node* const was = image->node(node);
       if (was == nullptr) return;
       gone_[node] = was->life;
-      hooks_.log(fmt::format("node {} is no longer running", node));
       if (controller_) agree(controller_->gone(node), {}, [](const ControlTold&) {});
     });
   });
@@ -159,7 +159,7 @@ Decision Control::run(const ControlAsk& ask, ControlTold& told) {
       const auto body = body_of<cluster::Heartbeat>(ask, good);
       if (!good) break;
       out = c.heartbeat(body, now);
-      told.value = body.leaving ? c.led_by(body.node) : 0;
+      told.value = body.leaving ? c.led_by(body.node) : hooks_.clock();
       return out;
     }
     case ControlOp::kChangeIsr: {
@@ -214,6 +214,16 @@ Decision Control::run(const ControlAsk& ask, ControlTold& told) {
               "the leader or the tiered storage metadata has changed; try again",
               {}};
     }
+    case ControlOp::kVoteStart: {
+      const auto vote = body_of<cluster::StartVote>(ask, good);
+      if (!good) break;
+      return c.vote_start(vote);
+    }
+    case ControlOp::kReportHealth: {
+      const auto report = body_of<cluster::HealthReport>(ask, good);
+      if (!good) break;
+      return c.report_health(report);
+    }
     case ControlOp::kElect: {
       const auto b = body_of<ElectAsk>(ask, good);
       if (!good) break;
@@ -263,7 +273,7 @@ void Control::register_now() {
     registering_ = false;
     if (!told.decided) return;
     if (told.error != ErrorCode::kNone) {
-      hooks_.log("this node cannot register with the controller yet: " + told.message);
+      hooks_.warn("this node cannot register with the controller yet: " + told.message);
       return;
     }
     life_ = told.value;
@@ -315,10 +325,20 @@ void Control::beat() {
       return;
     }
     heard(sent, told.version);
+    if (!body.leaving && told.value > 0) compare_clocks(told.value, steady_ms() - sent);
     if (leaving_ != body.leaving) return beat();
     if (!leaving_ || told.value > 0 || !left_) return;
     std::exchange(left_, nullptr)();
   });
+}
+
+void Control::compare_clocks(std::int64_t controller_ms, std::int64_t round_trip_ms) {
+  const std::int64_t ahead_ms = hooks_.clock() - controller_ms;
+  const bool skewed = ahead_ms < -kClockSkewMs || ahead_ms > kClockSkewMs + round_trip_ms;
+  if (std::exchange(clock_skewed_, skewed) || !skewed) return;
+  hooks_.warn(fmt::format("the clock of node {} is {} seconds {} that of the controller, node {}",
+                          options_.node.id, std::abs(ahead_ms) / 1000,
+                          ahead_ms > 0 ? "ahead of" : "behind", leadership_.leader));
 }
 
 void Control::learned() {
@@ -343,10 +363,14 @@ void Control::tick() {
   const std::int64_t now = steady_ms();
   if (controller_) {
     agree(controller_->on_time(now), {}, [](const ControlTold&) {});
+    agree(controller_->commit_voted_starts(), {}, [](const ControlTold&) {});
     std::vector<NodeId> members;
     for (const quorum::Member& m : quorum_->members())
       members.push_back(m.id);
-    if (!members.empty()) agree(controller_->remove_others(members), {}, [](const ControlTold&) {});
+    if (!members.empty()) {
+      agree(controller_->remove_others(members), {}, [](const ControlTold&) {});
+      agree(controller_->enable_replica_records(members), {}, [](const ControlTold&) {});
+    }
   }
   if (sure_ && now > sure_until_ms_) {
     sure_ = false;

@@ -38,6 +38,8 @@ class Control {
     /// The process of a node is gone; from any thread, at once.
     std::function<void(NodeId node)> gone;
     std::function<void(const std::string&)> log;
+    std::function<void(const std::string&)> warn;
+    std::function<std::int64_t()> clock;  ///< milliseconds since 1970
   };
   struct Options {
     cluster::ControllerConfig controller;
@@ -86,6 +88,7 @@ class Control {
   void decide(const ControlAsk& ask, std::function<void(ControlTold)> reply);
   void agree(cluster::Decision decision, ControlTold told, std::function<void(ControlTold)> reply);
   [[nodiscard]] cluster::Decision run(const ControlAsk& ask, ControlTold& told);
+  void compare_clocks(std::int64_t controller_ms, std::int64_t round_trip_ms);
   void heard(std::int64_t sent_ms, std::int64_t version);
 
   const Options options_;
@@ -111,6 +114,7 @@ class Control {
   std::int64_t beat_ms_ = 0;  ///< when the last one was sent
   std::int64_t sure_until_ms_ = 0;
   bool sure_ = false;
+  bool clock_skewed_ = false;
   bool leaving_ = false;
   std::int64_t leave_until_ms_ = 0;
   std::function<void()> left_;

@@ -11,7 +11,8 @@ namespace spool::broker {
 
 enum class ControlOp : std::uint8_t {
   kRegister = 0,         ///< cluster::RegisterNode; value: the life
-  kHeartbeat = 1,        ///< cluster::Heartbeat; value: partitions that the node still leads
+  kHeartbeat = 1,        ///< cluster::Heartbeat; value: partitions that a leaving node still leads,
+                         ///< else the controller's clock or 0
   kChangeIsr = 2,        ///< IsrAsk
   kCreateTopic = 3,      ///< cluster::NewTopic
   kDeleteTopic = 4,      ///< Uuid
@@ -23,6 +24,8 @@ enum class ControlOp : std::uint8_t {
   kTellLogs = 10,        ///< cluster::LogsTold
   kUpdateSecurity = 11,  ///< cluster::SecurityUpdate; INVALID_UPDATE_VERSION if it is stale
   kUpdateTier = 12,      ///< cluster::TierUpdate
+  kVoteStart = 13,       ///< cluster::StartVote
+  kReportHealth = 14,    ///< cluster::HealthReport
 };
 
 struct ControlAsk {

@@ -180,6 +180,7 @@ void ReplicaFetcher::take(NodeId leader, const std::shared_ptr<Partition>& parti
       --leaders_[leader].storing;
     }
     // What was deleted on purpose must not come back with another leader.
+    partition->adopt_leader_start(start);
     const Bounds here = partition->bounds();
     const bool fits = start <= here.start || (start <= here.end && partition->trim(start));
     ask_again(partition.get(), turn, soon && fits);

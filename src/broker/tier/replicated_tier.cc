@@ -84,6 +84,16 @@ std::vector<ManifestRecords> manifests_in(const cluster::Image& image) {
 
 }  // namespace
 
+Result<std::map<cluster::PartitionKey, RemoteLogPtr>> manifests_by_partition(
+    const cluster::Image& image) {
+  std::map<cluster::PartitionKey, RemoteLogPtr> out;
+  for (const ManifestRecords& records : manifests_in(image)) {
+    TRY_ASSIGN(RemoteLogPtr log, records.parse());
+    out.emplace(cluster::PartitionKey{records.topic, records.partition}, std::move(log));
+  }
+  return out;
+}
+
 Result<TierRecordList> ReplicatedTier::first_records() const {
   const LogEnv& env = broker_.store().env();
   TierRecordList out;

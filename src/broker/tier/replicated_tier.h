@@ -6,12 +6,16 @@
 #include <string>
 
 #include "broker/metadata/topics.h"
+#include "replication/controller/replica_records.h"
 #include "replication/controller/tier_records.h"
 #include "tier/offload.h"
 
 namespace spool::broker {
 
 class Broker;
+
+[[nodiscard]] Result<std::map<cluster::PartitionKey, RemoteLogPtr>> manifests_by_partition(
+    const cluster::Image& image);
 
 class ReplicatedTier {
  public:

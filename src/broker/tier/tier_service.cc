@@ -154,10 +154,13 @@ Result<bool> TierService::offload(Partition& partition, bool upload) {
   const PartitionPlace place = partition.place();
   if (partition.standing() == Partition::Standing::kElsewhere) {
     if (!partition.may_be_cleaned()) return true;
-    TRY_ASSIGN(const Expired gone, expire(env_, place, partition.agreed()));
+    TRY_ASSIGN(const Expired gone, expire(env_, place, kNoneAgreed));
     if (gone.segments > 0) partition.look_again();
     return false;
   }
+  if (broker_.cluster() != nullptr) partition.look_again();
+  // The manifest would impose this replica's mistaken start on the archive.
+  if (partition.has_lost_start()) return true;
   const Bounds bounds = partition.bounds();
   tier::OffloadOptions options{.upload = upload};
   if (broker_.cluster() != nullptr || partition.knows_log()) options.stable = bounds.stable;
@@ -170,6 +173,8 @@ Result<bool> TierService::offload(Partition& partition, bool upload) {
   };
   if (broker_.cluster() != nullptr) replicated_.fence(options, place, bounds.epoch);
   Result<bool> blocked = tier::offload_partition(env_, place, options);
+  if (!blocked && blocked.error().code == Errc::kCorrupt && broker_.cluster() != nullptr)
+    broker_.cluster()->scrubber().check({*place.topic_id, place.partition.value()});
   const std::lock_guard guard(mutex_);
   uploading_ = {{}, -1};
   return blocked;
@@ -185,8 +190,9 @@ void TierService::check(Task& task, std::string trigger, const std::string& acti
       again.value_or(true) ? std::clamp(2 * task.backoff_ms, kTierTickMs, kTierBackoffMsMax) : 0;
   task.retry_at_ms.reset();
   if (task.backoff_ms > 0) task.retry_at_ms = steady_ms() + task.backoff_ms;
-  if (!again && !stopping_ && again.error().code != Errc::kDeleted &&
-      steady_ms() >= task.next_log_ms) {
+  const bool failed = !again && !stopping_ && again.error().code != Errc::kDeleted;
+  errors_ += failed ? 1 : 0;
+  if (failed && steady_ms() >= task.next_log_ms) {
     task.next_log_ms = steady_ms() + kTierLogMs;
     broker_.log(fmt::format("cannot {}: {}", action, again.error().message()));
   }
@@ -197,7 +203,7 @@ void TierService::check(Task& task, std::string trigger, const std::string& acti
 /// leader, a new manifest, changed configs, and the passing of time.
 void TierService::check_all() {
   const ClusterNode* const node = broker_.cluster();
-  if (node != nullptr && !(node->up_to_date() && node->sure())) return;
+  if (node != nullptr && !node->serving()) return;
   Topics& topics = broker_.topics();
   if (std::exchange(topics_seen_, topics.moment()) != topics_seen_) {
     ++topic_changes_;

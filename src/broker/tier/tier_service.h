@@ -32,6 +32,7 @@ class TierService {
   /// Answers one that another node has passed on. Does not wait.
   [[nodiscard]] std::string answer_node(const std::string& text);
 
+  [[nodiscard]] std::int64_t errors() const { return errors_; }
   [[nodiscard]] RemoteFetches& fetches() { return fetches_; }
   [[nodiscard]] ReplicatedTier& replicated() { return replicated_; }
   /// The broker's environment, with a `stop` that cancel() triggers.
@@ -64,6 +65,7 @@ class TierService {
 
   Broker& broker_;
   std::atomic<bool> stopping_ = false;
+  std::atomic<std::int64_t> errors_ = 0;
   LogEnv env_;
   RemoteFetches fetches_{env_};
   ReplicatedTier replicated_{broker_};

@@ -5,6 +5,7 @@
 ///     node           name                 value
 ///     ID             #metadata.version    VERSION@BROKER_EPOCH
 ///     ID             #listeners           1: and the packed list of its Endpoints
+///     ID             #retention.defaults  its defaults for retention, to compare them
 ///     ID, or -1      a broker config      =VALUE if it is set, - if it was deleted
 ///     -3             a group config       =VALUE; see broker/config/group_configs.h
 ///
@@ -32,7 +33,8 @@ enum class MetadataVersion : std::int32_t {
   kSecurity = 3,        ///< applies users, ACLs and quotas; see security_records.h
   kConsumerGroups = 4,  ///< reads KIP-848 group records and applies group configs
   kTieredStorage = 5,   ///< keeps manifests of offloaded segments; see tier_records.h
-  kLatest = kTieredStorage,
+  kReplicaRecords = 6,  ///< votes on retention and repairs replicas; see replica_records.h
+  kLatest = kReplicaRecords,
 };
 
 [[nodiscard]] Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch);

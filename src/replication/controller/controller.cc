@@ -59,11 +59,22 @@ const std::string* twin_of(const Image& image, std::string_view name) {
 }
 
 /// Where all of those that are to come are in sync, and one of those that stay, the others go.
-void finish_move(PartitionState& state) {
+void finish_move(const Image& image, const PartitionKey& key, PartitionState& state) {
   const auto in_sync = [&](NodeId id) { return contains(state.isr, id); };
   const auto stays = [&](NodeId id) { return !contains(state.removing, id); };
   if (!std::all_of(state.adding.begin(), state.adding.end(), in_sync) ||
       !std::any_of(state.isr.begin(), state.isr.end(), stays))
+    return;
+  // No copy that may be intact goes while one that stays is damaged or still being verified.
+  const auto is_doubtful = [&](NodeId id) {
+    const Health health = replica_health(image, key, id);
+    return stays(id) && (health == Health::kDamaged || (health != Health::kIntact && in_sync(id)));
+  };
+  const auto may_be_intact = [&](NodeId id) {
+    return image.node(id) != nullptr && replica_health(image, key, id) != Health::kDamaged;
+  };
+  if (std::ranges::any_of(state.replicas, is_doubtful) &&
+      std::ranges::any_of(state.removing, may_be_intact))
     return;
   for (const NodeId id : std::exchange(state.removing, {})) {
     drop(state.replicas, id);
@@ -115,8 +126,16 @@ std::int64_t Controller::led_by(NodeId node) const {
   return out;
 }
 
+Image Controller::with(Change change) const {
+  Image out = draft_;
+  change.after = out.version();
+  out.apply(change);
+  return out;
+}
+
 Decision Controller::commit(Change change) {
   if (change.empty()) return {};
+  remove_obsolete_records(draft_, change);
   change.after = draft_.version();
   draft_.apply(change);
   return {ErrorCode::kNone, {}, encode(change)};
@@ -148,13 +167,23 @@ bool Controller::unclean(const TopicState& topic) const {
 
 /// Gives the partition a leader where one in sync can lead, the same if possible. `nodes` says who
 /// is alive; those who are not have left the ISR. One that is eligible leads by choose().
-void Controller::settle(const TopicState& topic, PartitionState& state, const Image& nodes,
-                        bool unclean) const {
+void Controller::settle(const TopicState& topic, std::size_t partition, PartitionState& state,
+                        const Image& nodes, bool unclean) const {
   for (const NodeId id : state.isr)
     drop(state.eligible, id);
   if (static_cast<std::int32_t>(state.isr.size()) >= state.min_isr(topic.min_isr))
     state.eligible.clear();
-  if (contains(state.isr, state.leader) && may_lead(nodes, state.leader)) return;
+  const auto is_able = [&](NodeId id) { return contains(state.isr, id) && may_lead(nodes, id); };
+  const auto is_fit = [&](NodeId id) {
+    return is_able(id) && replica_health(nodes, {topic.id, static_cast<std::int32_t>(partition)},
+                                         id) != Health::kDamaged;
+  };
+  if (is_fit(state.leader)) return;
+  if (const auto fit = std::ranges::find_if(state.replicas, is_fit); fit != state.replicas.end()) {
+    state.leader = *fit;
+    return;
+  }
+  if (is_able(state.leader)) return;
   const auto first = [&](const std::vector<NodeId>& among) {
     for (const NodeId id : state.replicas)
       if (contains(among, id) && may_lead(nodes, id)) return id;
@@ -212,10 +241,13 @@ bool Controller::choose(const Leaderless& told, const TopicState& topic, Partiti
   }
   const bool alone = state.replicas.size() == 1;
   const auto has_all = [&](const Fullest& f) { return f.log != nullptr && f.log->end >= high; };
+  const bool unmounted = any.log != nullptr && any.log->end == Offset(0) &&
+                         (state.eligible.empty() || high > Offset(0));
   if (has_all(eligible) && (eligible_told || waited || surely >= high)) {
     state.leader = eligible.id;
     drop(state.eligible, state.leader);
-  } else if ((all_told && (alone || has_all(any))) || (unclean && waited && any.log != nullptr)) {
+  } else if ((all_told && !unmounted && (alone || has_all(any))) ||
+             (unclean && waited && any.log != nullptr)) {
     state.leader = any.id;
     state.eligible.clear();
   } else {
@@ -279,11 +311,7 @@ Decision Controller::fence(const std::vector<NodeId>& nodes, std::optional<Node>
   }
   if (instead) change.nodes.push_back(*instead);
   if (change.nodes.empty()) return {};
-  Image after = draft_;
-  Change only_nodes;
-  only_nodes.after = after.version();
-  only_nodes.nodes = change.nodes;
-  after.apply(only_nodes);
+  const Image after = with(change);
   for (const auto& [name, topic] : draft_.topics())
     for (std::size_t p = 0; p < topic->partitions.size(); ++p) {
       const PartitionState& before = topic->partitions[p];
@@ -297,7 +325,7 @@ Decision Controller::fence(const std::vector<NodeId>& nodes, std::optional<Node>
           add(state.eligible, node.id);
         }
       }
-      settle(*topic, state, after, unclean(*topic));
+      settle(*topic, p, state, after, unclean(*topic));
       if (number(before, state))
         change.partitions.push_back({topic->id, static_cast<std::int32_t>(p), std::move(state)});
     }
@@ -335,11 +363,7 @@ Decision Controller::heartbeat(const Heartbeat& request, std::int64_t now_ms) {
   if (node == *known) return {};
   Change change;
   change.nodes.push_back(node);
-  Image after = draft_;
-  Change only_nodes;
-  only_nodes.after = after.version();
-  only_nodes.nodes = change.nodes;
-  after.apply(only_nodes);
+  const Image after = with(change);
   for (const auto& [name, topic] : draft_.topics())
     for (std::size_t p = 0; p < topic->partitions.size(); ++p) {
       const PartitionState& before = topic->partitions[p];
@@ -354,7 +378,7 @@ Decision Controller::heartbeat(const Heartbeat& request, std::int64_t now_ms) {
           add(state.eligible, node.id);
         }
       }
-      settle(*topic, state, after, unclean(*topic));
+      settle(*topic, p, state, after, unclean(*topic));
       if (number(before, state))
         change.partitions.push_back({topic->id, static_cast<std::int32_t>(p), std::move(state)});
     }
@@ -425,9 +449,10 @@ Decision Controller::count_again() {
 /// Where fewer must be in sync the high watermark moves on, and who was eligible lacks records.
 void Controller::renew_min_isr(TopicState& topic) const {
   topic.min_isr = min_isr(topic.configs);
-  for (PartitionState& state : topic.partitions) {
+  for (std::size_t p = 0; p < topic.partitions.size(); ++p) {
+    PartitionState& state = topic.partitions[p];
     const PartitionState before = state;
-    settle(topic, state, draft_, unclean(topic));
+    settle(topic, p, state, draft_, unclean(topic));
     number(before, state);
   }
 }
@@ -439,6 +464,9 @@ Decision Controller::prefer_first() {
       const PartitionState& before = topic->partitions[p];
       const NodeId first = before.replicas.front();
       if (before.leader == first || !contains(before.isr, first) || !may_lead(draft_, first))
+        continue;
+      if (replica_health(draft_, {topic->id, static_cast<std::int32_t>(p)}, first) ==
+          Health::kDamaged)
         continue;
       const auto spared = spared_ms_.find(first);
       if (spared != spared_ms_.end() && looked_ms_ - spared->second < kSpareMs) continue;
@@ -485,8 +513,8 @@ Decision Controller::change_isr(NodeId leader, std::int64_t life, const Uuid& id
   }
   for (const NodeId was : before->isr)
     if (!contains(state.isr, was)) add(state.eligible, was);
-  finish_move(state);
-  settle(*topic, state, draft_, unclean(*topic));
+  finish_move(draft_, {id, partition}, state);
+  settle(*topic, static_cast<std::size_t>(partition), state, draft_, unclean(*topic));
   // Also where nothing else changes: nothing that was proposed before counts any more.
   if (!number(*before, state)) ++state.partition_epoch;
   Change change;
@@ -595,6 +623,7 @@ Decision Controller::delete_topic(const Uuid& id) {
   if (!draft_.topic(id)) return refuse(ErrorCode::kUnknownTopicId, "the topic does not exist");
   Change change;
   change.topics_gone.push_back(id);
+  std::erase_if(start_votes_, [&](const auto& votes) { return votes.first.topic == id; });
   return commit(std::move(change));
 }
 
@@ -640,10 +669,7 @@ Decision Controller::set_configs(std::vector<Change::Config> configs) {
   change.configs = std::move(configs);
   if (std::ranges::any_of(change.configs,
                           [](const Change::Config& c) { return is_controller_config(c.name); })) {
-    Image updated = draft_;
-    change.after = updated.version();
-    updated.apply(change);
-    apply_defaults(updated);
+    apply_defaults(with(change));
     for (const auto& [name, topic] : draft_.topics()) {
       TopicState renewed = *topic;
       renew_min_isr(renewed);
@@ -676,7 +702,7 @@ Decision Controller::elect(const Uuid& id, std::int32_t partition, bool any) {
         return contains(state.eligible, n) && may_lead(draft_, n);
       });
       if (able != state.replicas.end()) state.isr = {*able};
-      settle(*topic, state, draft_, true);
+      settle(*topic, static_cast<std::size_t>(partition), state, draft_, true);
     }
     if (state.leader == kNobody)
       return refuse(ErrorCode::kEligibleLeadersNotAvailable,
@@ -688,6 +714,8 @@ Decision Controller::elect(const Uuid& id, std::int32_t partition, bool any) {
     if (!contains(state.isr, first) || !may_lead(draft_, first))
       return refuse(ErrorCode::kPreferredLeaderNotAvailable,
                     "the preferred replica is not in the ISR");
+    if (replica_health(draft_, {id, partition}, first) == Health::kDamaged)
+      return refuse(ErrorCode::kPreferredLeaderNotAvailable, "the preferred replica is damaged");
     state.leader = first;
   }
   number(*before, state);
@@ -726,15 +754,40 @@ Decision Controller::reassign(const Uuid& id, std::int32_t partition,
     drop(state.isr, n);
     drop(state.eligible, n);
   }
-  finish_move(state);
+  // Damage that nobody has found yet must not outlive the intact copies.
+  Change change;
+  if (has_replica_records(draft_) && !state.removing.empty() && state.removing != before->removing)
+    for (const NodeId n : had)
+      if (!contains(state.removing, n) &&
+          replica_health(draft_, {id, partition}, n) == Health::kIntact)
+        change.configs.push_back(health_record({n, {id, partition}, Health::kUnchecked}));
+  finish_move(with(change), {id, partition}, state);
   const bool led = before->leader != kNobody;
-  settle(*topic, state, draft_, !led && unclean(*topic));
+  settle(*topic, static_cast<std::size_t>(partition), state, draft_, !led && unclean(*topic));
   if (state.leader == kNobody && (led || (state.eligible.empty() && !before->eligible.empty())))
     return refuse(ErrorCode::kInvalidReplicaAssignment,
                   "none of the remaining replicas is in sync and able to lead");
   if (!number(*before, state)) return {};
-  Change change;
   change.partitions.push_back({id, partition, std::move(state)});
+  return commit(std::move(change));
+}
+
+Decision Controller::report_health(const HealthReport& report) {
+  const auto& [id, partition] = report.partition;
+  const PartitionState* const before = draft_.partition(id, partition);
+  if (before == nullptr || !has_replica_records(draft_) ||
+      !contains(before->replicas, report.node) ||
+      replica_health(draft_, report.partition, report.node) == report.health)
+    return {};
+  Change change;
+  change.configs.push_back(health_record(report));
+  const Image after = with(change);
+  PartitionState state = *before;
+  if (state.leader != kNobody) {
+    finish_move(after, report.partition, state);
+    settle(*draft_.topic(id), static_cast<std::size_t>(partition), state, after, false);
+  }
+  if (number(*before, state)) change.partitions.push_back({id, partition, std::move(state)});
   return commit(std::move(change));
 }
 

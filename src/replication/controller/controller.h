@@ -26,8 +26,10 @@
 ///    may still take over when they come later, as long as too few are in sync: a leader that hears
 ///    from one of them of acknowledged records that it lacks begins anew.
 /// 5. Where all replicas are back and no eligible one has all, any of them leads that has all that
-///    was known to be acknowledged; and the only one of a partition always does. Nobody can come
-///    who has more.
+///    was known to be acknowledged; and the only one of a partition does too. Nobody can come
+///    who has more. But not if all their directories are new and empty: that may be a disk that is
+///    not mounted.
+/// 6. A replica that has reported damage leads only if no intact one is in sync.
 
 #include <cstdint>
 #include <map>
@@ -38,6 +40,7 @@
 #include "kafka/errors.h"
 #include "replication/controller/image.h"
 #include "replication/controller/leader_state.h"
+#include "replication/controller/replica_records.h"
 
 namespace spool::cluster {
 
@@ -138,6 +141,9 @@ struct AlterTopic {
   }
 };
 
+/// The partitions of which only `node` has a complete and intact copy, as a list for a message.
+[[nodiscard]] std::string stranded_by_removal(const Image& image, NodeId node);
+
 /// Not thread-safe. Times are of a clock that never steps.
 class Controller {
  public:
@@ -190,7 +196,17 @@ class Controller {
   [[nodiscard]] Decision reassign(const Uuid& topic, std::int32_t partition,
                                   const std::vector<NodeId>& replicas);
 
+  /// Starts to keep replica_records.h once all `members` support that.
+  [[nodiscard]] Decision enable_replica_records(const std::vector<NodeId>& members);
+  /// Counts a vote on the log start offset, or carries out a leader's DeleteRecords.
+  [[nodiscard]] Decision vote_start(const StartVote& vote);
+  /// Raises the start offsets to what majorities have voted for, all in one change.
+  [[nodiscard]] Decision commit_voted_starts();
+  /// Moves leadership away from a damaged replica, or lets a reassignment finish.
+  [[nodiscard]] Decision report_health(const HealthReport& report);
+
  private:
+  [[nodiscard]] Image with(Change change) const;
   [[nodiscard]] Decision commit(Change change);
   [[nodiscard]] Decision fence(const std::vector<NodeId>& nodes, std::optional<Node> instead,
                                bool kept);
@@ -213,8 +229,8 @@ class Controller {
   [[nodiscard]] Decision choose_leaders();
   bool choose(const Leaderless& told, const TopicState& topic, PartitionState& state, bool unclean,
               bool waited) const;
-  void settle(const TopicState& topic, PartitionState& state, const Image& nodes,
-              bool unclean) const;
+  void settle(const TopicState& topic, std::size_t partition, PartitionState& state,
+              const Image& nodes, bool unclean) const;
 
   ControllerConfig config_;
   Image draft_;
@@ -224,6 +240,13 @@ class Controller {
   std::map<NodeId, std::int64_t> spared_ms_;  ///< when they could not lead
   std::size_t counted_ = 0;                   ///< nodes, when min_isr of all topics was looked at
   std::map<std::pair<Uuid, std::int32_t>, Leaderless> leaderless_;
+  struct CastVote {
+    std::int64_t life = -1;  ///< a restart, perhaps with corrected configs, voids the vote
+    std::int64_t until_ms = 0;
+    Offset start;
+  };
+  std::map<PartitionKey, std::map<NodeId, CastVote>> start_votes_;
+  std::map<PartitionKey, Offset> voted_starts_;
 };
 
 }  // namespace spool::cluster

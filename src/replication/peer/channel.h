@@ -33,8 +33,9 @@ enum class Kind : std::uint8_t {
   kForward = 3,       ///< a client's request that another node must answer
   kKnown = 4,         ///< answered when the node does by an image of the cluster that is as new
   kTier = 5,          ///< a local command's request to offload, for the partition's leader
+  kRepair = 6,        ///< intact batches for a damaged replica; since metadata version 6
 };
-inline constexpr std::size_t kKinds = 6;
+inline constexpr std::size_t kKinds = 7;
 
 /// A request or an answer is at most this long; longer ones are refused with Errc::kTooLarge.
 inline constexpr std::size_t kMessageBytesMax = std::size_t{128} << 20;
@@ -78,7 +79,8 @@ class Channel {
     on_gone(std::move(gone), Kind::kController);
   }
 
-  /// Where a node is reached. An address given in Options stays; others are replaced.
+  /// Where a node is reached. If it does not answer there, the address given in Options and the
+  /// one that the node itself has announced are tried in turn.
   virtual void set_peer(NodeId node, const net::Address& address) = 0;
   /// This node has become a member: from now on nodes of other clusters are refused.
   virtual void set_cluster_id(const std::string& id) = 0;
@@ -104,6 +106,8 @@ struct Options {
   std::function<void(const std::string&)> notice{};
 };
 
+class TlsContext;
+
 /// The channel over TCP.
 class TcpChannel : public Channel {
  public:
@@ -114,6 +118,8 @@ class TcpChannel : public Channel {
 
   /// With the port that was chosen where 0 was asked for.
   [[nodiscard]] virtual net::Address address() const = 0;
+  /// nullptr without certificates.
+  [[nodiscard]] virtual std::shared_ptr<TlsContext> tls() const = 0;
   /// Who listens at an address; it is known as a peer then. Tries again until there is an answer,
   /// or `timeout_ms` have passed. May wait: not from the channel's thread.
   [[nodiscard]] virtual Result<NodeId> meet(const net::Address& address,

@@ -37,6 +37,10 @@ constexpr std::size_t kStrangersMax = 64;       ///< connections that have not s
 constexpr std::size_t kToldMax = 1000;
 constexpr std::size_t kWaitingBytesMax = std::size_t{512} << 20;  ///< for one node
 
+bool same_address(const net::Address& a, const net::Address& b) {
+  return a.host == b.host && a.port == b.port;
+}
+
 class Tcp final : public TcpChannel {
  public:
   explicit Tcp(const Options& options) : options_(options), cluster_id_(options.cluster_id) {}
@@ -57,6 +61,7 @@ class Tcp final : public TcpChannel {
   void set_cluster_id(const std::string& id) override;
   [[nodiscard]] NodeId self() const override { return options_.self; }
   [[nodiscard]] net::Address address() const override { return address_; }
+  [[nodiscard]] std::shared_ptr<TlsContext> tls() const override { return tls_; }
   [[nodiscard]] Result<NodeId> meet(const net::Address& address, std::int64_t timeout_ms) override;
   [[nodiscard]] std::optional<std::pair<NodeId, net::Address>> caller(
       std::int64_t timeout_ms) override;
@@ -66,7 +71,9 @@ class Tcp final : public TcpChannel {
   struct Peer {
     enum class State { kDown, kResolving, kConnecting, kUp };
     NodeId id = 0;
-    net::Address address;
+    net::Address address;                    ///< that is in use, or is tried next
+    std::optional<net::Address> registered;  ///< by set_peer()
+    std::optional<net::Address> announced;   ///< in its last hello
     State state = State::kDown;
     std::shared_ptr<Link> link;
     Outbox waiting;     ///< until it is up
@@ -91,6 +98,7 @@ class Tcp final : public TcpChannel {
   };
 
   void connect(Peer& peer);
+  void try_next_address(Peer& peer) const;
   void dial_to(Peer& peer, const Result<std::vector<SocketAddress>>& found);
   void up(Peer& peer);
   void meet_answer(Peer& peer, const Hello& hello);
@@ -262,10 +270,13 @@ void Tcp::fail_calls(NodeId to, const Error& why) {
 
 void Tcp::set_peer(NodeId node, const net::Address& address) {
   loop_->post([this, node, address] {
-    if (closing_ || node == options_.self || options_.peers.contains(node)) return;
+    if (closing_ || node == options_.self) return;
     Peer& peer = peers_[node];
     peer.id = node;
-    if (peer.address.host == address.host && peer.address.port == address.port) return;
+    const auto before = std::exchange(peer.registered, address);
+    if (options_.peers.contains(node) || same_address(peer.address, address) ||
+        (before ? same_address(*before, address) : peer.state == Peer::State::kUp))
+      return;
     peer.address = address;
     if (peer.state == Peer::State::kUp)
       down(peer, {Errc::kUnreachable, 0, "its address has changed"});
@@ -285,6 +296,20 @@ void Tcp::set_cluster_id(const std::string& id) {
 }
 
 // --- the connections that this node opens
+
+/// A node may have moved, or been replaced elsewhere, since this one was configured.
+void Tcp::try_next_address(Peer& peer) const {
+  std::vector<net::Address> all;
+  const auto configured = options_.peers.find(peer.id);
+  for (const auto& address :
+       {configured == options_.peers.end() ? std::nullopt : std::optional(configured->second),
+        peer.announced, peer.registered})
+    if (address && std::ranges::none_of(all, std::bind_front(same_address, *address)))
+      all.push_back(*address);
+  if (all.empty()) return;
+  const auto current = std::ranges::find_if(all, std::bind_front(same_address, peer.address));
+  peer.address = current == all.end() || current + 1 == all.end() ? all.front() : current[1];
+}
 
 void Tcp::connect(Peer& peer) {
   if (peer.timer) loop_->cancel(*std::exchange(peer.timer, std::nullopt));
@@ -413,6 +438,10 @@ void Tcp::up(Peer& peer) {
   peer.retry_ms = kRetryMsMin;
   peer.lost = false;
   peer.problem.clear();
+  if (const auto configured = options_.peers.find(peer.id);
+      configured != options_.peers.end() && !same_address(configured->second, peer.address))
+    notice(fmt::format("node {} is at {}, not at {}; update --peers", peer.id,
+                       net::format_address(peer.address), net::format_address(configured->second)));
   peer.link->greeted();
   peer.link->push_all(std::exchange(peer.waiting, {}));
 }
@@ -452,6 +481,7 @@ void Tcp::down(Peer& peer, const Error& why, std::int64_t retry_ms) {
     notice(fmt::format("{}{} cannot be reached: {}",
                        id == kAnybody ? "" : fmt::format("node {} at ", id),
                        net::format_address(peer.address), problem));
+  if (!was_up) try_next_address(peer);
   fail_calls(id, why);
   if (!dead) return;
   const std::lock_guard guard(handlers_mutex_);
@@ -559,6 +589,8 @@ void Tcp::greet(std::uint64_t key, Incoming& incoming, const Frame& frame) {
   incoming.link->push({Type::kHello, Kind::kRaft, 0, encode(hello(said->from))});
   // It is there again: no need to wait for the next attempt.
   const auto peer = peers_.find(said->from);
+  if (const auto address = net::parse_address(said->address); address && peer != peers_.end())
+    peer->second.announced = *address;
   if (peer != peers_.end() && peer->second.state == Peer::State::kDown) {
     peer->second.retry_ms = kRetryMsMin;
     connect(peer->second);

@@ -1,11 +1,15 @@
 #include "replication/peer/tls.h"
 
+#include <ctime>
+#include <mutex>
 #include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "io/atomic_file.h"
+#include "io/posix_fs.h"
 #include "net/tls_session.h"
 
 namespace spool::peer {
@@ -56,23 +60,7 @@ class Session final : public TlsSession {
   net::TlsSession bytes_;
 };
 
-class Certified final : public TlsContext {
- public:
-  Certified(const OpenSsl& o, Context context) : o_(o), context_(std::move(context)) {}
-  std::unique_ptr<TlsSession> session(bool dialing) override {
-    return std::make_unique<Session>(o_, context_.get(), dialing);
-  }
-
- private:
-  const OpenSsl& o_;
-  Context context_;
-};
-
-}  // namespace
-
-Result<std::shared_ptr<TlsContext>> TlsContext::load(const Certificates& files, NodeId self) {
-  TRY_ASSIGN(const OpenSsl* library, net::load_openssl());
-  const OpenSsl& o = *library;
+Result<Context> make_context(const OpenSsl& o, const Certificates& files, NodeId self) {
   o.ERR_clear_error();
   Context context(o.SSL_CTX_new(o.TLS_method()), o.SSL_CTX_free);
   CHECK(context != nullptr);
@@ -97,7 +85,54 @@ Result<std::shared_ptr<TlsContext>> TlsContext::load(const Certificates& files, 
         fmt::format(
             "'{}' is not a certificate for node {}: its subject alternative names lack URI:{}{}",
             files.certificate, self, kUriPrefix, self));
-  return std::shared_ptr<TlsContext>(std::make_shared<Certified>(o, std::move(context)));
+  return context;
+}
+
+class Certified final : public TlsContext {
+ public:
+  Certified(const OpenSsl& o, Certificates files, NodeId self)
+      : o_(o), files_(std::move(files)), self_(self), context_(nullptr, o.SSL_CTX_free) {}
+
+  Result<bool> reload() override {
+    std::string contents;
+    for (const std::string& path : {files_.certificate, files_.key, files_.authority})
+      contents += read_file(posix_fs(), path).value_or("?");
+    const std::lock_guard guard(mutex_);
+    if (context_ && contents == loaded_) return false;
+    TRY_ASSIGN(Context context, make_context(o_, files_, self_));
+    const std::int64_t now = std::time(nullptr);
+    if (context_ && net::certificate_expiry(o_, context.get()) < now &&
+        net::certificate_expiry(o_, context_.get()) >= now)
+      return fail(Errc::kUsage, fmt::format("'{}' has expired", files_.certificate));
+    context_ = std::move(context);  // open sessions keep a reference to the old one
+    loaded_ = std::move(contents);
+    return true;
+  }
+  std::int64_t expiry() override {
+    const std::lock_guard guard(mutex_);
+    return net::certificate_expiry(o_, context_.get());
+  }
+  std::unique_ptr<TlsSession> session(bool dialing) override {
+    const std::lock_guard guard(mutex_);
+    return std::make_unique<Session>(o_, context_.get(), dialing);
+  }
+
+ private:
+  const OpenSsl& o_;
+  const Certificates files_;
+  const NodeId self_;
+  std::mutex mutex_;  ///< guards both below
+  Context context_;
+  std::string loaded_;
+};
+
+}  // namespace
+
+Result<std::shared_ptr<TlsContext>> TlsContext::load(const Certificates& files, NodeId self) {
+  TRY_ASSIGN(const OpenSsl* library, net::load_openssl());
+  std::shared_ptr<TlsContext> context = std::make_shared<Certified>(*library, files, self);
+  TRY(context->reload());
+  return context;
 }
 
 }  // namespace spool::peer

@@ -31,7 +31,7 @@ class TlsSession {
   [[nodiscard]] virtual bool is_node(NodeId node) const = 0;
 };
 
-/// The certificates, read once. Thread-safe.
+/// The certificates. Thread-safe.
 class TlsContext {
  public:
   /// Errc::kUsage names the file that is missing, unreadable or does not fit; also when the own
@@ -39,6 +39,10 @@ class TlsContext {
   [[nodiscard]] static Result<std::shared_ptr<TlsContext>> load(const Certificates& files,
                                                                 NodeId self);
   virtual ~TlsContext() = default;
+  /// Like net::TlsServer::reload().
+  [[nodiscard]] virtual Result<bool> reload() = 0;
+  /// When this node's certificate expires, in seconds since 1970.
+  [[nodiscard]] virtual std::int64_t expiry() = 0;
   /// `dialing`: this side has opened the connection.
   [[nodiscard]] virtual std::unique_ptr<TlsSession> session(bool dialing) = 0;
 };

@@ -260,8 +260,8 @@ std::optional<Order> decode_order(std::string_view text) {
   if (in.get<std::uint8_t>() != kOrder) return std::nullopt;
   const auto wish = in.get<std::uint8_t>();
   const Order out{static_cast<Wish>(wish), in.get<NodeId>()};
-  return in.done() && wish <= static_cast<std::uint8_t>(Wish::kTransfer) ? std::optional(out)
-                                                                         : std::nullopt;
+  return in.done() && wish <= static_cast<std::uint8_t>(Wish::kForceRemove) ? std::optional(out)
+                                                                            : std::nullopt;
 }
 
 std::optional<Candidacy> decode_candidacy(std::string_view text) {

@@ -76,7 +76,7 @@ struct Verdict {
 };
 
 /// A change that an operator wants, passed on to the leader.
-enum class Wish : std::uint8_t { kPromote, kRemove, kTransfer };
+enum class Wish : std::uint8_t { kPromote, kRemove, kTransfer, kForceRemove };
 struct Order {
   Wish wish = Wish::kPromote;
   NodeId node = 0;
@@ -94,6 +94,8 @@ struct Candidacy {
 inline constexpr std::uint8_t kCandidacy = 20;
 /// The whole request for a Description. Older nodes answer it with an empty message.
 inline constexpr std::uint8_t kDescribeLog = 21;
+/// The whole message that tells a node of its removal. It answers once it has stopped serving.
+inline constexpr std::uint8_t kRemoved = 22;
 
 [[nodiscard]] std::string encode(const Question& question);
 [[nodiscard]] std::string encode(const Answer& answer);

@@ -16,6 +16,8 @@ constexpr std::int64_t kTakeOverMs = 50;
 /// For a change of the members: a new voter must catch up.
 constexpr std::int64_t kOrderMs = 60000;
 constexpr std::int64_t kDescribeMs = 2000;
+/// A node that is cut off stops serving after this long anyway.
+constexpr std::int64_t kRemovedMs = 3000;
 
 }  // namespace
 
@@ -101,6 +103,14 @@ void Node::notice(const std::string& text) const {
 void Node::refuse(Error why) {
   if (std::exchange(refused_, true)) return;
   events_.refused ? events_.refused(why) : notice(why.message());
+}
+
+void Node::refuse_as_removed() {
+  refuse({Errc::kConflict, 0,
+          fmt::format("node {} was removed from its cluster, or replaced; to rejoin with its "
+                      "records, delete the spool.quorum* files in '{}' and start it again. After "
+                      "--new-cluster on another node, start it with an empty directory instead",
+                      channel_.self(), options_.dir)});
 }
 
 // --- commands
@@ -219,6 +229,18 @@ void Node::carry_out(const Order& order, Done done) {
   if (!told_.ready)
     return done(fail(Errc::kUnreachable,
                      "the quorum has no leader; check that a majority of the nodes is running"));
+  if (order.wish == Wish::kRemove && events_.may_remove)
+    if (auto may = events_.may_remove(order.node); !may) return done(fail(may.error()));
+  if (order.wish == Wish::kRemove || order.wish == Wish::kForceRemove)
+    done = [this, node = order.node, done = std::move(done)](const Result<std::uint64_t>& index) {
+      if (!index) return done(index);
+      if (node == channel_.self()) {
+        refuse_as_removed();
+        return done(index);
+      }
+      channel_.call(node, peer::Kind::kRaft, std::string(1, static_cast<char>(kRemoved)),
+                    kRemovedMs, [done, index](const Result<std::string>&) { done(index); });
+    };
   changes_.carry_out(order, std::move(done));
   engine_.step([](consensus*) {});
 }
@@ -309,6 +331,10 @@ void Node::on_request(NodeId from, std::string request, const peer::Channel::Rep
   if (request.size() == 1 && request[0] == static_cast<char>(kBegun)) return on_gone(from);
   if (request.size() == 1 && request[0] == static_cast<char>(kDescribeLog))
     return reply(told_.ready ? encode(description()) : std::string());
+  if (request.size() == 1 && request[0] == static_cast<char>(kRemoved) && from != peer::kAnybody) {
+    if (engine_.promise().settled) refuse_as_removed();
+    return reply({});
+  }
   engine_.receive(from, std::move(request));
   reply({});  // a snapshot has arrived
 }

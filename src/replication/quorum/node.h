@@ -57,6 +57,7 @@ class Node final : public Quorum {
   void on_request(NodeId from, std::string request, const peer::Channel::Reply& reply);
   void notice(const std::string& text) const;
   void refuse(Error why);
+  void refuse_as_removed();
 
   // node_join.cc: how a directory becomes a member
   [[nodiscard]] Result<void> found();

@@ -186,16 +186,13 @@ void Node::look_for_leader() {
   if (!engine_.promise().settled || (included_ && !leaderless)) return;
   for (const Member& m : members())
     if (m.id != channel_.self())
-      channel_.call(
-          m.id, peer::Kind::kRaft, encode(Question{engine_.self()}), kAnswerMs,
-          [this, loop = loop_](Result<std::string> got) {
-            loop->post([this, got = std::move(got)] {
-              const auto answer = got ? decode_answer(*got) : std::nullopt;
-              if (!closing_ && answer && answer->unknown_to_leader)
-                refuse({Errc::kConflict, 0,
-                        fmt::format("node {} was removed from its cluster", channel_.self())});
-            });
-          });
+      channel_.call(m.id, peer::Kind::kRaft, encode(Question{engine_.self()}), kAnswerMs,
+                    [this, loop = loop_](Result<std::string> got) {
+                      loop->post([this, got = std::move(got)] {
+                        const auto answer = got ? decode_answer(*got) : std::nullopt;
+                        if (!closing_ && answer && answer->unknown_to_leader) refuse_as_removed();
+                      });
+                    });
 }
 
 Answer Node::answer(const Question& question) const {

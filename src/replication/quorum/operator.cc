@@ -42,7 +42,7 @@ Result<void> give(const peer::Options& nodes, const Order& order, std::int64_t t
       const auto got = outcome.get_future().get();
       if (got) return {};
       const Errc code = got.error().code;
-      if (perhaps_done && order.wish == Wish::kRemove && code == Errc::kNotFound) return {};
+      if (perhaps_done && order.wish != Wish::kTransfer && code == Errc::kNotFound) return {};
       // Who does not lead, or cannot be reached, has done nothing, unless it was to remove itself.
       perhaps_done = perhaps_done || code == Errc::kTimeout || code == Errc::kCancelled ||
                      (!answered && entry.first == order.node);
@@ -58,8 +58,9 @@ Result<void> give(const peer::Options& nodes, const Order& order, std::int64_t t
 
 }  // namespace
 
-Result<void> remove_node(const peer::Options& nodes, NodeId node, std::int64_t timeout_ms) {
-  return give(nodes, {Wish::kRemove, node}, timeout_ms);
+Result<void> remove_node(const peer::Options& nodes, NodeId node, std::int64_t timeout_ms,
+                         bool force) {
+  return give(nodes, {force ? Wish::kForceRemove : Wish::kRemove, node}, timeout_ms);
 }
 
 Result<void> transfer_leader(const peer::Options& nodes, NodeId node, std::int64_t timeout_ms) {

@@ -96,6 +96,8 @@ struct Events {
   /// This node will never take part, since it was removed, or since its directory does not fit the
   /// others': the caller says so and ends.
   std::function<void(const Error&)> refused{};
+  /// Asked on the leader before a node is removed without force. An error refuses that.
+  std::function<Result<void>(NodeId)> may_remove{};
 };
 
 struct Options {
@@ -166,11 +168,14 @@ class Quorum {
 [[nodiscard]] Result<std::unique_ptr<Quorum>> open(const Options& options, peer::Channel& channel,
                                                    StateMachine& machine, Events events);
 
+/// Gives `machine` all that the files of a stopped node hold, committed or not.
+[[nodiscard]] Result<void> replay_files(const std::string& dir, StateMachine& machine);
+
 /// Quorum::remove() and transfer() for a process that is none of the nodes, such as an operator's
 /// command. `nodes` has their addresses, and certificates that one of them could have; its id does
 /// not count. Waits for at most `timeout_ms`: for nodes to answer, for one to lead, for the change.
 [[nodiscard]] Result<void> remove_node(const peer::Options& nodes, NodeId node,
-                                       std::int64_t timeout_ms);
+                                       std::int64_t timeout_ms, bool force = false);
 [[nodiscard]] Result<void> transfer_leader(const peer::Options& nodes, NodeId node,
                                            std::int64_t timeout_ms);
 

@@ -1,0 +1,236 @@
+// A replica's integrity: verified reads, the agreed log start offset, and repair from other
+// replicas. The Scrubber decides when.
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "broker/partition/partition.h"
+#include "log/checkpoint.h"
+#include "log/inventory.h"
+#include "log/lookup.h"
+#include "log/remove_segments.h"
+#include "log/state_file.h"
+#include "log/tiered_retention.h"
+
+namespace spool::broker {
+
+namespace {
+
+constexpr std::int64_t kRepairChunkBytes = std::int64_t{1} << 20;
+
+}  // namespace
+
+void Partition::on_damage(DamageListener listener) {
+  const std::lock_guard guard(mutex_);
+  damage_listener_ = std::move(listener);
+}
+
+kafka::ErrorCode Partition::report_damage(Offset offset, const Error& error) {
+  if (!damage_listener_) return kafka::ErrorCode::kCorruptMessage;
+  return damage_listener_(offset, error.message()) == DamageState::kRepairing
+             ? kafka::ErrorCode::kNotLeaderOrFollower
+             : kafka::ErrorCode::kCorruptMessage;
+}
+
+/// Needs the mutex. The log must not start after this in either tier.
+Offset Partition::due_start() const {
+  return std::max(
+      {agreed_start_.value_or(kOffsetMax), restarted_at_, remote_ ? remote_->start : Offset(0)});
+}
+
+/// Needs the mutex. The local log must not start after this.
+Offset Partition::due_local_start() const {
+  if (!remote_ || remote_->segments.empty()) return due_start();
+  return place_.config.tier.discards ? kOffsetMax : std::max(due_start(), remote_->end());
+}
+
+/// Needs the mutex, and start_ as the files have it. Readers of a lost start must get an error
+/// rather than skip it, so start_ becomes the agreed one.
+void Partition::check_start() {
+  const Offset due = due_local_start();
+  start_lost_ = due != kOffsetMax && (start_ > due_start() || log_start_ > due);
+  if (!start_lost_) return;
+  (void)report_damage(std::min(due, log_start_), lost_start());
+  start_ = std::min(start_, due_start());
+}
+
+Error Partition::lost_start() const {
+  return {Errc::kCorrupt, 0,
+          fmt::format("'{}' has lost the start of its log: it should begin at offset {}",
+                      place_.dir, due_start().value())};
+}
+
+/// Needs the mutex. Not before the upgrade is complete: an older release would not update the file.
+void Partition::renew_inventory() {
+  if (agreed_start_ && !place_.dense_now()) (void)keep_inventory(env_, place_);  // or next time
+}
+
+bool Partition::set_agreed_start(Offset start) {
+  const std::lock_guard guard(mutex_);
+  if (agreed_start_ < start) {
+    const bool first = !std::exchange(agreed_start_, start);
+    if (slices_ && (first || start_lost_)) (void)look_at_start();
+    if (appender_ && first) renew_inventory();
+  }
+  return (appender_ || parked_) && start_ < start;
+}
+
+void Partition::adopt_leader_start(Offset start) {
+  const std::lock_guard guard(mutex_);
+  if (agreed_start_) agreed_start_ = std::max(*agreed_start_, start);
+}
+
+Result<void> Partition::trim_to_agreed_start() {
+  std::unique_lock guard(mutex_);
+  const Offset target = std::min(agreed_start_.value_or(Offset(0)), shown().next_offset);
+  if (target <= start_) return {};
+  guard.unlock();
+  TRY(trim(target));
+  return {};
+}
+
+bool Partition::has_lost_start() const {
+  const std::lock_guard guard(mutex_);
+  return start_lost_;
+}
+
+Offset Partition::begin_scrub() {
+  look_again();
+  const std::lock_guard guard(mutex_);
+  close_if_folder_is_lost();
+  renew_inventory();
+  return std::max(start_, std::min(log_start_, due_local_start()));
+}
+
+Result<IntactBatches> Partition::read_verified(Offset offset, Offset limit, std::string& out) {
+  // A failure counts only under the mutex, which keeps the log from being truncated meanwhile.
+  for (bool certain = false;; certain = true) {
+    std::unique_lock guard(mutex_);
+    out.clear();
+    if (!appender_ && !parked_) return fail(Errc::kConflict, place_.name() + " is not open");
+    const Appender::End& end = limit < end_.next_offset ? shown() : end_;
+    if (offset >= end.next_offset) return IntactBatches{0, offset};
+    if (certain) slices_->forget();
+    auto slice = find_slice(offset, kRepairChunkBytes, true, end);
+    if (!slice) return fail(slice.error());
+    if (slice->bytes == 0) return IntactBatches{0, offset};
+    const std::vector<EpochStart> epochs = replicas_->epochs();
+    if (!certain) guard.unlock();
+    auto intact = read_intact(*slice, offset, {.epochs = epochs}, out);
+    if (intact || certain) return intact;
+  }
+}
+
+/// The epoch file has no checksum. If another replica has the same batch at `offset`, the file is
+/// what is wrong, and gets that batch's epoch. Returns whether it was changed.
+Result<bool> Partition::mend_epochs(Offset offset, Bytes theirs) {
+  const std::lock_guard guard(mutex_);
+  std::string own;
+  const auto slice = find_slice(offset, 1, true, end_);
+  if (!slice || slice->bytes == 0 || !read_intact(*slice, offset, {}, own) ||
+      !std::ranges::equal(as_bytes(own), theirs.first(std::min(theirs.size(), own.size()))))
+    return false;
+  const BatchHeader batch = BatchHeader::decode(theirs.data());
+  std::vector<EpochStart> epochs = replicas_->epochs();
+  std::erase_if(epochs, [&](const EpochStart& e) {
+    return e.start < batch.base_offset
+               ? e.epoch > batch.leader_epoch
+               : e.start == batch.base_offset || e.epoch <= batch.leader_epoch;
+  });
+  const auto at = std::ranges::lower_bound(epochs, batch.base_offset, {}, &EpochStart::start);
+  if (at == epochs.begin() || at[-1].epoch != batch.leader_epoch)
+    epochs.insert(at, {batch.leader_epoch, batch.base_offset});
+  if (epochs == replicas_->epochs()) return false;
+  TRY_ASSIGN(const auto operation, env_.locks.begin());
+  TRY_ASSIGN(const auto lock, env_.locks.lock_append(place_.topic, place_.partition));
+  TRY(write_epochs(env_.fs, place_.dir, epochs, env_.file_mode));
+  replicas_->epochs() = std::move(epochs);
+  return true;
+}
+
+Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
+  const auto active = [&] {
+    const std::lock_guard guard(mutex_);
+    return offset >= end_.segment;
+  };
+  // Only closed segments are rewritten. A lost end shows here, and is replicated again.
+  if (active()) TRY(end_segment());
+  TRY_ASSIGN(const auto cleaner,
+             env_.locks.try_byte(DirLocks::compact_name(place().topic, place().partition.value())));
+  if (!cleaner) return fail(Errc::kConflict, "the log cleaner is running");
+
+  std::unique_lock guard(mutex_);
+  const PartitionPlace place = place_;
+  const std::uint64_t truncations = truncations_;
+  const std::vector<EpochStart> epochs = replicas_->epochs();
+  const Offset due = due_local_start();
+  const Offset agreed = due_start();
+  const bool start_lost = start_lost_;
+  TRY_ASSIGN(const PartitionView view, view_partition(env_, place, remote_));
+  guard.unlock();
+  const auto exclusively = [&](const std::function<Result<void>()>& step) -> Result<void> {
+    const std::lock_guard one(open_mutex_);
+    const std::lock_guard locked(mutex_);
+    if (truncations_ != truncations) return fail(Errc::kConflict, "the log was truncated");
+    const Result<void> done = step();
+    slices_->forget();
+    TRY(done);
+    return look_at_start();
+  };
+
+  const auto& bases = view.files.segments;
+  if (start_lost && !bases.empty() && view.local_start > bases.front())
+    TRY(exclusively([&]() -> Result<void> {
+      TRY_ASSIGN(const auto operation, env_.locks.begin());
+      TRY_ASSIGN(const auto topics, env_.locks.lock_byte("topics"));
+      return set_log_start(env_, place.topic, place.partition, std::min(agreed, view.log_start));
+    }));
+  const auto next = std::ranges::upper_bound(bases, offset);
+  if (next == bases.end()) return {};
+  const auto damaged = static_cast<std::size_t>(next - bases.begin());
+  TRY_ASSIGN(const std::size_t offloaded, count_offloaded(env_, place, view));
+  if (damaged > 0 && damaged <= offloaded && !start_lost)
+    return exclusively([&]() -> Result<void> {
+      TRY_ASSIGN(const auto operation, env_.locks.begin());
+      TRY_ASSIGN(const auto lock, env_.locks.lock_append(place.topic, place.partition));
+      TRY(remove_segments(env_, place, std::span(bases).first(damaged)));
+      return cut_epochs(env_, place, *next);
+    });
+
+  const auto source = [&](Offset from) -> Result<std::string> {
+    std::string batches;
+    if (read_verified(from, kOffsetMax, batches)) return batches;
+    TRY_ASSIGN(batches, peers(from));
+    // Beyond the high watermark, this log may have diverged from the others.
+    if (from >= this->agreed()) return fail(Errc::kConflict, "the records are not committed yet");
+    TRY_ASSIGN(const bool mended, mend_epochs(from, as_bytes(batches)));
+    if (mended) return fail(Errc::kConflict, "its leader epochs were corrected first");
+    const IntactBatches intact =
+        intact_batches(as_bytes(batches), from, {.dense = place.dense_now(), .epochs = epochs});
+    if (intact.bytes == 0)
+      return fail(Errc::kCorrupt, "the other replicas' records do not fit this log");
+    batches.resize(static_cast<std::size_t>(intact.bytes));
+    return batches;
+  };
+  TRY(source(offset));  // before copying what may be a gigabyte
+  // What is below the log start offset may be gone everywhere.
+  const Offset base = damaged > 0 ? next[-1] : due;
+  const Offset first = std::max(base, std::min(view.local_start, due));
+  TRY(refetch_segment(env_, place, {first, *next, source, exclusively}));
+  return exclusively([&]() -> Result<void> {
+    if (first > base && stat_segment_log(env_.fs, place.dir, base)) {
+      TRY_ASSIGN(const auto operation, env_.locks.begin());
+      TRY_ASSIGN(const auto lock, env_.locks.lock_append(place.topic, place.partition));
+      TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place.dir));
+      const auto kept = std::ranges::upper_bound(files.segments, first) - 1;
+      TRY(remove_segments(env_, place, {files.segments.begin(), kept}));
+    }
+    slices_->forget();
+    producers_.unload();
+    TRY_ASSIGN(const auto state, read_state(env_.fs, place.dir));
+    return state && state->plain ? Result<void>() : producers_.ensure_loaded();
+  });
+}
+
+}  // namespace spool::broker

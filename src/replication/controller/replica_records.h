@@ -1,0 +1,68 @@
+#pragma once
+/// Log start offsets and the health of replicas in the config table of the cluster metadata, under
+/// the node id kReplicaRecordsId:
+///
+///     name                      value
+///     #enabled                  1, once every node has supported metadata version 6
+///     TOPIC-ID/PARTITION        the log start offset; no record: 0; `?`: not known yet
+///     TOPIC-ID/PARTITION/NODE   `damaged` or `unchecked`; no record: intact
+///
+/// The start of a partition that is older than `#enabled` is unknown until its ISR has voted.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "replication/controller/image.h"
+
+namespace spool::cluster {
+
+inline constexpr NodeId kReplicaRecordsId = -5;
+
+struct PartitionKey {
+  Uuid topic;
+  std::int32_t number = 0;
+  auto operator<=>(const PartitionKey&) const = default;
+  static void fields(auto& io, auto& m) { io(m.topic, m.number); }
+};
+
+enum class Health : std::uint8_t {
+  kIntact,
+  kUnchecked,  ///< must verify its log before a reassignment drops other replicas
+  kDamaged,
+};
+
+struct HealthReport {
+  NodeId node = kNobody;
+  PartitionKey partition;
+  Health health = Health::kIntact;
+  static void fields(auto& io, auto& m) { io(m.node, m.partition, m.health); }
+};
+
+/// A replica's opinion that the records below `start` may be deleted.
+struct StartVote {
+  NodeId node = kNobody;
+  PartitionKey partition;
+  Offset start;
+  std::int64_t valid_ms = 0;
+  /// Set by a leader for DeleteRecords, which needs no other votes.
+  std::optional<std::int32_t> leader_epoch = {};
+  static void fields(auto& io, auto& m) {
+    io(m.node, m.partition, m.start, m.valid_ms, m.leader_epoch);
+  }
+};
+
+[[nodiscard]] bool has_replica_records(const Image& image);
+[[nodiscard]] std::vector<Change::Config> enabling_records(const Image& image);
+
+[[nodiscard]] std::optional<Offset> agreed_start(const Image& image, const PartitionKey& partition);
+[[nodiscard]] Change::Config start_record(const PartitionKey& partition, Offset start);
+
+[[nodiscard]] Health replica_health(const Image& image, const PartitionKey& partition, NodeId node);
+[[nodiscard]] Change::Config health_record(const HealthReport& report);
+
+/// Adds the removal of the records of deleted topics and dropped replicas to `change`.
+void remove_obsolete_records(const Image& image, Change& change);
+
+}  // namespace spool::cluster
