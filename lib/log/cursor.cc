@@ -105,6 +105,7 @@ Result<bool> Cursor::open_segment() {
     if (opened) return true;
   }
   constexpr int kAttempts = 10;
+  bool listed_twice = false;
   for (int attempt = 0;; ++attempt) {
     const auto bases = list_segments(next_);
     if (!bases && bases.error().code == Errc::kNotFound) {
@@ -119,6 +120,8 @@ Result<bool> Cursor::open_segment() {
     if (bases->empty()) {
       TRY_ASSIGN(const Offset promised, promised_end());
       if (promised <= next_) return false;
+      // The first segment may have been written since the listing.
+      if (!std::exchange(listed_twice, true)) continue;
       if (place_.confirm) TRY(place_.confirm());
       damage_ = Damage{base_, 0, promised};
       return fail(Errc::kCorrupt,

@@ -42,6 +42,24 @@ TEST_F(CursorTest, AnEmptyOrMissingPartitionIsAtItsEnd) {
   EXPECT_EQ(cursor.next_offset(), Offset(1));
 }
 
+TEST_F(CursorTest, AFirstSegmentThatAppearsAfterTheListingIsNoDamage) {
+  struct ListsTooEarly final : PassFs {
+    using PassFs::PassFs;
+    Result<std::vector<DirEntry>> list(const std::string& path) override {
+      if (std::exchange(early, false)) return std::vector<DirEntry>();
+      return inner_.list(path);
+    }
+    bool early = false;
+  };
+  fill(4);
+  ListsTooEarly listing(fast_fs());
+  const auto reader = new_process(listing);
+  Cursor cursor(reader->store->env(), place, Offset(0));
+  listing.early = true;
+  EXPECT_EQ(must(cursor.next()), Cursor::Step::kBatch);
+  EXPECT_FALSE(listing.early);
+}
+
 TEST_F(CursorTest, FollowsOverRolls) {
   fill(4);
   Cursor cursor(p->store->env(), place, Offset(2));
