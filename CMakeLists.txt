@@ -71,6 +71,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
       (CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13 AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug"))
     target_compile_options(spool_flags INTERFACE -Wno-restrict -Wno-maybe-uninitialized
       -Wno-array-bounds -Wno-stringop-overflow -Wno-dangling-pointer)
+  elseif(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 15)
+    target_compile_options(spool_flags INTERFACE -Wno-maybe-uninitialized)  # wrong on std::optional
   endif()
 endif()
 if(SPOOL_WERROR)
