@@ -99,6 +99,11 @@ Result<void> repair_partition(const LogEnv& env, const PartitionPlace& place,
     }
     if (!steps.empty()) return {};
   }
+  if (env.fs.stat(lost))
+    say(
+        fmt::format("{}: if a damaged batch is a commit marker, dropping it leaves a hanging "
+                    "transaction that blocks read_committed consumers",
+                    place.name()));
   TRY(tier::repair_manifest(env, place, apply, steps));
   if (!steps.empty() && !(apply && steps.back().possible)) return {};  // the rest needs it
   TRY_ASSIGN(const auto cuts, list_cut_files(env, place));

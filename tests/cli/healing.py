@@ -23,7 +23,7 @@ from serve_groups import commit_body, error_of
 from transactions import Producer
 
 # isort: split
-from nodes import nodes
+from nodes import delete_segment, nodes
 
 OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
 TOPICS = ("t", "txn", OFFSETS, TRANSACTIONS)
@@ -50,8 +50,7 @@ def truncate(path, rng):
 
 
 def delete(path, _):
-    for part in path.parent.glob(path.stem + ".*"):
-        part.unlink()
+    delete_segment(path)
 
 
 class Load:

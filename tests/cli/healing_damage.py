@@ -9,15 +9,10 @@ from replicas import NODES, eventually, partitions
 from serve import equal
 
 # isort: split
-from nodes import flip_value, nodes, numbered, run_tests
+from nodes import delete_segment, flip_value, nodes, numbered, run_tests
 
 NO_SCRUB = ("-c", "log.scrub.bytes.per.second=0")
 ALL = numbered(0, 400)
-
-
-def delete_segment(path):
-    for part in path.parent.glob(path.stem + ".*"):
-        part.unlink()
 
 
 def test_readers_and_replacements_find_damage():
@@ -137,7 +132,7 @@ def test_no_intact_copy():
         cluster.spool(1, "topics", "repair", "t", "--yes", status=4)
 
         cluster.stop(1)
-        cluster.spool(1, "topics", "repair", "t", "--yes")
+        assert "hanging transaction" in cluster.spool(1, "topics", "repair", "t", "--yes").stderr
         cluster.start(1)
         eventually("equal replicas", lambda: cluster.log_bytes(1, "t") == cluster.log_bytes(2, "t"))
         equal(cluster.remote("consume", "t").stdout, numbered(0, 80) + numbered(160, 401))

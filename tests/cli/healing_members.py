@@ -31,6 +31,7 @@ def test_moved_restored_and_replaced_nodes_join():
         os.rename(backup, directory)
         cluster.start(3)
         cluster.wait_log("node 3 has lost metadata")
+        cluster.wait_log("reset their consumer groups")
         cluster.all_in_sync("later")
 
         cluster.stop(3)
@@ -118,7 +119,7 @@ def test_new_cluster_and_plain_directory_keep_the_archive():
         said = cluster.spool(2, "serve", "--leave-cluster").stderr
         cluster.start(3, "--new-cluster", peers={3: cluster.ports[3]})
         for warnings, run in ((said, lambda *a, **k: cluster.spool(2, *a, **k)), (cluster.log(3), cluster.remote)):
-            assert "elsewhere-0: this node is no replica" in warnings and "everywhere" not in warnings, warnings
+            assert "elsewhere-0: this node is not a replica" in warnings and "everywhere" not in warnings, warnings
             equal(run("consume", "everywhere").stdout, ALL)
             run("produce", "archived", stdin=numbered(401, 402))
             equal(run("consume", "archived").stdout, numbered(0, 402))

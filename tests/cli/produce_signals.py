@@ -8,7 +8,6 @@ $SPOOL names the program."""
 
 import fcntl
 import os
-import pathlib
 import re
 import signal
 import struct
@@ -17,6 +16,8 @@ import sys
 import tempfile
 import termios
 import time
+
+from serve import wait_idle
 
 SPOOL = os.path.abspath(os.environ["SPOOL"])
 PATIENCE = 60  # seconds until a test that hangs is a failure
@@ -89,19 +90,6 @@ def feed(data):
     fcntl.fcntl(w, 1031, 1 << 20)  # F_SETPIPE_SZ
     check(os.write(w, data) == len(data), "the pipe is too small")
     return r, w
-
-
-def wait_idle(child):
-    """Waits until all its threads wait for an event, not for a CPU or the disk."""
-    def idle():
-        time.sleep(0.02)
-        try:
-            return all(") S " in stat.read_text()
-                       for stat in pathlib.Path(f"/proc/{child.pid}/task").glob("*/stat"))
-        except OSError:  # a thread has just exited
-            return False
-
-    eventually(lambda: all(idle() for _ in range(3)), "produce blocks")
 
 
 def stopped_neighbour(log):

@@ -112,6 +112,11 @@ def numbered(first, end):
     return "".join(f"{n}:".ljust(100, "x") + "\n" for n in range(first, end))
 
 
+def delete_segment(path):
+    for part in path.parent.glob(path.stem + ".*"):
+        part.unlink()
+
+
 def flip_value(path):
     with open(path, "r+b") as segment:
         segment.seek(segment.read().index(b"x" * 50) + 25)

@@ -51,7 +51,7 @@ Result<void> keep_what_is_known(Store& store, NodeId me, const cluster::Image& i
       const bool known = here != topics.end() && p < std::ssize(here->partitions);
       const bool archived = known && manifest != manifests.end();
       if (!known || !cluster::contains(state.replicas, me)) {
-        warn(fmt::format("{}-{}: this node is no replica, so {}", name, p,
+        warn(fmt::format("{}-{}: this node is not a replica, so {}", name, p,
                          archived ? fmt::format("only the offloaded records below offset {} remain",
                                                 manifest->second->end().value())
                                   : "the partition starts again empty, at offset 0"));

@@ -265,10 +265,11 @@ void Engine::receive(NodeId from, std::string bytes) {
     const auto known = progress_.find(message->envelope.from);
     if (known != progress_.end() && known->second.term == m.term &&
         m.index < known->second.stored && m.other <= known->second.stored) {
-      handlers_.notice(
-          fmt::format("node {} has lost metadata that it had acknowledged, as after a restore from "
-                      "a backup; starting an election so that it catches up",
-                      from));
+      handlers_.notice(fmt::format(
+          "node {} has lost metadata that it had acknowledged, as after a restore from "
+          "a backup; starting an election so that it catches up. Partitions with no other "
+          "replica return to the backup's end offset; reset their consumer groups",
+          from));
       return step(consensus_step_down);
     }
   }
