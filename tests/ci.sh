@@ -55,5 +55,18 @@ done
 	done
 	echo "== phases"
 	cat "$work/phases"
+	for preset; do
+		echo "== $preset: the end of each failed test's output"
+		awk '/ Test +#[0-9]+: / || /^ +Start +[0-9]+: / || /tests passed/ {
+				for (i = n > 25 ? n - 25 : 0; i < n; i++) print lines[i]
+				n = 0
+				failed = /\*\*\*(Failed|Timeout|Exception)/
+				if (failed) print
+				next
+			}
+			failed { lines[n++] = substr($0, 1, 300) }' "$work/$preset" >"$work/failures"
+		[ -s "$work/failures" ] || echo "none failed"
+		cat "$work/failures"
+	done
 } | tee build/summary.txt
 exit "$status"

@@ -18,6 +18,7 @@ SPOOL = os.path.abspath(os.environ["SPOOL"])
 SLOW = bool(os.environ.get("SPOOL_SANITIZE"))
 SEED = int(os.environ.get("SPOOL_SEED") or random.randrange(1 << 32))
 KILLS = int(os.environ.get("SPOOL_KILLS") or 4)
+START = 1767225600000
 PATIENCE = 60  # seconds until a run that hangs is a failure
 
 
@@ -42,7 +43,7 @@ def make(topic, partitions, count, keyed):
     spool("topics", "create", topic, "-p", str(partitions))
     lines = []
     for i in range(count):
-        record = {"partition": i * 7 % partitions, "timestamp": 1767225600000 + i,
+        record = {"partition": i * 7 % partitions, "timestamp": START + i,
                   "key": f"k{i % 97}" if keyed and i % 5 else None, "value": f"{topic}-{i}",
                   "headers": [["n", str(i)]] if i % 3 == 0 else []}
         lines.append(json.dumps(record))
@@ -85,7 +86,8 @@ def run(arguments, other, rng, longest):
     child.stderr.close()
     if child.returncode == -signal.SIGKILL:
         return None
-    if child.returncode != 0 or said:
+    # A kill in the middle of a write leaves an incomplete batch, which the next run reports.
+    if child.returncode != 0 or any("truncated the last" not in line for line in said.splitlines()):
         fail(f"{arguments}: status {child.returncode}, said {said!r}")
     return 0
 
@@ -142,7 +144,9 @@ def scenario(name, sources, target, partitions, extra, longest, rng, keep):
     check(name, sources, target, other.count, keep)
     # What is new since, and nothing else.
     for topic in sources:
-        spool("produce", topic, "--key", "late", "--value", f"{target}-{topic}-late")
+        # Dated like the others, or the later scenarios would wait for it at their pace.
+        spool("produce", topic, "--key", "late", "--value", f"{target}-{topic}-late",
+              "--timestamp", str(START + 4000))
     finish(arguments, None, rng, PATIENCE)
     check(f"{name}, once more", sources, target, other.count, keep)
     print(f"{name}: killed {killed} times")

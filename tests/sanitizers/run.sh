@@ -16,6 +16,10 @@ export TSAN_OPTIONS="report_thread_leaks=0:exitcode=0:${TSAN_OPTIONS-}:$log"
 "$@"
 status=$?
 
+# LeakSanitizer's helper outlives a process that is killed during the leak check, and says so.
+find "$reports" -type f -exec sed -i -E \
+	'/^==[0-9]+==(Unable to get registers from thread|Running thread .* was not suspended)/d' {} +
+
 # One exception. Since 3.4, OpenSSL's hash table publishes keys with atomics that TSan cannot see in
 # an uninstrumented library (OpenSSL issue 26647). That shows as a race in which libcrypto itself
 # makes both accesses, one of them by memcmp.
