@@ -1,20 +1,16 @@
-#include <new>
-#include <system_error>
-
-#include <fmt/format.h>
+#include <cstdlib>
+#include <exception>
 
 #include "cli/context.h"
 #include "commands.h"
 
 int main(int argc, char** argv) {
-  using spool::Errc;
-  try {
-    return spool::run_program(argc, argv);
-  } catch (const std::system_error& e) {  // of the standard library: a thread that does not begin
-    return spool::report_error(
-        {Errc::kIo, 0,
-         fmt::format("cannot start a thread: {}; check the process and memory limits", e.what())});
-  } catch (const std::bad_alloc&) {
-    return spool::report_error({Errc::kIo, 0, "out of memory"});
-  }
+  // Any thread may be refused memory or another thread. Exiting at once is as safe as a kill, and
+  // unwinding could wait for threads that no longer make progress.
+  std::set_terminate([] {
+    if (!std::current_exception()) std::abort();
+    const spool::Error error = spool::current_exception_error();
+    std::_Exit(spool::report_fatal(error));
+  });
+  return spool::run_program(argc, argv);
 }

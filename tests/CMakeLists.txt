@@ -83,6 +83,8 @@ target_link_libraries(spool_api_unit PRIVATE spool::spool spool_flags GTest::gte
 spool_fewer_checks(spool_api_unit)
 gtest_discover_tests(spool_api_unit DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES
   PROPERTIES LABELS threads TIMEOUT 200)
+add_executable(spool_library_consume api/consume.c)
+target_link_libraries(spool_library_consume PRIVATE spool::spool spool_flags)
 find_package(SQLite3)
 if(SQLite3_FOUND AND NOT SPOOL_SANITIZE)
   add_executable(spool_library_bench bench/library.c)

@@ -99,6 +99,11 @@ void show_status(std::string_view text) {
   write_stderr(fmt::format("{}{}", kWipeLine, text));
 }
 
+int report_fatal(const Error& error) {
+  (void)std::fprintf(stderr, "spool: %s\n", error.context.c_str());
+  return status::kFailure;
+}
+
 int report_error(const Error& error) {
   say_in(Tone::kError, error.message());
   return status_of(error);

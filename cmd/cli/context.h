@@ -32,6 +32,8 @@ void set_color(std::string_view when);
 void show_status(std::string_view text);
 /// Says the error and gives its status.
 [[nodiscard]] int report_error(const Error& error);
+/// The same without colour, which needs no memory.
+[[nodiscard]] int report_fatal(const Error& error);
 /// The status where one of `count` failed, with `failed`, and the others were done all the same.
 [[nodiscard]] int of_several(int failed, std::size_t count);
 [[nodiscard]] int usage_error(std::string_view command, const Error& error);

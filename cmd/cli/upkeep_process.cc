@@ -11,7 +11,12 @@
 #include <unistd.h>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include "backend/signals.h"
 #include "cli/context.h"
+#include "io/posix_fs.h"
+#include "log/appender.h"
 #include "store/upkeep.h"
 
 namespace spool {
@@ -24,6 +29,10 @@ struct Asked {
   pid_t pid = -1;  ///< of the process that runs, or was not waited for yet
   std::int64_t started_ms = 0;
   bool kept = false;
+  bool killed_before = false;
+  std::string due_file;
+  std::uint32_t file_mode = 0;
+  std::function<void(const std::string&)> notice;
 };
 
 struct Partition {
@@ -42,15 +51,32 @@ std::map<Partition, Asked>& asked() {
   return all;
 }
 
-/// -1 where none can be started: the next segment that ends tries again.
-pid_t start(const Partition& p) {
+/// Whether this is the main process of a container or of a systemd unit.
+bool children_die_with_us() {
+  const char* const unit = std::getenv("SYSTEMD_EXEC_PID");
+  return ::getpid() == 1 || (unit != nullptr && unit == std::to_string(::getpid()));
+}
+
+/// Each process holds a shared lock on the file, and removes the file when it is done.
+bool was_killed(const std::string& due_file) {
+  const auto file = log_dir_fs().open(due_file, OpenMode::kRead, 0);
+  return file &&
+         (*file)->lock_holder(LockKind::kExclusive, 0, 0).value_or(LockHolder()) == std::nullopt;
+}
+
+/// If no process can be started, the next segment that ends tries again.
+void start(const Partition& p, Asked& a) {
+  constexpr int kDueFd = STDERR_FILENO + 1;
+  const auto due = log_dir_fs().open(a.due_file, OpenMode::kCreate, a.file_mode);
+  const bool marked = due && (*due)->try_lock(LockKind::kShared, 0, 0).value_or(false);
   posix_spawn_file_actions_t actions;
   posix_spawnattr_t attributes;
   ::posix_spawn_file_actions_init(&actions);
   ::posix_spawnattr_init(&attributes);
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
     ::posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
-  ::posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
+  if (marked) ::posix_spawn_file_actions_adddup2(&actions, (*due)->descriptor(), kDueFd);
+  ::posix_spawn_file_actions_addclosefrom_np(&actions, marked ? kDueFd + 1 : kDueFd);
   sigset_t usual;
   sigset_t none;
   sigemptyset(&usual);
@@ -73,7 +99,12 @@ pid_t start(const Partition& p) {
       ::posix_spawn(&pid, "/proc/self/exe", &actions, &attributes, argv.data(), environ);
   ::posix_spawnattr_destroy(&attributes);
   ::posix_spawn_file_actions_destroy(&actions);
-  return problem == 0 ? pid : -1;
+  a.pid = problem == 0 ? pid : -1;
+  a.started_ms = steady_ms();
+  if (problem != 0)
+    a.notice(
+        fmt::format("{0}-{1}: {2}; run 'spool topics compact {0}'", p.topic, p.partition,
+                    system_error(problem, "cannot start the compaction or offload").message()));
 }
 
 /// Needs the mutex. True while its process runs.
@@ -90,18 +121,40 @@ void compact_in_background(const LogEnv& env, const PartitionPlace& place) {
   const std::lock_guard guard(mutex);
   const auto [at, first] = asked().try_emplace({env.root, place.topic, place.partition.value()});
   Asked& a = at->second;
-  if (first) report_upkeep_failure(env, place);
+  if (first) {
+    report_upkeep_failure(env, place);
+    a.due_file = join_path(place.dir, kUpkeepDueFile);
+    a.file_mode = env.file_mode;
+    a.notice = env.notice;
+    a.killed_before = was_killed(a.due_file);
+    if (a.killed_before)
+      env.notice(
+          fmt::format("{}: the last background {} did not finish, as happens when a container "
+                      "or service ends; this command waits for the next one",
+                      place.name(), place.config.tier.enabled ? "offload" : "compaction"));
+  }
   const std::int64_t now = steady_ms();
   a.kept = runs(a) || (!first && now - a.started_ms < kUpkeepMs);
-  if (a.kept) return;
-  a.pid = start(at->first);
-  a.started_ms = now;
+  if (!a.kept) start(at->first, a);
 }
 
 void compact_what_was_kept() {
   const std::lock_guard guard(mutex);
-  for (auto& [partition, a] : asked())
-    if (std::exchange(a.kept, false)) (void)start(partition);
+  const auto waits = [](const Asked& a) { return a.killed_before || children_die_with_us(); };
+  const auto await = [](Asked& a) {
+    while (pending_signal() == 0 && runs(a))
+      if (::waitpid(a.pid, nullptr, 0) == a.pid) a.pid = -1;
+  };
+  for (auto& [partition, a] : asked()) {
+    if (waits(a)) await(a);
+    if (std::exchange(a.kept, false)) start(partition, a);
+    if (!waits(a)) continue;
+    await(a);
+    const std::string dir = parent_path(a.due_file);
+    if (const auto why = upkeep_failure(log_dir_fs(), dir))
+      a.notice(fmt::format("{}-{}: compaction or offload failed: {}", partition.topic,
+                           partition.partition, *why));
+  }
 }
 
 }  // namespace spool

@@ -381,21 +381,28 @@ Result<std::int64_t> parse_duration_ms(std::string_view text) {
 }
 
 Result<std::int64_t> parse_size_bytes(std::string_view text) {
-  static constexpr std::string_view kSuffixes = "kmgt";
-  std::string_view digits = text;
+  const std::size_t end = std::min(text.find_first_not_of("+-0123456789"), text.size());
+  std::string_view digits = text.substr(0, end);
+  std::string suffix(text.substr(end));
+  for (char& c : suffix)
+    c = static_cast<char>(c | 0x20);
   std::int64_t unit = 1;
-  if (!digits.empty() && !is_digit(digits.back())) {
-    const auto letter = static_cast<char>(digits.back() | 0x20);
-    const std::size_t power = kSuffixes.find(letter);
-    digits.remove_suffix(1);
-    if (power == std::string_view::npos) digits = {};
-    unit = power == std::string_view::npos ? 1 : std::int64_t{1} << (10 * (power + 1));
+  if (!suffix.empty() && suffix != "b") {
+    const std::size_t power = std::string_view("kmgt").find(suffix.front());
+    const std::string rest = suffix.substr(1);
+    if (power == std::string_view::npos ||
+        (!rest.empty() && rest != "b" && rest != "ib" && rest != "i")) {
+      digits = {};
+    } else {
+      for (std::size_t i = 0; i <= power; ++i)
+        unit *= rest == "b" ? 1000 : 1024;
+    }
   }
   const std::optional<std::int64_t> n = to_int64(digits);
   std::int64_t bytes = 0;
   if (!n || __builtin_mul_overflow(*n, unit, &bytes))
-    return fail(Errc::kUsage, fmt::format("{} is not a size; use bytes like 4096, and "
-                                          "64k, 10M, 1G, 1T in powers of 1024",
+    return fail(Errc::kUsage, fmt::format("{} is not a size; use a whole number such as 4096, "
+                                          "64k or 1GiB (powers of 1024), or 1GB (powers of 1000)",
                                           in_quotes(text)));
   return bytes;
 }

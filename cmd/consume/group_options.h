@@ -5,12 +5,11 @@
 #include <optional>
 #include <string>
 
+#include "backend/group_start.h"
 #include "cli/options.h"
 #include "consume/commit_rule.h"
 
 namespace spool {
-
-enum class ResetPolicy : std::uint8_t { kEarliest, kLatest, kError };
 
 struct GroupOptions {
   std::optional<std::string> name;

@@ -43,7 +43,8 @@ void set_range(Consumer& consumer, const ConsumeOptions& options, const OffsetSp
         notice(fmt::format("{}: the requested end is offset {}{}", log.name(), stop.value(), hint));
     }
   }
-  start_at(consumer, reader, offset_of(bounds.from.value_or(Bound{}), log, by_time));
+  reader.start =
+      retained_from(consumer, log, offset_of(bounds.from.value_or(Bound{}), log, by_time));
   // A follower can wait for records that an open transaction hides.
   const Offset last = options.follow ? log.high_watermark : log.last_stable;
   if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {
@@ -109,15 +110,6 @@ Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
 bool starts_from_end(const ConsumeOptions& options, PartitionId partition) {
   const auto from = bounds_for(options, partition, {}).from;
   return from && (from->kind == Bound::Kind::kEnd || from->kind == Bound::Kind::kFromEnd);
-}
-
-void start_at(Consumer& consumer, PartitionReader& reader, Offset offset) {
-  const Offset first = reader.fetcher->log_start;
-  if (offset < first)
-    consumer.options.notice(fmt::format("{}: offsets {} to {} were deleted; reading starts at {}",
-                                        reader.name(), offset.value(), first.value() - 1,
-                                        first.value()));
-  reader.start = std::max(offset, first);
 }
 
 Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,

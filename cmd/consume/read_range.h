@@ -35,7 +35,4 @@ struct RangeQuery {
                                           const std::vector<PartitionReader*>& readers,
                                           RangeQuery query);
 
-/// Sets the start. If retention has removed that offset, says so and takes the log start offset.
-void start_at(Consumer& consumer, PartitionReader& reader, Offset offset);
-
 }  // namespace spool

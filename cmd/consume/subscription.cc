@@ -30,8 +30,9 @@ Subscription::Subscription(Consumer& consumer, const ConsumeOptions& options, Co
 
 std::vector<PartitionReader*> Subscription::readers(const std::string& topic) {
   std::vector<PartitionReader*> out;
-  for (ConsumedPartition& p : partitions_)
-    if (p.at().topic == topic) out.push_back(&p);
+  for (auto at = index_.lower_bound({topic, PartitionId(0)});
+       at != index_.end() && at->first.topic == topic; ++at)
+    out.push_back(at->second);
   return out;
 }
 
@@ -54,8 +55,9 @@ ConsumedPartition* Subscription::find(int id) {
 
 std::vector<std::string> Subscription::topic_names() const {
   std::vector<std::string> out;
+  std::set<std::string_view> seen;
   for (const ConsumedPartition& p : partitions_)
-    if (std::ranges::count(out, p.at().topic) == 0) out.push_back(p.at().topic);
+    if (seen.insert(p.at().topic).second) out.push_back(p.at().topic);
   return out;
 }
 
@@ -295,40 +297,19 @@ Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedParti
 
 /// Sets the start. True if that offset is to be committed even if no record follows.
 Result<bool> Subscription::choose_start(ConsumedPartition& p, std::optional<Offset> committed) {
-  const Fetcher& log = *p.fetcher;
-  // A standby member does not rewind a group that has since passed the end that it saw.
-  const bool passed =
-      committed && *committed > p.start_counted_from && *committed <= log.high_watermark;
-  if (std::exchange(p.explicit_start, false) && !passed) return true;
-  if (committed && *committed <= log.high_watermark) {
-    start_at(consumer_, p, *committed);
-    return false;
-  }
-  if (p.appeared && !committed) {
-    p.start = log.log_start;
-    return true;  // the next owner of the partition must not apply --reset either
-  }
-  const std::string why =
-      committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
-                              committed->value(), log.high_watermark.value())
-      : group_.name
-          ? fmt::format("group '{}' has no offset for this partition", *group_.name)
-          : fmt::format("'{}' has no offset for this partition", group_.offsets_file.value_or(""));
-  if (group_.reset == ResetPolicy::kError)
-    return fail(Errc::kOutOfRange,
-                fmt::format("{}: {} (--reset error); set an offset with 'spool reset-offsets'",
-                            p.name(), why));
-  const bool latest = group_.reset == ResetPolicy::kLatest;
-  p.start = latest ? log.last_stable : log.log_start;
-  if (latest && p.deferred) {
+  StartQuery query{std::nullopt, p.start_counted_from, committed, group_.reset};
+  if (std::exchange(p.explicit_start, false)) query.chosen = p.start;
+  // Committed, so that the next owner of the partition does not apply --reset either.
+  if (p.appeared && !committed) query.chosen = p.fetcher->log_start;
+  if (group_.reset == ResetPolicy::kLatest && p.deferred) {
     TRY_ASSIGN(const auto then, consumer_.offsets_for_time({p.fetcher.get()}, began_));
-    p.start = then.at(p.at());
+    query.latest = then.at(p.at());
   }
-  if (committed)
-    consumer_.options.notice(
-        fmt::format("{}: {}; reading starts at {}", p.name(), why, p.start.value()));
-  // Without a commit the next run would start at a later end, and skip the records between.
-  return latest;
+  query.holder = group_.name ? fmt::format("group '{}'", *group_.name)
+                             : fmt::format("'{}'", group_.offsets_file.value_or(""));
+  TRY_ASSIGN(const Start start, spool::choose_start(consumer_, *p.fetcher, query));
+  p.start = start.offset;
+  return start.reason == Start::Reason::kChosen || start.reason == Start::Reason::kLatest;
 }
 
 bool Subscription::has_assigned() const {

@@ -251,7 +251,7 @@ Result<void> Replayer::copy() {
     // Retention may have removed records while earlier partitions were copied.
     const bool from_log_start = s.start == s.fetcher->log_start;
     TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
-    start_at(consumer_, s, from_log_start ? s.fetcher->log_start : s.start);
+    s.start = retained_from(consumer_, *s.fetcher, from_log_start ? s.fetcher->log_start : s.start);
     const TopicInfo& to = target_->topic(s.target);
     const bool rewritten = ends_.clone && s.info->id && to.id == s.info->id && to.config.compacts();
     TRY_ASSIGN(const bool all, copy.copy(s, s.target, rewritten));

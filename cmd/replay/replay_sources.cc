@@ -42,7 +42,7 @@ Result<void> Replayer::add_sources() {
                                 "at {}: remove the file to start over",
                                 s.name(), known->value(), *options_.resume,
                                 s.fetcher->high_watermark.value()));
-      start_at(consumer_, s, *known);
+      s.start = retained_from(consumer_, *s.fetcher, *known);
     }
     s.done = s.start;
     if (!book_) continue;

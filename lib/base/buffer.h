@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <memory>
+#include <new>
 #include <string_view>
 #include <utility>
 
@@ -52,7 +53,7 @@ class Buffer {
     if (capacity <= capacity_) return;
     // realloc moves large blocks by remapping their pages: no copy, and never twice the memory.
     void* bigger = std::realloc(data_.get(), capacity);
-    CHECK(bigger != nullptr);
+    if (bigger == nullptr) throw std::bad_alloc();
     (void)data_.release();
     data_.reset(static_cast<std::byte*>(bigger));
     capacity_ = capacity;

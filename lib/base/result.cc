@@ -36,4 +36,21 @@ Error system_error(int sys_errno, std::string context) {
   return Error{code, sys_errno, std::move(context)};
 }
 
+Error current_exception_error() noexcept {
+  try {
+    try {
+      throw;
+    } catch (const std::bad_alloc&) {
+      throw;
+    } catch (const std::system_error& e) {
+      if (e.code() != std::errc::resource_unavailable_try_again) return {Errc::kIo, 0, e.what()};
+      return {Errc::kIo, 0, "cannot start a thread: check the limits on processes and memory"};
+    } catch (const std::exception& e) {
+      return {Errc::kIo, 0, e.what()};
+    }
+  } catch (const std::bad_alloc&) {
+    return {Errc::kIo, 0, "out of memory"};  // fits in the string itself
+  }
+}
+
 }  // namespace spool

@@ -43,6 +43,10 @@ struct Error {
 /// An Error for the current or the given errno; the code follows from it.
 [[nodiscard]] Error system_error(int sys_errno, std::string context);
 
+/// For a handler of the exceptions that the standard library throws when memory or a thread is
+/// refused. Needs no memory itself.
+[[nodiscard]] Error current_exception_error() noexcept;
+
 template <class T = void>
 class [[nodiscard]] Result : public tl::expected<T, Error> {
  public:

@@ -78,10 +78,16 @@ MemberRecord decode(const std::byte* raw) {
   r.topic = get_text(raw, kTopic, kHost);
   r.host = get_text(raw, kHost, kClient);
   r.client_id = get_text(raw, kClient, kBits);
-  for (std::int32_t p = 0; p < kBitsMax; ++p)
+  for (std::int32_t p = 0; p < kBitsMax && std::ssize(r.partitions) < r.partition_count; ++p)
     if ((raw[kBits + static_cast<std::size_t>(p / 8)] & (std::byte{1} << (p % 8))) != std::byte{0})
       r.partitions.insert(p);
   return r;
+}
+
+/// A record that is just being written has no group; whoever waits for it looks again.
+MembersFile::Place decode_place(const std::byte* raw, std::int64_t index) {
+  if (load_be<std::uint64_t>(raw) != checksum(raw)) return {index, {}, {}};
+  return {index, std::string(as_text({raw + kHash, kGroup - kHash})), decode(raw)};
 }
 
 constexpr std::int64_t position_of(std::int64_t index) {
@@ -125,34 +131,28 @@ Result<std::vector<MembersFile::Place>> MembersFile::read_all() {
   if (!text) return fail(text.error());
   if (!text->starts_with(kMembersHead)) return out;
   const std::byte* raw = as_bytes(*text).data();
-  for (std::size_t at = kRecordBytes; at + kRecordBytes <= text->size(); at += kRecordBytes) {
-    Place& p = out.emplace_back();
-    p.index = static_cast<std::int64_t>(at / kRecordBytes) - 1;
-    // One that is just being written is looked at again by whoever waits for it.
-    if (load_be<std::uint64_t>(raw + at) != checksum(raw + at)) continue;
-    p.group_hash = text->substr(at + kHash, 16);
-    p.record = decode(raw + at);
-  }
+  for (std::size_t at = kRecordBytes; at + kRecordBytes <= text->size(); at += kRecordBytes)
+    out.push_back(decode_place(raw + at, std::ssize(out)));
   return out;
 }
 
 Result<std::int64_t> MembersFile::add(DirLocks& locks, const MemberRecord& record,
                                       const std::function<Result<bool>(const Place&)>& is_free) {
   TRY_ASSIGN(const auto byte, locks.lock_byte("groups"));
-  TRY_ASSIGN(const auto places, read_all());
-  const std::string hash = group_hash(record.group);
-  std::int64_t index = -1;
-  for (const Place& p : places)
-    if (p.group_hash == hash && p.record.topic == record.topic && p.record.slot == record.slot)
-      index = p.index;
-  for (auto p = places.begin(); p != places.end() && index < 0; ++p) {
-    if (p->group_hash.empty()) continue;
-    TRY_ASSIGN(const bool free, is_free(*p));
-    if (free) index = p->index;
+  for (Raw raw{};; ++passed_) {
+    TRY_ASSIGN(const std::size_t got, file_->read_at(raw, position_of(passed_)));
+    if (got < raw.size()) break;
+    const Place place = decode_place(raw.data(), passed_);
+    if (place.group_hash.empty()) continue;
+    // The caller has the slot, so a record with the same one is its predecessor's.
+    if (place.group_hash == group_hash(record.group) && place.record.topic == record.topic &&
+        place.record.slot == record.slot)
+      break;
+    TRY_ASSIGN(const bool free, is_free(place));
+    if (free) break;
   }
-  if (index < 0) index = static_cast<std::int64_t>(places.size());
-  TRY(write(index, record));
-  return index;
+  TRY(write(passed_, record));
+  return passed_++;
 }
 
 Result<std::int64_t> MembersFile::servers_begun() {

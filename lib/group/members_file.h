@@ -1,7 +1,7 @@
 #pragma once
 /// `DIR/spool.groups`: who the members of groups are, for those who want to name them. It says
 /// nothing about who is alive: a record counts only while the byte of its slot is locked in
-/// spool.locks (membership.h).
+/// spool.locks (membership.h), and only the newest record of a slot counts.
 ///
 /// Records of 1024 bytes; the first one is the line `spool groups 1`, and at 16 an int64: how many
 /// servers have begun on the directory since the file was made. Integers are big endian.
@@ -73,10 +73,11 @@ class MembersFile {
   };
   /// Every record that reads; none when there is no file.
   [[nodiscard]] Result<std::vector<Place>> read_all();
-  /// Finds a place for a record: its own from before, one for which `is_free` says true, or a new
-  /// one at the end. Gives the index.
+  /// Finds a place for a record: one for which `is_free` says true, or a new one at the end. Gives
+  /// the index. Places that an earlier call passed are not looked at again until rewind().
   [[nodiscard]] Result<std::int64_t> add(DirLocks& locks, const MemberRecord& record,
                                          const std::function<Result<bool>(const Place&)>& is_free);
+  void rewind() { passed_ = 0; }
   /// Whoever watches the file wakes.
   [[nodiscard]] Result<void> write(std::int64_t index, const MemberRecord& record);
   /// How many servers have begun; 0 when there is no file.
@@ -89,6 +90,7 @@ class MembersFile {
   Fs& fs_;
   const std::string path_;
   std::unique_ptr<File> file_;
+  std::int64_t passed_ = 0;
 };
 
 }  // namespace spool

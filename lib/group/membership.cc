@@ -20,6 +20,9 @@ constexpr std::array<std::int64_t, 4> kLookAgainMs{1, 5, 20, 50};
 constexpr std::int64_t kWantingMs = 100;
 constexpr std::int64_t kContentMs = 1000;
 constexpr int kFileToken = 0;
+/// With many topics a look takes long, and may take only a small part of the time.
+constexpr std::int64_t kRestPerLookMs = 20;
+constexpr std::int64_t kRestingTopicsMin = 64;
 
 std::string host_name() {
   std::array<char, 256> name{};
@@ -101,7 +104,10 @@ Result<bool> Membership::is_free(const MembersFile::Place& place) {
   if (place.record.group.empty()) return true;
   if (group_hash(place.record.group) != place.group_hash) return false;  // cut: no way to ask
   const std::int64_t at = member_base(place.record.group, place.record.topic) + place.record.slot;
-  if (locks_.holds(at)) return false;
+  if (locks_.holds(at)) {
+    const auto own = topics_.find(place.record.topic);
+    return own != topics_.end() && own->second.index != place.index;
+  }
   TRY_ASSIGN(const bool alive, locks_.others_in(at, 1));
   return !alive;
 }
@@ -202,6 +208,7 @@ void Membership::leave(const std::string& name) {
   publish(topic);  // wakes the others; the record counts no more
   const std::lock_guard guard(mutex_);
   topics_.erase(found);
+  file_.rewind();
 }
 
 void Membership::publish(Topic& topic) {
@@ -337,6 +344,8 @@ Result<Membership::Change> Membership::look() {
   for (auto& [name, topic] : topics_)
     TRY(look_at(name, topic, change));
   wanting_ = change.wanting;
+  rested_ = steady_ms() + kRestPerLookMs * (steady_ms() - now);
+  if (std::ssize(topics_) < kRestingTopicsMin) rested_ = 0;
   return change;
 }
 
@@ -375,7 +384,7 @@ int Membership::due_in_ms() const {
   std::int64_t at = looked_ + every;
   for (const std::int64_t look : looks_)
     at = std::min(at, look);
-  return static_cast<int>(std::clamp<std::int64_t>(at - now, 0, kContentMs));
+  return static_cast<int>(std::clamp<std::int64_t>(std::max(at, rested_) - now, 0, kContentMs));
 }
 
 Result<std::vector<LiveMember>> live_members(const LogEnv& env,
@@ -386,10 +395,12 @@ Result<std::vector<LiveMember>> live_members(const LogEnv& env,
   TRY_ASSIGN(const auto places, file.read_all());
   const std::string hash = group ? group_hash(*group) : std::string();
   std::vector<LiveMember> out;
+  std::map<std::int64_t, std::size_t> by_slot;  // the slot's byte, and the place in `out`
   for (const MembersFile::Place& p : places) {
     if (p.group_hash.empty() || (group && p.group_hash != hash)) continue;
     const std::string name = group ? *group : p.record.group;
-    TRY_ASSIGN(const auto alive, view.held(member_base(name, p.record.topic) + p.record.slot, 1));
+    const std::int64_t slot = member_base(name, p.record.topic) + p.record.slot;
+    TRY_ASSIGN(const auto alive, view.held(slot, 1));
     if (alive.empty()) continue;
     LiveMember m{p.record, {}};
     m.record.group = name;
@@ -397,16 +408,18 @@ Result<std::vector<LiveMember>> live_members(const LogEnv& env,
       TRY_ASSIGN(const auto claimed, view.held(claim_base(name, p.record.topic) + partition, 1));
       if (!claimed.empty()) m.claimed.insert(partition);
     }
-    out.push_back(std::move(m));
+    const auto [known, added] = by_slot.emplace(slot, out.size());
+    if (added) {
+      out.push_back(std::move(m));
+    } else if (m.record.since > out[known->second].record.since) {  // the other had the slot before
+      out[known->second] = std::move(m);
+    }
   }
   if (!group) return out;
   for (const std::string& topic : topics) {
     TRY_ASSIGN(const auto slots, view.held(member_base(*group, topic), kSlots));
     for (const std::int32_t slot : slots) {
-      const bool known = std::any_of(out.begin(), out.end(), [&](const LiveMember& m) {
-        return m.record.topic == topic && m.record.slot == slot;
-      });
-      if (known) continue;
+      if (by_slot.contains(member_base(*group, topic) + slot)) continue;
       LiveMember m;
       m.record.group = *group;
       m.record.topic = topic;

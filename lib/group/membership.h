@@ -173,6 +173,7 @@ class Membership {
   bool wanting_ = true;
   std::vector<std::int64_t> looks_;  ///< times of the next looks, of a clock that never steps
   std::int64_t looked_ = 0;
+  std::int64_t rested_ = 0;  ///< no look is due before
 };
 
 }  // namespace spool

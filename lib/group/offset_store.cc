@@ -362,6 +362,12 @@ Result<void> OffsetStore::append(Part& to, MutableBytes batch,
     return catch_up(to);
   }
   if (!to.appender) to.appender = std::make_unique<Appender>(store_.env(), to.place);
+  // After a transactional commit its transaction is open, so the snapshot is renewed before.
+  if (producer_ && catch_up(to) && to.behind_snapshot >= kSnapshotEvery && to.open.empty()) {
+    TRY(to.appender->open());
+    TRY(to.appender->sync());
+    (void)renew_snapshot();
+  }
   const auto still = [&]() -> Result<void> {
     TRY(catch_up(to));
     return check(to);
@@ -372,7 +378,7 @@ Result<void> OffsetStore::append(Part& to, MutableBytes batch,
   if (tell_) tell_(to.place.partition);
   TRY(catch_up(to));
   // Time that a later start saves; the commit itself is done.
-  if (to.behind_snapshot >= kSnapshotEvery) (void)renew_snapshot();
+  if (to.behind_snapshot >= kSnapshotEvery && to.open.empty()) (void)renew_snapshot();
   return {};
 }
 

@@ -196,59 +196,44 @@ void DirLocks::end() {
   if (!directory_lock_->unlock(0, 0)) directory_lock_.reset();
 }
 
+/// Waits until no other thread of this process has the byte.
+DirLocks::ByteLock DirLocks::mark(std::int64_t at) {
+  std::unique_lock guard(mutex_);
+  freed_.wait(guard, [&] { return held_.count(at) == 0; });
+  held_.insert(at);
+  return {this, at};
+}
+
 Result<DirLocks::ByteLock> DirLocks::lock_byte(std::string_view name) {
-  const std::int64_t at = byte_of(name);
-  {
-    std::unique_lock guard(mutex_);
-    freed_.wait(guard, [&] { return held_.count(at) == 0; });
-    held_.insert(at);
-  }
-  TRY_ASSIGN(const auto file, lock_marked(name, at, true));
-  return ByteLock(this, file, at);
+  ByteLock lock = mark(byte_of(name));
+  TRY(lock_named(name, lock, true));
+  return lock;
 }
 
 Result<DirLocks::ByteLock> DirLocks::lock_append(std::string_view topic, PartitionId partition) {
   const std::string name = append_name(topic, partition.value());
-  const std::int64_t at = byte_of(name);
-  {
-    std::unique_lock guard(mutex_);
-    freed_.wait(guard, [&] { return held_.count(at) == 0; });
-    held_.insert(at);
-    if (alone_) return ByteLock(this, nullptr, at, ++turns_[at]);
-  }
-  TRY_ASSIGN(const auto file, lock_marked(name, at, true));
-  return ByteLock(this, file, at);
+  ByteLock lock = mark(byte_of(name));
+  if (const std::lock_guard guard(mutex_); alone_) lock.turn_ = ++turns_[lock.at_];
+  if (lock.turn_ == 0) TRY(lock_named(name, lock, true));
+  return lock;
 }
 
 Result<std::optional<DirLocks::ByteLock>> DirLocks::try_byte(std::string_view name) {
   const std::int64_t at = byte_of(name);
-  {
-    const std::lock_guard guard(mutex_);
-    if (!held_.insert(at).second) return std::optional<ByteLock>();
-  }
-  TRY_ASSIGN(const auto file, lock_marked(name, at, false));
-  if (!file) return std::optional<ByteLock>();
-  return std::optional<ByteLock>(ByteLock(this, file, at));
-}
-
-/// Of a byte that is in held_, and stays there only if it was locked; nullptr where it was not.
-Result<std::shared_ptr<File>> DirLocks::lock_marked(std::string_view name, std::int64_t at,
-                                                    bool wait) {
-  auto locked = lock_named(name, at, wait);
-  if (locked && *locked) return locked;
-  const std::lock_guard guard(mutex_);
-  held_.erase(at);
-  freed_.notify_all();
-  return locked;
+  if (const std::lock_guard guard(mutex_); !held_.insert(at).second) return std::nullopt;
+  ByteLock lock(this, at);
+  TRY_ASSIGN(const bool got, lock_named(name, lock, false));
+  if (!got) return std::nullopt;
+  return std::optional(std::move(lock));
 }
 
 /// Locks a byte that no other thread is after. What was locked must still be what the path names,
-/// or two processes would hold the same byte of two files. nullptr when it may not wait and another
+/// or two processes would hold the same byte of two files. False when it may not wait and another
 /// process has the byte.
-Result<std::shared_ptr<File>> DirLocks::lock_named(std::string_view name, std::int64_t at,
-                                                   bool wait) {
+Result<bool> DirLocks::lock_named(std::string_view name, ByteLock& lock, bool wait) {
+  const std::int64_t at = lock.at_;
+  std::shared_ptr<File>& file = lock.file_;
   for (int attempt = 0; attempt < kTakeAttempts; ++attempt) {
-    std::shared_ptr<File> file;
     {
       const std::lock_guard guard(mutex_);
       TRY(open_bytes());
@@ -256,7 +241,7 @@ Result<std::shared_ptr<File>> DirLocks::lock_named(std::string_view name, std::i
     }
     if (!wait) {
       TRY_ASSIGN(const bool got, file->try_lock(LockKind::kExclusive, at, 1));
-      if (!got) return std::shared_ptr<File>();
+      if (!got) return false;
     }
     auto got = wait ? file->lock(LockKind::kExclusive, at, 1) : Result<void>();
     while (!got && got.error().code == Errc::kCancelled && !gives_up())
@@ -268,7 +253,7 @@ Result<std::shared_ptr<File>> DirLocks::lock_named(std::string_view name, std::i
     if (!got) return fail(got.error());
     const std::lock_guard guard(mutex_);
     const auto named = bytes_named();
-    if (named && *named && file == bytes_) return file;
+    if (named && *named && file == bytes_) return true;
     (void)file->unlock(at, 1);
     if (!named) return fail(named.error());
   }
@@ -279,7 +264,7 @@ Result<std::shared_ptr<File>> DirLocks::lock_named(std::string_view name, std::i
 
 void DirLocks::release(File* file, std::int64_t at) {
   const std::lock_guard guard(mutex_);
-  if (file != nullptr) (void)file->unlock(at, 1);  // cannot fail on a byte that we hold
+  if (file != nullptr) (void)file->unlock(at, 1);  // does nothing if it was not locked
   held_.erase(at);
   freed_.notify_all();
 }

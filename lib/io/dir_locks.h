@@ -92,8 +92,7 @@ class DirLocks {
 
    private:
     friend class DirLocks;
-    ByteLock(DirLocks* owner, std::shared_ptr<File> file, std::int64_t at, std::uint64_t turn = 0)
-        : owner_(owner), file_(std::move(file)), at_(at), turn_(turn) {}
+    ByteLock(DirLocks* owner, std::int64_t at) : owner_(owner), at_(at) {}
     DirLocks* owner_ = nullptr;
     /// The one that is locked; the path may name another one by now. None where the kernel was not
     /// asked.
@@ -121,10 +120,8 @@ class DirLocks {
  private:
   [[nodiscard]] Result<void> open_bytes();
   [[nodiscard]] Result<bool> bytes_named();
-  [[nodiscard]] Result<std::shared_ptr<File>> lock_named(std::string_view name, std::int64_t at,
-                                                         bool wait);
-  [[nodiscard]] Result<std::shared_ptr<File>> lock_marked(std::string_view name, std::int64_t at,
-                                                          bool wait);
+  [[nodiscard]] ByteLock mark(std::int64_t at);
+  [[nodiscard]] Result<bool> lock_named(std::string_view name, ByteLock& lock, bool wait);
   [[nodiscard]] Result<void> wait_for_server();
   [[nodiscard]] Result<void> take_directory();
   [[nodiscard]] Result<bool> try_directory(LockKind kind, bool& fresh);

@@ -57,6 +57,10 @@ class File {
   [[nodiscard]] virtual Result<void> sync() = 0;
   [[nodiscard]] virtual Result<void> truncate(std::int64_t size) = 0;
   [[nodiscard]] virtual Result<FileStat> stat() = 0;
+  /// Frees the disk space of the first `bytes`, which then read as zeros.
+  [[nodiscard]] virtual Result<void> release_front(std::int64_t /*bytes*/) {
+    return fail(Errc::kUnsupported, "the file cannot have holes");
+  }
 
   /// For messages; empty where it has none.
   [[nodiscard]] virtual std::string path() const { return {}; }

@@ -11,7 +11,9 @@
 #include <unistd.h>
 #include <utility>
 
+#include "base/uuid.h"
 #include "io/owner.h"
+#include "io/unforked.h"
 
 namespace spool {
 
@@ -53,7 +55,7 @@ class Fd {
   Fd(const Fd&) = delete;
   Fd& operator=(const Fd&) = delete;
   ~Fd() {
-    if (fd_ >= 0) ::close(fd_);
+    if (fd_ >= 0) close_unforked(fd_);
   }
   [[nodiscard]] int get() const { return fd_; }
 
@@ -109,6 +111,12 @@ class PosixFile final : public File {
       if (errno != EINTR) return sys_fail("sync", path_);
     }
     return {};
+  }
+
+  [[nodiscard]] Result<void> release_front(std::int64_t bytes) override {
+    if (::fallocate(fd_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, bytes) == 0)
+      return {};
+    return sys_fail("free the start of", path_);
   }
 
   [[nodiscard]] Result<void> truncate(std::int64_t size) override {
@@ -171,9 +179,10 @@ class PosixFile final : public File {
 
 /// Does not wait for the other end of a FIFO, which cannot be read at a position either.
 int open_retrying(const std::string& path, int flags, unsigned mode) {
+  const auto open = [&] { return ::open(path.c_str(), flags | O_CLOEXEC | O_NONBLOCK, mode); };
   int fd = -1;
   do {
-    fd = ::open(path.c_str(), flags | O_CLOEXEC | O_NONBLOCK, mode);
+    fd = open_unforked(std::ref(open));
   } while (fd < 0 && errno == EINTR);
   return fd;
 }
@@ -253,6 +262,7 @@ class PosixFs final : public Fs {
   [[nodiscard]] Result<std::vector<DirEntry>> list(const std::string& path) override {
     DIR* dir = ::opendir(path.c_str());
     if (dir == nullptr) return sys_fail("list", path);
+    const std::unique_ptr<DIR, void (*)(DIR*)> closer(dir, [](DIR* open) { ::closedir(open); });
     std::vector<DirEntry> out;
     int problem = 0;
     for (;;) {
@@ -274,7 +284,6 @@ class PosixFs final : public Fs {
       }
       out.push_back({std::string(name), is_dir, is_link});
     }
-    ::closedir(dir);
     errno = problem;
     if (problem != 0) return sys_fail("list", path);
     return out;
@@ -331,10 +340,12 @@ class PosixFs final : public Fs {
   }
 
   [[nodiscard]] Result<std::string> boot_id() override {
-    TRY_ASSIGN(std::string id, read_file(*this, "/proc/sys/kernel/random/boot_id", 4096));
-    while (!id.empty() && id.back() == '\n')
-      id.pop_back();
-    return id;
+    const auto id = read_file(*this, "/proc/sys/kernel/random/boot_id", 4096);
+    if (id && id->size() > 1) return id->substr(0, id->find('\n'));
+    if (!id && id.error().code == Errc::kIo) return id;
+    // Where it is hidden, each process assumes that the machine has just started.
+    static const std::string own = Uuid::random().text();
+    return own;
   }
 
  private:

@@ -1,7 +1,7 @@
 #include "io/read_ahead.h"
 
 #include <cstring>
-#include <system_error>
+#include <exception>
 
 namespace spool {
 
@@ -19,8 +19,11 @@ void ReadAhead::start(std::int64_t at, std::size_t room, std::size_t bytes) {
   buffer_.resize(room + bytes);
   under_way_ = true;
   const auto read = [this] {
-    const auto got = file_->read_at(buffer_.mutable_bytes().subspan(room_), at_);
-    got_ = got ? *got : 0;
+    try {
+      got_ = file_->read_at(buffer_.mutable_bytes().subspan(room_), at_).value_or(0);
+    } catch (const std::exception&) {
+      got_ = 0;  // the caller reads it again
+    }
     // Told with the lock held: the user may destroy this as soon as it sees it.
     const std::lock_guard guard(mutex_);
     under_way_ = false;
@@ -28,7 +31,7 @@ void ReadAhead::start(std::int64_t at, std::size_t room, std::size_t bytes) {
   };
   try {
     executor_.run(read);
-  } catch (const std::system_error&) {  // no thread is available
+  } catch (const std::exception&) {  // no thread is available
     read();
   }
 }

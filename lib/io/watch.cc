@@ -4,6 +4,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <set>
 #include <sys/inotify.h>
 #include <system_error>
 #include <unistd.h>
@@ -45,19 +46,13 @@ bool Watcher::add_watch(const std::string& path, std::uint32_t events, int token
     if (errno != ENOENT) problem_ = "inotify: " + std::generic_category().message(errno);
     return false;
   }
-  const auto known =
-      std::find_if(tokens_.begin(), tokens_.end(), [&](const auto& t) { return t.first == watch; });
-  if (known != tokens_.end()) {
-    known->second = token;
-  } else {
-    tokens_.emplace_back(watch, token);
-  }
+  tokens_[watch] = token;
   return true;
 }
 
 std::vector<int> Watcher::drain(bool& all) {
   all = false;
-  std::vector<int> out;
+  std::set<int> out;
   alignas(inotify_event) std::array<char, 16384> raw{};
   for (;;) {
     const ssize_t n = ::read(fd_, raw.data(), raw.size());
@@ -67,12 +62,11 @@ std::vector<int> Watcher::drain(bool& all) {
       std::memcpy(&event, raw.data() + at, sizeof event);
       at += sizeof event + event.len;
       if ((event.mask & IN_Q_OVERFLOW) != 0) all = true;
-      for (const auto& [watch, token] : tokens_)
-        if (watch == event.wd && std::find(out.begin(), out.end(), token) == out.end())
-          out.push_back(token);
+      if (const auto known = tokens_.find(event.wd); known != tokens_.end())
+        out.insert(known->second);
     }
   }
-  return out;
+  return {out.begin(), out.end()};
 }
 
 }  // namespace spool

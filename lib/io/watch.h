@@ -3,6 +3,7 @@
 /// caller polls by time.
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -38,7 +39,7 @@ class Watcher {
 
   int fd_ = -1;
   std::string problem_;
-  std::vector<std::pair<int, int>> tokens_;  ///< watch descriptor, token
+  std::map<int, int> tokens_;  ///< by watch descriptor
 };
 
 }  // namespace spool

@@ -10,6 +10,7 @@
 #include "log/cluster_member.h"
 #include "log/cursor.h"
 #include "log/epochs.h"
+#include "log/lookup.h"
 #include "log/segment.h"
 #include "log/swap.h"
 #include "record/batch.h"
@@ -18,6 +19,10 @@
 namespace spool {
 
 namespace {
+
+constexpr std::size_t kListedSegmentsMax = 16;
+/// spool.stable is renewed whenever a segment grows past a multiple of this.
+constexpr std::int64_t kStableEveryBytes = std::int64_t{32} << 10;
 
 std::string metadata_text(const Uuid& id) {
   return fmt::format("version: 0\ntopic_id: {}", id.text());
@@ -159,13 +164,18 @@ Result<void> Appender::drop_empty_epochs(const BatchHeader& header) {
 Result<void> Appender::refresh(const DirLocks::ByteLock& byte) {
   const std::uint64_t before = std::exchange(turn_, 0);  // and stays so when this fails
   bool same = false;
-  if (open_ && before != 0 && byte.turn() == before + 1) {
+  const bool parked = parked_.has_value();
+  if (parked && !unpark()) open_ = false;
+  if (open_ && !parked && before != 0 && byte.turn() == before + 1) {
     TRY_ASSIGN(same, undisturbed());
   }
   if (open_ && !same) {
     TRY_ASSIGN(same, unchanged());
   }
   const Offset end = tail_.next_offset;
+  if (open_ && !same && many_segments_) {
+    TRY_ASSIGN(same, follow_others());
+  }
   if (!same) TRY(open_again());
   if (place_.replicated && tail_.next_offset < end) {
     // Appending would give those offsets to other records.
@@ -175,6 +185,54 @@ Result<void> Appender::refresh(const DirLocks::ByteLock& byte) {
   }
   turn_ = byte.turn();
   return {};
+}
+
+void Appender::park() {
+  const std::lock_guard guard(mutex_);
+  if (!tail_.file) return;
+  const auto log = tail_.file->stat();
+  if (log) parked_ = *log;
+  open_ = open_ && log;
+  tail_.file.reset();
+  synced_file_.reset();
+  if (indexes_) indexes_->park();
+}
+
+/// False if the files are no longer those that were parked. unchanged() checks their contents.
+bool Appender::unpark() {
+  const FileStat before = *std::exchange(parked_, std::nullopt);
+  if (!open_) return false;
+  auto log =
+      env_.fs.open(segment_path(place_.dir, tail_.base, kLogSuffix), OpenMode::kReadWrite, 0);
+  if (!log || !(*log)->stat().value_or(FileStat()).same_file(before)) return false;
+  // The inode of a deleted topic may have been reused.
+  if (place_.topic_id && read_topic_id(env_.fs, place_.dir) != place_.topic_id) return false;
+  if (!indexes_->reopen(env_.fs, place_.dir)) return false;
+  tail_.file = std::move(*log);
+  const Offset synced = synced_offset_;
+  open_synced_file();
+  synced_offset_ = synced;
+  return true;
+}
+
+/// Takes up what others appended, without listing the folder. False if they did more than append to
+/// this segment.
+Result<bool> Appender::follow_others() {
+  const auto folder = env_.fs.stat(place_.dir);
+  const auto there = env_.fs.stat(segment_path(place_.dir, tail_.base, kLogSuffix));
+  TRY_ASSIGN(const FileStat ours, tail_.file->stat());
+  if (!folder || !there || !there->same_file(ours) || ours.size <= tail_.size) return false;
+  open_ = false;
+  TRY(load_state());
+  if (!state_ || state_->suspect || !state_->same_life(env_.boot_id, *folder)) return false;
+  TRY_ASSIGN(const WalkEnd end, end_of_segment(env_, place_, tail_.base));
+  if (end.bytes_left || state_->recovery_point > end.next_offset ||
+      env_.fs.stat(segment_path(place_.dir, end.next_offset, kLogSuffix)))
+    return false;
+  TRY(open_same_life(tail_.base));
+  open_synced_file();
+  open_ = true;
+  return true;
 }
 
 Result<void> Appender::open_again() {
@@ -318,13 +376,12 @@ Result<void> Appender::open_log() {
     TRY_ASSIGN(files, list_partition(env_.fs, place_.dir));
   }
   if (files.segments.empty()) {
-    TRY_ASSIGN(const auto start,
-               checkpoint_offset(env_.fs, join_path(env_.root, kLogStartCheckpoint), place_.topic,
-                                 place_.partition));
+    TRY_ASSIGN(const auto start, checkpoint_offset(env_, kLogStartCheckpoint, place_));
     files.segments.push_back(start.value_or(Offset(0)));
     TRY(create_segment(files.segments.front()));
     TRY(env_.fs.sync_dir(place_.dir));
   }
+  many_segments_ = files.segments.size() > kListedSegmentsMax;
   if (!state_ || !state_->same_life(env_.boot_id, folder)) return open_recovering(files, folder);
   if (state_->suspect) TRY(rewrite_suspects(files));
   return open_same_life(files.segments.back());
@@ -358,14 +415,14 @@ Result<void> Appender::open_recovering(const PartitionFiles& files, const FileSt
   Offset point = state_ ? state_->trusted_point() : Offset(0);
   if (!state_) {
     TRY_ASSIGN(const auto known,
-               checkpoint_offset(env_.fs, join_path(env_.root, "recovery-point-offset-checkpoint"),
-                                 place_.topic, place_.partition));
+               checkpoint_offset(env_, "recovery-point-offset-checkpoint", place_));
     point = known.value_or(Offset(0));
     TRY(remove_synced_end(env_.fs, place_.dir));
   }
   const bool copied = state_ && !state_->same_folder(folder);
   const RecoveryStart start{point, state_ ? std::min(point, state_->checkpoint) : point, copied,
-                            state_ && place_.ours && !place_.replicated};
+                            state_ && place_.ours && !place_.replicated,
+                            !may_end_at_damage(env_, place_, state_, env_.boot_id, folder)};
   TRY_ASSIGN(Tail tail, recover_from(env_, place_, files, start, indexes_));
   // A copy may have a newer epoch file than log: its last epoch began behind what is here.
   TRY_ASSIGN(const auto epochs, read_epochs(env_.fs, place_.dir));
@@ -380,9 +437,7 @@ Result<void> Appender::open_recovering(const PartitionFiles& files, const FileSt
   const bool all_read = place_.ours && point <= files.segments.front();
   const bool plain = !tail.transactional && ((state_ && state_->plain) || all_read);
   // A copy made beside a trim may be older than the start that the trim wrote down.
-  TRY_ASSIGN(const auto log_start,
-             checkpoint_offset(env_.fs, join_path(env_.root, kLogStartCheckpoint), place_.topic,
-                               place_.partition));
+  TRY_ASSIGN(const auto log_start, checkpoint_offset(env_, kLogStartCheckpoint, place_));
   Offset promised(0);
   if (place_.ours)
     promised = std::max(log_start.value_or(promised), state_ ? state_->recovery_point : promised);
@@ -405,6 +460,7 @@ Result<void> Appender::open_recovering(const PartitionFiles& files, const FileSt
 /// Takes the found end as the one to append at.
 Result<void> Appender::adopt_tail(Tail tail, bool take_over) {
   tail_ = std::move(tail);
+  open_transactions_ = {};
   std::array<std::byte, kBatchHeaderBytes> raw{};
   TRY_ASSIGN(const std::size_t got, tail_.file->read_at(raw, 0));
   segment_first_timestamp_ = got == raw.size() && tail_.size > 0
@@ -437,6 +493,7 @@ Result<void> Appender::raise_epoch() {
 }
 
 Result<Appender::Appended> Appender::write(Bytes batch, const BatchHeader& header) {
+  const bool first_transaction = header.transactional() && state_ && state_->plain;
   if (header.transactional()) TRY(note_transactions());  // before anybody can read the batch
   if (auto done = tail_.file->write_at(batch, tail_.size); !done) {
     undo_write();
@@ -446,12 +503,43 @@ Result<Appender::Appended> Appender::write(Bytes batch, const BatchHeader& heade
   if (!indexes_->note(*tail_.file, tail_.size, header)) open_ = false;
   if (segment_first_timestamp_ == kNoTimestamp) segment_first_timestamp_ = header.max_timestamp;
   const Appended result{header.base_offset, header.last_offset()};
+  if (state_ && !state_->plain) track_transactions(header, first_transaction);
   tail_.last_batch = header;
   tail_.last_batch_position = tail_.size;
   tail_.size += header.size();
   tail_.next_offset = header.next_offset();
   tail_.epoch = std::max(tail_.epoch, header.leader_epoch);
   return result;
+}
+
+/// For a batch that was written at the end of `tail_`. `first`: it is the log's first transaction.
+void Appender::track_transactions(const BatchHeader& header, bool first) {
+  if (first) open_transactions_ = {tail_.next_offset};
+  if (open_transactions_.as_of == tail_.next_offset) open_transactions_.note(header);
+  const std::string path = join_path(place_.dir, kStableFile);
+  const bool due = first || tail_.size == 0 ||
+                   tail_.size % kStableEveryBytes + header.size() >= kStableEveryBytes ||
+                   (!std::exchange(stable_file_seen_, true) && !env_.fs.stat(path));
+  if (!due || stable_file_) return;
+  // Opened under the append lock, so that it is never made in a folder that is being deleted.
+  if (auto file = env_.fs.open(path, OpenMode::kCreate, env_.file_mode))
+    stable_file_ = std::move(*file);
+}
+
+/// With nothing held, because it may have to read what others appended. A failure costs only time.
+void Appender::save_open_transactions() {
+  std::unique_lock guard(mutex_);
+  const std::unique_ptr<File> file = std::move(stable_file_);
+  if (!file) return;
+  const Offset end = tail_.next_offset;
+  if (open_transactions_.as_of != end) {
+    guard.unlock();
+    auto found = find_open_transactions(env_, place_, Offset(0), end);
+    guard.lock();
+    if (!found) return;
+    open_transactions_ = std::move(*found);
+  }
+  (void)file->write_at(as_bytes(open_transactions_.text()), 0);
 }
 
 Result<void> Appender::sync() {
@@ -539,6 +627,10 @@ Result<void> Appender::lower_recovery_point(Offset limit) {
 Result<void> Appender::close(std::int64_t least_bytes, bool only_then) {
   const std::lock_guard guard(mutex_);
   if (failed_ || !open_ || !state_ || state_->checkpoint >= synced_offset_) return {};
+  if (parked_ && !unpark()) {
+    open_ = false;
+    return {};
+  }
   const Offset point = state_->checkpoint;
   const std::int64_t from =
       point <= tail_.base ? 0 : position_for(env_.fs, place_.dir, tail_.base, *tail_.file, point);

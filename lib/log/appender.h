@@ -25,11 +25,15 @@
 #include "log/retention.h"
 #include "log/segment_indexes.h"
 #include "log/state_file.h"
+#include "log/transactions.h"
 
 namespace spool {
 
 /// The file of a partition folder that says whose it is.
 inline constexpr const char* kMetadataFile = "partition.metadata";
+
+/// Exists while a compaction or offload that was started in the background has not ended.
+inline constexpr const char* kUpkeepDueFile = "spool.due";
 
 /// The topic id in a partition folder's partition.metadata; nullopt when there is no such file or
 /// line.
@@ -110,6 +114,10 @@ class Appender {
   /// with `only_then` nothing is done otherwise.
   [[nodiscard]] Result<void> close(std::int64_t least_bytes = kMuch, bool only_then = false);
 
+  /// Closes the files until the next call, which finds them again without reading the log. What is
+  /// to be synced must have been. Any thread.
+  void park();
+
   /// Where the log ends; for whoever has called open() or append(), in the thread that appends.
   struct End {
     Offset segment;             ///< base of the segment that is appended to
@@ -129,6 +137,8 @@ class Appender {
  private:
   [[nodiscard]] Result<void> refresh(const DirLocks::ByteLock& byte);
   [[nodiscard]] Result<void> open_again();
+  [[nodiscard]] bool unpark();
+  [[nodiscard]] Result<bool> follow_others();
   [[nodiscard]] Result<bool> undisturbed();
   [[nodiscard]] Result<void> open_folder();
   [[nodiscard]] Result<void> open_log();
@@ -166,6 +176,8 @@ class Appender {
   [[nodiscard]] Result<Appended> append_as_it_stands_now(Bytes batch, Offset end);
   [[nodiscard]] Result<Appended> place_and_write(MutableBytes batch);
   [[nodiscard]] Result<Appended> write(Bytes batch, const BatchHeader& header);
+  void track_transactions(const BatchHeader& header, bool first);
+  void save_open_transactions();
   void undo_write();
   /// The file of a sync that failed, and whether what it did not cover may be cut where it cannot
   /// be copied.
@@ -194,6 +206,8 @@ class Appender {
   bool open_ = false;
   std::uint64_t turn_ = 0;  ///< of the append byte, when this knew the end for sure
   Tail tail_;
+  std::optional<FileStat> parked_;  ///< of tail_.file while that is closed
+  bool many_segments_ = false;      ///< listing the folder is worth avoiding
   std::optional<SegmentIndexes> indexes_;
   std::optional<PartitionState> state_;
   FileStat state_file_;  ///< of the file that state_ was read from or written to
@@ -208,6 +222,10 @@ class Appender {
   std::int64_t ours_from_ = 0;
   Offset synced_offset_;               ///< the log end that the last successful sync() covered
   std::shared_ptr<File> synced_file_;  ///< spool.synced; null if it could not be opened
+
+  OpenTransactions open_transactions_;  ///< at the log end, while this alone appends
+  bool stable_file_seen_ = false;
+  std::unique_ptr<File> stable_file_;  ///< open while it is due to be written
 
   bool expire_due_ = false;               ///< a segment ended, or it is time to look
   bool compact_due_ = false;              ///< a segment ended

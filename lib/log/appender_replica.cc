@@ -7,6 +7,7 @@
 #include "log/batch_reader.h"
 #include "log/checkpoint.h"
 #include "log/epochs.h"
+#include "log/remove_segments.h"
 #include "log/segment.h"
 #include "record/batch.h"
 
@@ -66,9 +67,7 @@ Result<void> Appender::cut_files(Offset end, bool keep) {
   open_ = false;
   TRY(lower_recovery_point(after == files.segments.begin() ? end : *(after - 1)));
   // What comes there next was never compacted.
-  TRY_ASSIGN(const auto compacted,
-             checkpoint_offset(env_.fs, join_path(env_.root, kCleanerCheckpoint), place_.topic,
-                               place_.partition));
+  TRY_ASSIGN(const auto compacted, checkpoint_offset(env_, kCleanerCheckpoint, place_));
   if (compacted && *compacted > end)
     TRY(set_checkpoint(env_, kCleanerCheckpoint, place_.topic, place_.partition,
                        end > Offset(0) ? std::optional(end) : std::nullopt));
@@ -76,6 +75,7 @@ Result<void> Appender::cut_files(Offset end, bool keep) {
   while (epochs.size() > 1 && epochs.back().start >= end)
     epochs.pop_back();
   TRY(write_epochs(env_.fs, place_.dir, epochs, env_.file_mode));
+  if (end < tail_.base) TRY(remove_search_hints(env_, place_));
   TRY(remove_segments_behind(end, keep));
   TRY(cut_segment(end, keep));
   tail_ = Tail{};

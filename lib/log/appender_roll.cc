@@ -11,6 +11,7 @@
 #include "log/remove_segments.h"
 #include "log/retention.h"
 #include "log/segment.h"
+#include "log/segment_times.h"
 #include "log/tiered_retention.h"
 #include "record/batch.h"
 
@@ -108,6 +109,8 @@ Result<void> Appender::roll(std::int64_t growth, Offset at) {
   // Nobody opens them for writing again: what a power cut takes from them would stay missing.
   TRY(indexes_->sync());
   TRY(edit_inventory(env_, place_, tail_.base, kOffsetMax, {{tail_.base, tail_.size}}));
+  if (indexes_->newest_is_certain())
+    note_segment_time(env_, place_, tail_.base, at, indexes_->newest());
   return begin_segment(at);
 }
 
@@ -162,6 +165,8 @@ bool Appender::all_expired() {
   // The clock may step back.
   if (looked_at_ && now >= *looked_at_ && now - *looked_at_ < kLookEveryMs) return false;
   const bool first = !std::exchange(looked_at_, now);
+  if (first && place_.config.compact && env_.fs.stat(join_path(place_.dir, kUpkeepDueFile)))
+    compact_due_ = true;
   // Where nothing was to be removed a moment ago the list of topics is not read for that.
   if (!first || place_.config.idle_roll_ms() >= 0) renew_config();
   const std::int64_t ms = place_.config.idle_roll_ms();
@@ -174,6 +179,7 @@ bool Appender::all_expired() {
 
 /// For after an append, with nothing held: records are stored, and this takes nothing of that back.
 void Appender::keep_up() {
+  save_open_transactions();
   bool expire_due = false;
   bool compact_due = false;
   {

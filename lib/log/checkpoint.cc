@@ -90,14 +90,20 @@ std::string format_checkpoint(const std::vector<CheckpointEntry>& entries) {
   return out;
 }
 
-Result<std::optional<Offset>> checkpoint_offset(Fs& fs, const std::string& path,
-                                                std::string_view topic, PartitionId partition) {
-  TRY_ASSIGN(const std::string text, read_text(fs, path));
-  std::optional<Offset> found;
-  TRY(parse(text, path, [&](std::string_view t, PartitionId p, Offset offset) {
-    if (p == partition && t == topic) found = offset;
-  }));
-  return found;
+Result<std::optional<Offset>> checkpoint_offset(const LogEnv& env, const char* name,
+                                                const PartitionPlace& place) {
+  using Offsets = std::map<std::pair<std::string, PartitionId>, Offset>;
+  const std::string path = join_path(env.root, name);
+  const auto read = [&]() -> Result<Offsets> {
+    TRY_ASSIGN(Checkpoint checkpoint, read_checkpoint(env.fs, path));
+    Offsets out;
+    for (CheckpointEntry& e : checkpoint.entries)
+      out[{std::move(e.topic), e.partition}] = e.offset;
+    return out;
+  };
+  TRY_ASSIGN(const auto offsets, env.parsed->get<Offsets>(env.fs, path, read));
+  const auto found = offsets->find({place.topic, place.partition});
+  return found == offsets->end() ? std::nullopt : std::optional(found->second);
 }
 
 Result<void> set_log_start(const LogEnv& env, const std::string& topic, PartitionId partition,

@@ -50,10 +50,9 @@ struct Checkpoint {
 [[nodiscard]] Result<Checkpoint> parse_checkpoint(std::string_view text, const std::string& path);
 [[nodiscard]] std::string format_checkpoint(const std::vector<CheckpointEntry>& entries);
 
-/// The offset of one partition, or nullopt.
-[[nodiscard]] Result<std::optional<Offset>> checkpoint_offset(Fs& fs, const std::string& path,
-                                                              std::string_view topic,
-                                                              PartitionId partition);
+/// The partition's offset in the directory's checkpoint file `name`, or nullopt.
+[[nodiscard]] Result<std::optional<Offset>> checkpoint_offset(const LogEnv& env, const char* name,
+                                                              const PartitionPlace& place);
 
 /// Says where the log of one partition starts; nullopt: at its first segment. Durable on return.
 /// Needs byte `topics`: the file is the directory's.

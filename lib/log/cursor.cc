@@ -360,14 +360,14 @@ Result<std::optional<Cursor::Step>> Cursor::at_segment_end(Offset behind) {
 }
 
 /// Whether what stands at next_ was never known to be on disk, and nobody has looked at it since
-/// the machine went down (or since this copy was made): the next appender will end the log here.
+/// the machine went down: the next appender will end the log here.
 Result<bool> Cursor::unrecovered() {
   if (!place_.ours || remote_ != nullptr) return false;
   TRY_ASSIGN(const FileStat folder, env_.fs.stat(place_.dir));
   TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
-  if (!state) return true;
   TRY_ASSIGN(const std::string boot, env_.fs.boot_id());
-  return !state->same_life(boot, folder) && next_ >= state->trusted_point();
+  return may_end_at_damage(env_, place_, state, boot, folder) &&
+         (!state || next_ >= state->trusted_point());
 }
 
 Result<std::optional<Cursor::Step>> Cursor::damaged(std::int64_t position, Damage resume) {
@@ -426,7 +426,7 @@ std::string Cursor::batch_path() const {
 
 std::string unrecovered_end(const PartitionPlace& place, Offset end) {
   return fmt::format(
-      "{}: the log is unreadable from offset {} after a copy or a power failure, and the next "
+      "{}: the log is unreadable from offset {} after a power failure, and the next "
       "append will truncate it there; run 'spool topics repair {}' to keep later intact batches",
       place.name(), end.value(), place.topic);
 }

@@ -4,7 +4,7 @@
 ///
 /// Bytes at the end that hold no whole batch, with no whole batch behind them, are "not there yet".
 /// A bad batch with a whole one behind it is, after one re-read, damage: Errc::kCorrupt. But where
-/// a power cut or a copy was not recovered from yet, the first bad batch behind the recovery point
+/// a power cut was not recovered from yet, the first bad batch behind the recovery point
 /// ends the log, as it will for the next appender.
 ///
 /// Where offsets are dense, a segment that is missing or ends early is damage, and so is a log that
@@ -76,8 +76,7 @@ class Cursor {
   /// Where batch() stands, for messages.
   [[nodiscard]] std::string batch_path() const;
   [[nodiscard]] std::int64_t batch_position() const { return reader_->batch_position(); }
-  /// The log ended before what was written to it, where a power cut or a copy was not recovered
-  /// from yet.
+  /// The log ended before what was written to it, where a power cut was not recovered from yet.
   [[nodiscard]] bool ended_unrecovered() const { return told_unrecovered_; }
   /// The offset that is due next.
   [[nodiscard]] Offset next_offset() const { return next_; }

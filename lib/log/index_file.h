@@ -76,6 +76,11 @@ class IndexFile {
   /// Keeps the first `count` entries and cuts the file there, preallocated zeros included.
   [[nodiscard]] Result<void> keep(std::int64_t count);
   [[nodiscard]] Result<void> sync() { return file_->sync(); }
+  void park() { file_.reset(); }
+  [[nodiscard]] Result<void> reopen(Fs& fs, const std::string& path) {
+    TRY_ASSIGN(file_, fs.open(path, OpenMode::kReadWrite, 0));
+    return {};
+  }
 
  private:
   [[nodiscard]] Result<void> measure();

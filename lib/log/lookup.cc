@@ -5,8 +5,10 @@
 #include "log/checkpoint.h"
 #include "log/find_batch.h"
 #include "log/index_file.h"
+#include "log/recover.h"
 #include "log/segment_indexes.h"
 #include "log/segment_source.h"
+#include "log/segment_times.h"
 #include "log/state_file.h"
 #include "log/transactions.h"
 
@@ -14,7 +16,7 @@ namespace spool {
 
 namespace {
 
-constexpr std::size_t kLookupChunk = std::size_t{1} << 18;
+constexpr std::size_t kLookupChunk = std::size_t{32} << 10;
 
 }  // namespace
 
@@ -35,8 +37,8 @@ Result<WalkEnd> end_of_segment(const LogEnv& env, const PartitionPlace& place, O
 
 namespace {
 
-/// Where the next appender will end a log that nobody has looked at since the machine went down, or
-/// since it was copied: at the first batch behind `point`, up to which it was on disk, that is not
+/// Where the next appender will end a log that nobody has looked at since the machine went down:
+/// at the first batch behind `point`, up to which it was on disk, that is not
 /// whole. nullopt where it ends before.
 Result<std::optional<Offset>> end_after_recovery(const LogEnv& env, const PartitionPlace& place,
                                                  const std::vector<Offset>& segments,
@@ -73,10 +75,9 @@ Result<std::optional<Offset>> unrecovered_from(const LogEnv& env, const Partitio
   if (!place.ours) return std::optional<Offset>();
   TRY_ASSIGN(const FileStat folder, env.fs.stat(place.dir));
   TRY_ASSIGN(const auto state, read_state(env.fs, place.dir));
-  if (!state) return std::optional(Offset(0));
   TRY_ASSIGN(const std::string boot, env.fs.boot_id());
-  if (state->same_life(boot, folder)) return std::optional<Offset>();
-  return std::optional(state->trusted_point());
+  if (!may_end_at_damage(env, place, state, boot, folder)) return std::optional<Offset>();
+  return std::optional(state ? state->trusted_point() : Offset(0));
 }
 
 /// Appends never go before the recovery point, should the log have lost its end.
@@ -101,7 +102,7 @@ Result<std::unique_ptr<File>> open_in_view(const LogEnv& env, const PartitionPla
 Result<std::optional<Offset>> batch_of(const LogEnv& env, const PartitionPlace& place,
                                        const PartitionView& view, Offset base,
                                        const TimeEntry& entry) {
-  Cursor cursor(env, place, entry.offset);
+  Cursor cursor(env, place, entry.offset, kLookupChunk);
   cursor.start_in(base, view.remote);
   const auto step = cursor.next();
   if (!step || *step != Cursor::Step::kBatch) return std::optional<Offset>();
@@ -127,9 +128,7 @@ Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& pl
                                      const RemoteLogPtr& known) {
   constexpr int kAttempts = 10;
   PartitionView view;
-  TRY_ASSIGN(const auto checkpoint,
-             checkpoint_offset(env.fs, join_path(env.root, kLogStartCheckpoint), place.topic,
-                               place.partition));
+  TRY_ASSIGN(const auto checkpoint, checkpoint_offset(env, kLogStartCheckpoint, place));
   for (int attempt = 0;; ++attempt) {
     auto files = list_partition(env.fs, place.dir);
     if (!files && files.error().code == Errc::kNotFound) return view;
@@ -175,6 +174,18 @@ std::int64_t partition_bytes(const LogEnv& env, const PartitionPlace& place,
 
 namespace {
 
+/// The greatest timestamp of a segment, where it is known without opening the segment.
+std::optional<TimestampMs> known_max(const PartitionView& view, Offset base) {
+  if (const RemoteSegment* const remote = view.remote_segment(base)) return remote->max_timestamp;
+  const auto known = view.max_timestamps.find(base);
+  return known == view.max_timestamps.end() ? std::nullopt : std::optional(known->second);
+}
+
+void load_times(const LogEnv& env, const PartitionPlace& place, const PartitionView& view) {
+  if (view.max_timestamps.empty())
+    view.max_timestamps = read_segment_times(env, place, view.files.segments);
+}
+
 /// Everything below the returned offset of this segment is older than `time`; the segment's base
 /// when nothing is known.
 Result<Offset> older_below(const LogEnv& env, const PartitionPlace& place,
@@ -206,15 +217,14 @@ Result<Offset> offset_for_time(const LogEnv& env, const PartitionPlace& place,
                                const PartitionView& view, TimestampMs time) {
   Decompressor decompressor;
   Buffer scratch;
+  load_times(env, place, view);
   const std::vector<Offset> bases = view.all_segments();
   for (std::size_t i = 0; i < bases.size(); ++i) {
     const Offset base = bases[i];
     const Offset segment_end = i + 1 < bases.size() ? bases[i + 1] : view.log_end;
-    const RemoteSegment* const remote = view.remote_segment(base);
-    if (segment_end <= view.log_start || (remote != nullptr && remote->max_timestamp < time))
-      continue;
+    if (segment_end <= view.log_start || known_max(view, base).value_or(time) < time) continue;
     TRY_ASSIGN(const Offset from, older_below(env, place, view, base, time));
-    Cursor cursor(env, place, std::max(from, view.log_start));
+    Cursor cursor(env, place, std::max(from, view.log_start), kLookupChunk);
     cursor.start_in(base, view.remote);
     while (cursor.next_offset() < segment_end) {
       TRY(env.go_on());
@@ -250,63 +260,6 @@ std::vector<RecordTime> NewestRecords::take() {
 
 namespace {
 
-/// A run of offsets, and the time entry that bounds everything before it in its segment.
-struct Block {
-  Offset from;
-  Offset to;
-  std::optional<TimeEntry> older_max;  ///< unset: not known
-};
-
-/// How many entries of an offset index speak of what the log still has: a log that was cut short
-/// leaves the others behind.
-std::int64_t entries_of_log(const Result<std::unique_ptr<File>>& log, Offset base,
-                            const OffsetIndex& offsets) {
-  if (!log) return 0;
-  const auto st = (*log)->stat();
-  if (!st) return 0;
-  const auto inside =
-      offsets.partition_point([&](const OffsetEntry& e) { return e.position < st->size; });
-  for (std::int64_t count = inside ? *inside : 0; count > 0; --count) {
-    const auto last = offsets.at(count - 1);
-    const auto holds = last ? entry_holds(**log, *last, base) : Result<bool>(false);
-    if (holds && *holds) return count;
-    if (!holds) break;
-  }
-  return 0;
-}
-
-/// Cuts a segment into blocks at its offset-index entries, oldest first.
-std::vector<Block> blocks_of(const LogEnv& env, const PartitionPlace& place,
-                             const PartitionView& view, Offset base, Offset end) {
-  std::vector<Block> blocks{{base, end, std::nullopt}};
-  const auto offsets =
-      OffsetIndex::open_read(open_in_view(env, place, view, base, kIndexSuffix), base);
-  const auto times =
-      TimeIndex::open_read(open_in_view(env, place, view, base, kTimeIndexSuffix), base);
-  if (!offsets || !times || times->count() == 0) return blocks;
-  std::int64_t t = 0;
-  const std::int64_t count =
-      entries_of_log(open_in_view(env, place, view, base, kLogSuffix), base, *offsets);
-  for (std::int64_t i = 0; i < count; ++i) {
-    const auto entry = offsets->at(i);
-    if (!entry || entry->offset < blocks.back().from || entry->offset >= end) break;
-    // Bounded by the first time entry that is not before: the end of a time index may be lost, and
-    // then an earlier entry says nothing about what is between it and this place.
-    std::optional<TimeEntry> bound;
-    for (; t < times->count() && !bound; ++t) {
-      const auto time = times->at(t);
-      if (!time) break;
-      if (time->offset >= entry->offset) bound = *time;
-    }
-    if (!bound) break;
-    --t;  // it may bound the next one too
-    // The entry's batch ends at its offset: what is behind it begins a block.
-    blocks.back().to = entry->offset + 1;
-    blocks.push_back({entry->offset + 1, end, bound});
-  }
-  return blocks;
-}
-
 /// Offers the records of [from, to), all in the segment `base`, that are wanted.
 Result<void> offer_block(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
                          Offset base, Offset from, Offset to, bool read_committed,
@@ -314,7 +267,7 @@ Result<void> offer_block(const LogEnv& env, const PartitionPlace& place, const P
   Decompressor decompressor;
   Buffer scratch;
   TransactionFilter filter(env, place);
-  Cursor cursor(env, place, from);
+  Cursor cursor(env, place, from, kLookupChunk);
   cursor.start_in(base, view.remote);
   while (cursor.next_offset() < to) {
     TRY(env.go_on());
@@ -335,13 +288,26 @@ Result<void> offer_block(const LogEnv& env, const PartitionPlace& place, const P
   return {};
 }
 
-/// Whether nothing up to the entry's offset can be wanted any more.
-Result<bool> too_old(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
-                     Offset base, const std::optional<TimeEntry>& entry,
-                     const RecordTimes& newest) {
-  if (!entry || newest.wants(entry->timestamp)) return false;
-  TRY_ASSIGN(const auto found, batch_of(env, place, view, base, *entry));
-  return found.has_value();
+/// Offers a segment from `end` backwards, in growing blocks between entries of its time index,
+/// until an entry shows that nothing older is wanted.
+Result<void> offer_segment(const LogEnv& env, const PartitionPlace& place,
+                           const PartitionView& view, Offset base, Offset end, bool read_committed,
+                           RecordTimes& newest) {
+  const Offset start = std::max(base, view.log_start);
+  const auto times =
+      TimeIndex::open_read(open_in_view(env, place, view, base, kTimeIndexSuffix), base);
+  const auto before = [&](const TimeEntry& e) { return e.offset < end; };
+  std::int64_t i = times ? times->partition_point(before).value_or(0) - 1 : -1;
+  for (std::int64_t step = 1; i >= 0; i -= step, step *= 2) {
+    const auto entry = times->at(i);
+    if (!entry || entry->offset < start || entry->offset >= end) break;
+    TRY(offer_block(env, place, view, base, entry->offset + 1, end, read_committed, newest));
+    end = entry->offset + 1;
+    if (newest.wants(entry->timestamp)) continue;
+    TRY_ASSIGN(const auto confirmed, batch_of(env, place, view, base, *entry));
+    if (confirmed) return {};
+  }
+  return offer_block(env, place, view, base, start, end, read_committed, newest);
 }
 
 /// The max timestamp of a segment that has no wanted record; nullopt if it may have one. Reads from
@@ -380,10 +346,7 @@ std::optional<TimestampMs> max_if_unwanted(const LogEnv& env, const PartitionPla
 /// Timestamps need not rise with offsets, so no segment can be skipped by its position alone.
 bool may_have_wanted(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
                      Offset base, const RecordTimes& times) {
-  if (const RemoteSegment* const remote = view.remote_segment(base))
-    return times.wants(remote->max_timestamp);
-  if (const auto known = view.max_timestamps.find(base); known != view.max_timestamps.end())
-    return times.wants(known->second);
+  if (const auto known = known_max(view, base)) return times.wants(*known);
   const auto newest = max_if_unwanted(env, place, base, times);
   if (newest) view.max_timestamps.emplace(base, *newest);
   return !newest;
@@ -394,19 +357,12 @@ bool may_have_wanted(const LogEnv& env, const PartitionPlace& place, const Parti
 Result<void> find_newest(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
                          Offset end, bool read_committed, RecordTimes& newest) {
   Offset segment_end = end;
+  load_times(env, place, view);
   const std::vector<Offset> bases = view.all_segments();
   for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
     if (*base >= end) continue;
-    std::vector<Block> blocks;
     if (may_have_wanted(env, place, view, *base, newest))
-      blocks = blocks_of(env, place, view, *base, segment_end);
-    for (auto block = blocks.rbegin(); block != blocks.rend(); ++block) {
-      const Offset from = std::max(block->from, view.log_start);
-      if (from < block->to)
-        TRY(offer_block(env, place, view, *base, from, block->to, read_committed, newest));
-      TRY_ASSIGN(const bool enough, too_old(env, place, view, *base, block->older_max, newest));
-      if (enough) break;
-    }
+      TRY(offer_segment(env, place, view, *base, segment_end, read_committed, newest));
     segment_end = *base;
     if (*base <= view.log_start) break;
   }

@@ -25,9 +25,9 @@ struct PartitionView {
   Offset log_start;      ///< in either tier
   Offset log_end;        ///< where the next record goes: not before the recovery point
   /// Something does not read at the end, and whole batches follow it. Nobody has recovered the log
-  /// since the machine stopped or it was copied: the next appender ends it here.
+  /// since the machine stopped: the next appender ends it here.
   bool ends_at_damage = false;
-  /// By segment. find_newest() fills it, so that repeated searches do not reopen old segments.
+  /// By segment. Searches fill it, so that repeated ones do not reopen old segments.
   mutable std::map<Offset, TimestampMs> max_timestamps = {};
   Offset local_start = {};  ///< as if there were no manifest
   RemoteLogPtr remote = {};

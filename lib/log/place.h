@@ -13,6 +13,7 @@
 #include "base/ids.h"
 #include "base/uuid.h"
 #include "io/dir_locks.h"
+#include "io/file_cache.h"
 #include "io/fs.h"
 
 namespace spool {
@@ -107,6 +108,7 @@ struct LogEnv {
   std::function<bool()> stop = {};
   /// Without one, reading an offloaded segment fails.
   SegmentSource* segment_source = nullptr;
+  std::shared_ptr<FileCache> parsed = std::make_shared<FileCache>();
 
   /// Errc::kCancelled when `stop` says so.
   [[nodiscard]] Result<void> go_on() const {

@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "log/batch_reader.h"
+#include "log/cursor.h"
 #include "log/find_batch.h"
 #include "log/producers.h"
 #include "log/transactions.h"
@@ -170,9 +171,9 @@ std::vector<std::int64_t> ProducerReplay::forget_old(TimestampMs limit) {
 }
 
 Result<ProducerReplay> replay_producers(const LogEnv& env, const PartitionPlace& place,
-                                        const PartitionFiles& files, Offset upto) {
+                                        const PartitionFiles& files, Offset upto, Offset stable) {
   ProducerReplay replay;
-  Offset from = files.segments.empty() ? Offset(0) : files.segments.front();
+  Offset from = std::max(stable, files.segments.empty() ? Offset(0) : files.segments.front());
   for (auto at = files.snapshots.rbegin(); at != files.snapshots.rend(); ++at) {
     if (*at > upto || *at < from) continue;
     const std::string path = segment_path(place.dir, *at, kSnapshotSuffix);
@@ -187,7 +188,9 @@ Result<ProducerReplay> replay_producers(const LogEnv& env, const PartitionPlace&
     if (i + 1 < files.segments.size() && files.segments[i + 1] <= from) continue;
     TRY_ASSIGN(std::shared_ptr<File> file,
                env.fs.open(segment_path(place.dir, base, kLogSuffix), OpenMode::kRead, 0));
-    BatchReader reader(file, 0, kReplayChunk);
+    const std::int64_t start =
+        stable > base ? position_for(env.fs, place.dir, base, *file, stable) : 0;
+    BatchReader reader(file, start, kReplayChunk);
     Offset due = base;
     const auto fits = [&](Offset at) {
       if (dense && at > due) dense = place.dense_now();
@@ -196,6 +199,8 @@ Result<ProducerReplay> replay_producers(const LogEnv& env, const PartitionPlace&
     for (;;) {
       const std::int64_t at = reader.position();
       TRY_ASSIGN(const BatchReader::Item item, reader.next());
+      if (item == BatchReader::Item::kBatch && start > 0 && at == start)
+        due = reader.view().header.base_offset;
       if (item == BatchReader::Item::kBatch && fits(reader.view().header.base_offset)) {
         const BatchHeader& h = reader.view().header;
         if (offset_grown(file, h, reader.position(), due)) continue;

@@ -59,10 +59,12 @@ class ProducerReplay {
 };
 
 /// The replay of a partition up to `upto`, from the newest valid snapshot below it, else from the
-/// start. Damage in the log is passed over.
+/// start. Damage in the log is passed over. Nothing below `stable` is read, for a caller that wants
+/// only the open transactions.
 [[nodiscard]] Result<ProducerReplay> replay_producers(const LogEnv& env,
                                                       const PartitionPlace& place,
-                                                      const PartitionFiles& files, Offset upto);
+                                                      const PartitionFiles& files, Offset upto,
+                                                      Offset stable = Offset(0));
 
 [[nodiscard]] std::string encode_aborted(const std::vector<AbortedEntry>& entries);
 /// Errc::kCorrupt.

@@ -8,6 +8,7 @@
 #include "log/batch_reader.h"
 #include "log/cluster_member.h"
 #include "log/find_batch.h"
+#include "log/remove_segments.h"
 #include "log/state_file.h"
 #include "log/verify_ranges.h"
 #include "log/walk.h"
@@ -100,6 +101,7 @@ Result<void> cut(const LogEnv& env, const PartitionPlace& place, const std::vect
                  Tail& tail) {
   TRY_ASSIGN(const std::string saved, free_cut_name(env.fs, place, tail.next_offset));
   TRY_ASSIGN(const std::int64_t saved_size, save_cut(env, place, saved, later, tail));
+  if (!later.empty()) TRY(remove_search_hints(env, place));
   for (auto base = later.rbegin(); base != later.rend(); ++base) {
     for (const char* suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix, kTxnIndexSuffix}) {
       auto gone = env.fs.unlink(segment_path(place.dir, *base, suffix));
@@ -204,7 +206,7 @@ Result<bool> check_segment(const LogEnv& env, const PartitionPlace& place, Offse
   std::optional<Offset> expected = tail.size == 0 ? std::optional(tail.next_offset) : std::nullopt;
   if (starts) TRY(pass_whole(env, place, *starts, expected, *indexes, tail, meter));
   const WalkRules rules{.dense = place.dense,
-                        .pass_rot = false,
+                        .pass_rot = from.keep_rot,
                         .rot_below = from.recovery_point,
                         .still_dense = place.still_dense};
   return walk(env, place, rules, expected, *indexes, tail, &meter);
@@ -219,6 +221,16 @@ Result<void> copy_synced(const LogEnv& env, const std::string& from, const std::
 }
 
 }  // namespace
+
+bool may_end_at_damage(const LogEnv& env, const PartitionPlace& place,
+                       const std::optional<PartitionState>& state, const std::string& boot,
+                       const FileStat& folder) {
+  if (state && state->same_life(boot, folder)) return false;
+  if (!place.ours || place.replicated) return true;
+  // A power cut may tear the state file and change the device number, but no more than that.
+  if (!state) return env.fs.stat(state_path(place.dir)).has_value();
+  return state->inode == folder.inode && state->boot_id != boot;
+}
 
 Result<Tail> scan_tail(const LogEnv& env, const PartitionPlace& place, Offset base,
                        Offset recovery_point, SegmentIndexes& indexes, std::shared_ptr<File> file) {
@@ -269,7 +281,7 @@ Result<Tail> recover_from(const LogEnv& env, const PartitionPlace& place,
     }
     if (!torn && next != end)
       torn = *next < tail.next_offset || (*next > tail.next_offset && place.dense_now());
-    const bool all_synced = next != end && *next <= start.recovery_point;
+    const bool all_synced = next != end && (start.keep_rot || *next <= start.recovery_point);
     if (torn && !tail.damaged_end && !all_synced) {
       TRY(cut(env, place, {next, end}, tail));
       TRY(drop_snapshots(env, place, files, tail.next_offset));

@@ -6,8 +6,9 @@
 /// whole behind it is a torn tail and is cut. A bad batch with whole ones behind it is rot: kept,
 /// reported, appended behind.
 ///
-/// Otherwise (power cut, copy, no state): unsynced pages may have reached the disk in any order, so
-/// everything from the recovery point is checked and the first bad batch there ends the log.
+/// Otherwise everything from the recovery point is checked. After a power cut, unsynced pages may
+/// have reached the disk in any order, so the first bad batch there ends the log. A copy has no
+/// such excuse: a bad batch with whole ones behind it is rot.
 
 #include <cstdint>
 #include <memory>
@@ -20,6 +21,7 @@
 #include "log/place.h"
 #include "log/segment.h"
 #include "log/segment_indexes.h"
+#include "log/state_file.h"
 
 namespace spool {
 
@@ -44,7 +46,13 @@ struct RecoveryStart {
   Offset indexed;                 ///< index entries below this are kept; at most the recovery point
   bool copied = false;            ///< the folder is a copy, which may end before the recovery point
   bool keep_damaged_end = false;  ///< false where other replicas, or Kafka, decide on the log end
+  bool keep_rot = false;          ///< also beyond the recovery point
 };
+
+/// Whether the next appender ends the log at the first bad batch beyond the recovery point.
+[[nodiscard]] bool may_end_at_damage(const LogEnv& env, const PartitionPlace& place,
+                                     const std::optional<PartitionState>& state,
+                                     const std::string& boot, const FileStat& folder);
 
 /// Scans the last segment from its last index entry. For a partition in the same life. A bad end is
 /// cut where it is a torn tail; below `recovery_point` it cannot be one, and is left as it is.

@@ -7,6 +7,8 @@
 #include "log/appender.h"
 #include "log/epochs.h"
 #include "log/segment.h"
+#include "log/segment_times.h"
+#include "log/transactions.h"
 
 namespace spool {
 
@@ -36,6 +38,11 @@ Result<void> unlink_if_there(Fs& fs, const std::string& path) {
   auto gone = fs.unlink(path);
   if (!gone && gone.error().code == Errc::kNotFound) return {};
   return gone;
+}
+
+Result<void> remove_search_hints(const LogEnv& env, const PartitionPlace& place) {
+  TRY(unlink_if_there(env.fs, join_path(place.dir, kStableFile)));
+  return unlink_if_there(env.fs, join_path(place.dir, kTimesFile));
 }
 
 Result<void> unlink_segments(const LogEnv& env, const PartitionPlace& place,

@@ -26,6 +26,9 @@ namespace spool {
 /// Lets the epoch file begin at the new start of the log.
 [[nodiscard]] Result<void> cut_epochs(const LogEnv& env, const PartitionPlace& place, Offset start);
 
+/// Removes spool.stable and spool.times, before batches that they describe are replaced.
+[[nodiscard]] Result<void> remove_search_hints(const LogEnv& env, const PartitionPlace& place);
+
 /// A file that is not there is as good as removed.
 [[nodiscard]] Result<void> unlink_if_there(Fs& fs, const std::string& path);
 

@@ -81,17 +81,30 @@ Result<void> SegmentIndexes::resume() {
   max_timestamp_ = kNoTimestamp;
   max_timestamp_offset_ = base_;
   times_lost_ = false;
+  Offset indexed(-1);
   if (offsets_.count() > 0) {
     TRY_ASSIGN(const OffsetEntry last, offsets_.at(offsets_.count() - 1));
     resume_position_ = last.position;
+    indexed = last.offset;
   }
   if (times_.count() > 0) {
     TRY_ASSIGN(const TimeEntry last, times_.at(times_.count() - 1));
     last_time_entry_ = max_timestamp_ = last.timestamp;
     max_timestamp_offset_ = last.offset;
   }
-  times_unverified_to_ = resume_position_;
+  times_unverified_to_ =
+      times_.count() > 0 && max_timestamp_offset_ == indexed ? 0 : resume_position_;
   return {};
+}
+
+void SegmentIndexes::park() {
+  offsets_.park();
+  times_.park();
+}
+
+Result<void> SegmentIndexes::reopen(Fs& fs, const std::string& dir) {
+  TRY(offsets_.reopen(fs, segment_path(dir, base_, kIndexSuffix)));
+  return times_.reopen(fs, segment_path(dir, base_, kTimeIndexSuffix));
 }
 
 Result<void> SegmentIndexes::distrust_behind(Offset offset_max) {

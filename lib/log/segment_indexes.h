@@ -48,6 +48,13 @@ class SegmentIndexes {
   /// The greatest timestamp that was noted, or that the time index tells; kNoTimestamp: none.
   [[nodiscard]] TimestampMs newest() const { return max_timestamp_; }
 
+  /// Whether newest() holds for the whole segment, even if the time index has lost entries.
+  [[nodiscard]] bool newest_is_certain() const { return times_unverified_to_ == 0 && !times_lost_; }
+
+  /// Closes the files. Nothing else may be called until reopen() has succeeded.
+  void park();
+  [[nodiscard]] Result<void> reopen(Fs& fs, const std::string& dir);
+
   /// Whether an index of at most `bytes` has no room for the entries of one more batch, whose
   /// greatest timestamp is `newest`.
   [[nodiscard]] bool full(std::int64_t bytes, TimestampMs newest) const;

@@ -2,7 +2,11 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include "base/crc32c.h"
+#include "base/text_file.h"
+#include "io/atomic_file.h"
 #include "log/segment.h"
 #include "log/segment_source.h"
 #include "log/state_file.h"
@@ -14,6 +18,8 @@ namespace {
 constexpr std::size_t kSnapshotEntryBytes = 46;
 constexpr std::size_t kSnapshotHeadBytes = 10;
 constexpr std::size_t kFirstOffsetField = 38;
+constexpr std::size_t kScanAheadChunk = std::size_t{32} << 10;
+constexpr std::int64_t kCatchUpBytesMax = std::int64_t{128} << 10;
 
 }  // namespace
 
@@ -24,8 +30,9 @@ std::optional<bool> TransactionFilter::known(std::int64_t producer_id, Offset at
   // Batches come in order: an end before this one will not be asked for again.
   while (!ends.empty() && ends.front().marker <= at)
     ends.pop_front();
-  if (ends.empty()) return std::nullopt;
-  return ends.front().committed;
+  if (!ends.empty()) return ends.front().committed;
+  ends_.erase(found);
+  return std::nullopt;
 }
 
 Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& header,
@@ -49,12 +56,16 @@ Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& h
   for (;;) {
     if (const auto committed = known(header.producer_id, header.base_offset))
       return *committed ? Verdict::kDeliver : Verdict::kDrop;
-    if (!ahead_ || ahead_->next_offset() <= header.base_offset)
-      ahead_.emplace(env_, place_, header.base_offset);
+    // Catching up is cheaper than a new cursor, unless the reader has gone far ahead.
+    if (!ahead_ || (passed_bytes_ > kCatchUpBytesMax && ahead_->next_offset() < header.base_offset))
+      ahead_.emplace(env_, place_, header.base_offset, kScanAheadChunk);
     TRY(env_.go_on());
     TRY_ASSIGN(const Cursor::Step step, next_whole(*ahead_));
     if (step == Cursor::Step::kEnd) return Verdict::kUndecided;
     const BatchView& batch = ahead_->batch();
+    const bool passed = batch.header.base_offset < header.base_offset;
+    passed_bytes_ = passed ? passed_bytes_ + batch.header.size() : 0;
+    if (passed) continue;
     // The cleaner keeps a producer's last marker as a batch without records: it ends nothing.
     if (!batch.header.control() || !batch.header.transactional() || batch.header.count == 0)
       continue;
@@ -82,23 +93,71 @@ Result<std::vector<SnapshotEntry>> parse_snapshot(std::string_view text, const s
   return out;
 }
 
+void OpenTransactions::note(const BatchHeader& header) {
+  as_of = header.next_offset();
+  last_base = header.base_offset;
+  last_crc = header.crc;
+  if (!header.transactional()) return;
+  if (header.control()) {
+    first.erase(header.producer_id);
+  } else {
+    first.emplace(header.producer_id, header.base_offset);
+  }
+}
+
+std::string OpenTransactions::text() const {
+  std::string body = fmt::format("spool stable 1\n{} {}\n", last_base.value(), last_crc);
+  for (const auto& [producer, offset] : first)
+    body += fmt::format("{} {}\n", producer, offset.value());
+  return with_checksum(std::move(body));
+}
+
 namespace {
 
-struct OpenTransactions {
-  Offset as_of;
-  std::map<std::int64_t, Offset> first;  ///< producer id -> first offset
-};
+/// All but `as_of`.
+std::optional<OpenTransactions> read_stable_file(Fs& fs, const std::string& dir) {
+  const std::string path = join_path(dir, kStableFile);
+  const std::string text = read_file(fs, path).value_or("");
+  const std::size_t end = text.find('\n', text.find("xxh3 "));
+  auto body = version_1_body(std::string_view(text).substr(0, end + 1), "stable", path);
+  if (!body) return std::nullopt;
+  OpenTransactions open;
+  std::int64_t offset = 0;
+  if (!number(take_field(*body), offset) || !number(next_line(*body), open.last_crc))
+    return std::nullopt;
+  open.last_base = Offset(offset);
+  for (std::int64_t id = 0; number(take_field(*body), id) && number(next_line(*body), offset);)
+    open.first[id] = Offset(offset);
+  return open;
+}
 
-/// The newest valid snapshot at or below `log_end`; else nothing open at the log start.
-Result<OpenTransactions> newest_snapshot(const LogEnv& env, const PartitionPlace& place,
-                                         Offset log_start, Offset log_end) {
-  OpenTransactions open{log_start, {}};
-  auto files = list_partition(env.fs, place.dir);
-  if (!files) return open;  // the folder is gone: the reader will say so
-  // No open transaction is offloaded.
-  if (!files->segments.empty()) open.as_of = std::max(log_start, files->segments.front());
-  for (auto at = files->snapshots.rbegin(); at != files->snapshots.rend(); ++at) {
-    if (*at > log_end || *at < open.as_of) continue;
+std::optional<OpenTransactions> from_stable_file(const LogEnv& env, const PartitionPlace& place,
+                                                 const PartitionFiles& files, Offset start) {
+  auto open = read_stable_file(env.fs, place.dir);
+  if (!open) open = read_stable_file(env.fs, place.dir);  // it may just have been overwritten
+  if (!open || files.segments.empty() || open->last_base < start) return std::nullopt;
+  Offset oldest = open->last_base;
+  for (const auto& [producer, first] : open->first)
+    oldest = std::min(oldest, first);
+  // Compaction may have removed the batch, and later markers too.
+  if (!place.dense && open->last_base < files.segments.back())
+    return OpenTransactions{std::max(oldest, start)};
+  Cursor cursor(env, place, open->last_base, kBatchHeaderBytes);
+  cursor.start_in(*(std::ranges::upper_bound(files.segments, open->last_base) - 1));
+  if (cursor.next() != Cursor::Step::kBatch) return std::nullopt;
+  const BatchHeader& last = cursor.batch().header;
+  if (last.base_offset != open->last_base || last.crc != open->last_crc) return std::nullopt;
+  if (oldest < start) return OpenTransactions{start};  // a trim ends what it deletes entirely
+  open->as_of = last.next_offset();
+  return open;
+}
+
+/// The newest valid snapshot at or below `log_end`; else nothing open at `start`.
+OpenTransactions from_snapshot(const LogEnv& env, const PartitionPlace& place,
+                               const PartitionFiles& files, Offset start, Offset log_end) {
+  OpenTransactions open{start};
+  for (auto at = files.snapshots.rbegin(); at != files.snapshots.rend(); ++at) {
+    if (*at > log_end || *at < start) continue;
     const std::string path = segment_path(place.dir, *at, kSnapshotSuffix);
     const auto text = read_file(env.fs, path);
     if (!text) continue;  // gone or unreadable: a hint less
@@ -114,24 +173,30 @@ Result<OpenTransactions> newest_snapshot(const LogEnv& env, const PartitionPlace
 
 }  // namespace
 
-Result<Offset> last_stable_offset(const LogEnv& env, const PartitionPlace& place, Offset log_start,
-                                  Offset log_end) {
-  TRY_ASSIGN(const auto state, read_state(env.fs, place.dir));
-  if (state && state->plain) return log_end;
-  TRY_ASSIGN(OpenTransactions open, newest_snapshot(env, place, log_start, log_end));
-  Cursor cursor(env, place, open.as_of);
+Result<OpenTransactions> find_open_transactions(const LogEnv& env, const PartitionPlace& place,
+                                                Offset log_start, Offset log_end) {
+  // If the folder is gone, the cursor says so.
+  const PartitionFiles files = list_partition(env.fs, place.dir).value_or(PartitionFiles());
+  // No open transaction is offloaded.
+  const Offset start = files.segments.empty() ? log_start : std::max(log_start, files.segments[0]);
+  OpenTransactions open = from_snapshot(env, place, files, start, log_end);
+  if (auto saved = from_stable_file(env, place, files, start); saved && saved->as_of > open.as_of)
+    open = std::move(*saved);
+  Cursor cursor(env, place, open.as_of, kScanAheadChunk);
   while (cursor.next_offset() < log_end) {
     TRY(env.go_on());
     TRY_ASSIGN(const Cursor::Step step, next_whole(cursor));
     if (step == Cursor::Step::kEnd) break;
-    const BatchHeader& h = cursor.batch().header;
-    if (!h.transactional()) continue;
-    if (h.control()) {
-      open.first.erase(h.producer_id);
-    } else {
-      open.first.emplace(h.producer_id, h.base_offset);
-    }
+    open.note(cursor.batch().header);
   }
+  return open;
+}
+
+Result<Offset> last_stable_offset(const LogEnv& env, const PartitionPlace& place, Offset log_start,
+                                  Offset log_end) {
+  TRY_ASSIGN(const auto state, read_state(env.fs, place.dir));
+  if (state && state->plain) return log_end;
+  TRY_ASSIGN(const OpenTransactions open, find_open_transactions(env, place, log_start, log_end));
   Offset stable = log_end;
   for (const auto& [producer, first] : open.first)
     stable = std::min(stable, first);

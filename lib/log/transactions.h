@@ -44,14 +44,42 @@ class TransactionFilter {
   const LogEnv& env_;
   const PartitionPlace& place_;
   std::optional<Cursor> ahead_;
+  std::int64_t passed_bytes_ = 0;  ///< that ahead_ has read in a row while behind the reader
   std::map<std::int64_t, std::deque<End>> ends_;  ///< per producer, ascending
   std::string aborted_folder_;                    ///< of the remote segment that aborted_ is from
   std::multimap<std::pair<std::int64_t, Offset>, Offset> aborted_;  ///< producer and last: first
 };
 
+/// `TOPIC-P/spool.stable` spares searching the whole log for open transactions:
+///
+///   spool stable 1
+///   BASE CRC              of the last batch that was considered
+///   PRODUCER FIRST        for each transaction that was open after it
+///   xxh3 HEX
+///
+/// Appenders overwrite it in place, without a sync, so other bytes may follow the checksum. It
+/// counts only while that batch is in the log.
+inline constexpr const char* kStableFile = "spool.stable";
+
+/// The transactions that are open at an offset.
+struct OpenTransactions {
+  Offset as_of{-1};                        ///< -1: unknown
+  std::map<std::int64_t, Offset> first{};  ///< by producer id
+  Offset last_base{-1};                    ///< of the last batch that was noted
+  std::uint32_t last_crc = 0;
+
+  void note(const BatchHeader& header);
+  /// The content of spool.stable.
+  [[nodiscard]] std::string text() const;
+};
+
+/// At `log_end` or later. Reads on from spool.stable, else from the newest valid producer snapshot.
+[[nodiscard]] Result<OpenTransactions> find_open_transactions(const LogEnv& env,
+                                                              const PartitionPlace& place,
+                                                              Offset log_start, Offset log_end);
+
 /// The first offset of the oldest transaction that is open at the end of the log, else `log_end`.
-/// Starts at the newest valid producer snapshot; costs nothing where spool.state says that there
-/// never was a transaction.
+/// Costs nothing where spool.state says that there never was a transaction.
 [[nodiscard]] Result<Offset> last_stable_offset(const LogEnv& env, const PartitionPlace& place,
                                                 Offset log_start, Offset log_end);
 

@@ -165,6 +165,11 @@ Result<void> run_frames(Codec codec, Bytes in, std::size_t bytes_max, Buffer& ou
   return {};
 }
 
+/// For calls of a codec that fail only for lack of memory.
+void need_memory(bool got) {
+  if (!got) throw std::bad_alloc();
+}
+
 Step inflate_step(z_stream& stream, Bytes in, MutableBytes room) {
   const auto room_bytes = static_cast<uInt>(std::min(room.size(), kBlockBytesMax));
   stream.next_in = zlib_in(in);
@@ -172,6 +177,7 @@ Step inflate_step(z_stream& stream, Bytes in, MutableBytes room) {
   stream.next_out = reinterpret_cast<Bytef*>(room.data());
   stream.avail_out = room_bytes;
   const int rc = inflate(&stream, Z_NO_FLUSH);
+  need_memory(rc != Z_MEM_ERROR);
   Step done{in.size() - stream.avail_in, room_bytes - stream.avail_out, StepEnd::kMore};
   if (rc == Z_STREAM_END) {
     done.end = StepEnd::kFrameEnd;
@@ -186,7 +192,10 @@ Step lz4_step(LZ4F_dctx* ctx, Bytes in, MutableBytes room) {
   std::size_t read = in.size();
   std::size_t written = room.size();
   const std::size_t rc = LZ4F_decompress(ctx, room.data(), &written, in.data(), &read, nullptr);
-  if (LZ4F_isError(rc)) return {0, 0, StepEnd::kCorrupt};
+  if (LZ4F_isError(rc)) {
+    need_memory(std::string_view(LZ4F_getErrorName(rc)) != "ERROR_allocation_failed");
+    return {0, 0, StepEnd::kCorrupt};
+  }
   return {read, written, rc == 0 && read != 0 ? StepEnd::kFrameEnd : StepEnd::kMore};
 }
 
@@ -196,8 +205,8 @@ Step zstd_step(ZSTD_DCtx* ctx, Bytes in, MutableBytes room) {
   const std::size_t rc = ZSTD_decompressStream(ctx, &output, &input);
   if (ZSTD_isError(rc)) {
     const ZSTD_ErrorCode code = ZSTD_getErrorCode(rc);
-    const bool large =
-        code == ZSTD_error_frameParameter_windowTooLarge || code == ZSTD_error_memory_allocation;
+    need_memory(code != ZSTD_error_memory_allocation);
+    const bool large = code == ZSTD_error_frameParameter_windowTooLarge;
     return {0, 0, large ? StepEnd::kTooLarge : StepEnd::kCorrupt};
   }
   return {input.pos, output.pos, rc == 0 ? StepEnd::kFrameEnd : StepEnd::kMore};
@@ -317,7 +326,7 @@ void lz4_compress(Bytes in, int level, Buffer& out) {
   how.compressionLevel = level == facts(Codec::kLz4).levels.preset ? 0 : level;
   append(out, LZ4F_compressFrameBound(in.size(), &how), [&](MutableBytes room) {
     const std::size_t n = LZ4F_compressFrame(room.data(), room.size(), in.data(), in.size(), &how);
-    CHECK(!LZ4F_isError(n));
+    need_memory(!LZ4F_isError(n));
     return n;
   });
 }
@@ -368,7 +377,7 @@ void Compressor::State::zstd_compress(Bytes in, Buffer& out) {
   append(out, ZSTD_compressBound(in.size()), [&](MutableBytes room) {
     const std::size_t n =
         ZSTD_compress2(zstd.get(), room.data(), room.size(), in.data(), in.size());
-    CHECK(!ZSTD_isError(n));
+    need_memory(!ZSTD_isError(n));
     return n;
   });
 }
@@ -380,13 +389,13 @@ Compressor::Compressor(Codec codec, std::optional<int> level) : state_(std::make
   CHECK(levels.allows(state_->level));
   if (codec == Codec::kGzip) {
     auto stream = std::make_unique<z_stream>();
-    CHECK(deflateInit2(stream.get(), state_->level, Z_DEFLATED, kGzipWindowBits, kGzipMemLevel,
-                       Z_DEFAULT_STRATEGY) == Z_OK);
+    need_memory(deflateInit2(stream.get(), state_->level, Z_DEFLATED, kGzipWindowBits,
+                             kGzipMemLevel, Z_DEFAULT_STRATEGY) == Z_OK);
     state_->deflate.reset(stream.release());
   }
   if (codec == Codec::kZstd) {
     state_->zstd.reset(ZSTD_createCCtx());
-    CHECK(state_->zstd);
+    need_memory(state_->zstd != nullptr);
     CHECK(!ZSTD_isError(
         ZSTD_CCtx_setParameter(state_->zstd.get(), ZSTD_c_compressionLevel, state_->level)));
   }
@@ -437,7 +446,7 @@ z_stream& Decompressor::State::fresh_inflate() {
     return *inflate;
   }
   auto stream = std::make_unique<z_stream>();
-  CHECK(inflateInit2(stream.get(), kGzipWindowBits) == Z_OK);
+  need_memory(inflateInit2(stream.get(), kGzipWindowBits) == Z_OK);
   inflate.reset(stream.release());
   return *inflate;
 }
@@ -445,7 +454,7 @@ z_stream& Decompressor::State::fresh_inflate() {
 LZ4F_dctx* Decompressor::State::fresh_lz4() {
   if (!lz4) {
     LZ4F_dctx* ctx = nullptr;
-    CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&ctx, LZ4F_VERSION)));
+    need_memory(!LZ4F_isError(LZ4F_createDecompressionContext(&ctx, LZ4F_VERSION)));
     lz4.reset(ctx);
   }
   LZ4F_resetDecompressionContext(lz4.get());
@@ -455,7 +464,7 @@ LZ4F_dctx* Decompressor::State::fresh_lz4() {
 ZSTD_DCtx* Decompressor::State::fresh_zstd() {
   if (!zstd) {
     zstd.reset(ZSTD_createDCtx());
-    CHECK(zstd);
+    need_memory(zstd != nullptr);
     CHECK(
         !ZSTD_isError(ZSTD_DCtx_setParameter(zstd.get(), ZSTD_d_windowLogMax, kZstdWindowLogMax)));
   }

@@ -128,10 +128,14 @@ Catalogue readable_lines(std::string_view text) {
 std::string format_catalogue(const Catalogue& catalogue) {
   std::string body = fmt::format("{}{}\n", kCatalogueHead, kCatalogueVersion);
   for (const CatalogueEntry& t : catalogue.topics) {
-    body += fmt::format("topic {} {} {} {} {}", t.name, t.id.text(), t.partitions,
-                        t.created.value(), t.dense ? "dense" : "sparse");
+    // Appended piece by piece, because creating a topic formats all the others again.
+    for (const std::string_view field : std::initializer_list<std::string_view>{
+             "topic", t.name, t.id.text(), fmt::format_int(t.partitions).c_str(),
+             fmt::format_int(t.created.value()).c_str()})
+      body.append(field) += ' ';
+    body += t.dense ? "dense" : "sparse";
     for (const auto& [name, value] : t.config.values())
-      body += fmt::format(" {}={}", name, encode(value));
+      body.append(" ").append(name).append("=") += encode(value);
     body += '\n';
   }
   for (const LeavingTopic& t : catalogue.leaving)
@@ -156,6 +160,16 @@ Result<Catalogue> read_catalogue(Fs& fs, const std::string& root) {
   if (!read && read.error().code == Errc::kCorrupt)
     read.error().context += "; run 'spool topics repair' to see what can be recovered";
   return read;
+}
+
+Result<std::shared_ptr<const Catalogue>> current_catalogue(const LogEnv& env) {
+  return env.parsed->get<Catalogue>(env.fs, join_path(env.root, kCatalogueFile),
+                                    [&] { return read_catalogue(env.fs, env.root); });
+}
+
+void remember_catalogue(const LogEnv& env, Catalogue written) {
+  (void)env.parsed->get<Catalogue>(env.fs, join_path(env.root, kCatalogueFile),
+                                   [&] { return Result<Catalogue>(std::move(written)); });
 }
 
 Result<void> write_catalogue(Fs& fs, const std::string& root, const Catalogue& catalogue,

@@ -20,6 +20,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "io/fs.h"
+#include "log/place.h"
 #include "store/topic_config.h"
 
 namespace spool {
@@ -48,6 +49,10 @@ struct Catalogue {
 /// A missing file has no topics. Errc::kUnsupported for a newer version, Errc::kCorrupt for a file
 /// that does not read.
 [[nodiscard]] Result<Catalogue> read_catalogue(Fs& fs, const std::string& root);
+/// The same, parsed only when the file has changed.
+[[nodiscard]] Result<std::shared_ptr<const Catalogue>> current_catalogue(const LogEnv& env);
+/// Spares current_catalogue() parsing what was just written. Needs byte `topics`.
+void remember_catalogue(const LogEnv& env, Catalogue written);
 /// Durable on return. Needs byte `topics`.
 [[nodiscard]] Result<void> write_catalogue(Fs& fs, const std::string& root,
                                            const Catalogue& catalogue, std::uint32_t mode);

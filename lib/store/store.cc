@@ -252,16 +252,23 @@ Result<std::vector<TopicInfo>> Store::foreign_topics(const std::string* only,
 Result<Store::Seen> Store::look(const std::string* only) {
   constexpr int kAttempts = 100;
   Seen seen;
-  TRY_ASSIGN(seen.catalogue, read_catalogue(env_.fs, env_.root));
+  TRY_ASSIGN(seen.catalogue, current_catalogue(env_));
   for (int attempt = 0;; ++attempt) {
-    if (only != nullptr && find_entry(seen.catalogue, *only).found) return seen;
-    TRY_ASSIGN(seen.foreign, foreign_topics(only, seen.catalogue));
+    if (only != nullptr && find_entry(*seen.catalogue, *only).found) return seen;
+    TRY_ASSIGN(seen.foreign, foreign_topics(only, *seen.catalogue));
     if (seen.foreign.empty() || attempt >= kAttempts) return seen;
     // Ids never come back, so that an equal list means that nothing changed in between.
-    TRY_ASSIGN(Catalogue now, read_catalogue(env_.fs, env_.root));
-    if (format_catalogue(now) == format_catalogue(seen.catalogue)) return seen;
+    TRY_ASSIGN(auto now, current_catalogue(env_));
+    if (now == seen.catalogue || format_catalogue(*now) == format_catalogue(*seen.catalogue))
+      return seen;
     seen.catalogue = std::move(now);
   }
+}
+
+std::optional<std::vector<std::string>> Store::recent_foreign_names() {
+  const std::lock_guard guard(metadata_mutex_);
+  if (steady_ms() >= foreign_names_until_ms_) return std::nullopt;
+  return foreign_names_;
 }
 
 namespace {
@@ -290,8 +297,14 @@ Error no_topic(const LogEnv& env, const std::string& name, const Catalogue& cata
 
 Result<TopicInfo> Store::find_topic(const std::string& name) {
   TRY(check_topic_name(name));
+  if (const auto recent = recent_foreign_names();
+      recent && std::ranges::count(*recent, name) == 0) {
+    TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
+    if (!find_entry(*catalogue, name).found)
+      return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
+  }
   TRY_ASSIGN(Seen seen, look(&name));
-  const auto& catalogue = seen.catalogue;
+  const Catalogue& catalogue = *seen.catalogue;
   if (const auto place = find_entry(catalogue, name); place.found)
     return topic_info(catalogue.topics[place.at]);
   auto& foreign = seen.foreign;
@@ -308,7 +321,7 @@ Result<std::vector<TopicInfo>> Store::list_topics() {
   std::vector<TopicInfo> out = std::move(seen.foreign);
   for (TopicInfo& t : out)
     add_metadata(t);
-  for (const CatalogueEntry& e : seen.catalogue.topics)
+  for (const CatalogueEntry& e : seen.catalogue->topics)
     out.push_back(topic_info(e));
   std::sort(out.begin(), out.end(),
             [](const TopicInfo& a, const TopicInfo& b) { return a.name < b.name; });
@@ -326,9 +339,9 @@ PartitionPlace Store::place(const TopicInfo& topic, PartitionId partition) {
   p.config = log_config(topic.config, topic.ours);
   if (!topic.ours) return p;
   const auto now = [this, name = topic.name, id = *topic.id]() -> Result<CatalogueEntry> {
-    TRY_ASSIGN(const Catalogue catalogue, read_catalogue(env_.fs, env_.root));
-    const auto at = find_entry(catalogue, name);
-    if (at.found && catalogue.topics[at.at].id == id) return catalogue.topics[at.at];
+    TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
+    const auto at = find_entry(*catalogue, name);
+    if (at.found && catalogue->topics[at.at].id == id) return catalogue->topics[at.at];
     return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted", name));
   };
   p.confirm = [now]() -> Result<void> {

@@ -143,13 +143,14 @@ class Store {
  private:
   Store(const Options& options, const std::string& root, const FileStat& st);
   struct Seen {
-    Catalogue catalogue;
+    std::shared_ptr<const Catalogue> catalogue;
     std::vector<TopicInfo> foreign;  ///< by name
   };
   [[nodiscard]] Result<Seen> look(const std::string* only);
   [[nodiscard]] Result<std::vector<TopicInfo>> foreign_topics(const std::string* only,
                                                               const Catalogue& catalogue);
   [[nodiscard]] Result<void> check_new_name(const std::string& name, const Catalogue& catalogue);
+  [[nodiscard]] std::optional<std::vector<std::string>> recent_foreign_names();
   void add_metadata(TopicInfo& topic);
   [[nodiscard]] const MetadataImage* metadata();
 
@@ -162,7 +163,10 @@ class Store {
   LogEnv env_;
   bool shared_host_fs_ = false;
   std::function<Result<void>(Store&, const std::string&)> on_deleted_;
-  std::mutex metadata_mutex_;  ///< guards both below
+  std::mutex metadata_mutex_;  ///< guards all below
+  /// While many topics are created in a row, the directory is not listed again for each.
+  std::vector<std::string> foreign_names_;
+  std::int64_t foreign_names_until_ms_ = 0;
   bool metadata_read_ = false;
   std::optional<MetadataImage> metadata_;
 };

@@ -26,6 +26,8 @@ namespace {
 
 constexpr std::size_t kFolderNameMax = 255;
 constexpr std::string_view kDeleteSuffix = "-delete";
+constexpr std::size_t kManyTopics = 64;
+constexpr std::int64_t kListingLastsMs = 100;
 
 std::string hex(const Uuid& id) {
   std::string out;
@@ -201,32 +203,37 @@ std::optional<Error> Store::finish_leaving(Catalogue& catalogue, const std::stri
 
 Result<void> Store::check_new_name(const std::string& name, const Catalogue& catalogue) {
   TRY(check_creatable(name));
-  const auto blurred = [](std::string n) {
-    std::replace(n.begin(), n.end(), '.', '_');
-    return n;
-  };
-  TRY_ASSIGN(const auto foreign, foreign_topics(nullptr, catalogue));
-  std::vector<std::string> names;
-  for (const CatalogueEntry& e : catalogue.topics)
-    names.push_back(e.name);
-  for (const TopicInfo& t : foreign)
-    names.push_back(t.name);
-  const std::string mine = blurred(name);
-  for (const std::string& n : names) {
-    if (n == name) return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
-    if (blurred(n) == mine)
-      return fail(Errc::kExists, fmt::format("topic '{}' collides with '{}': Kafka does not allow "
-                                             "names that differ only in '.' and '_'",
-                                             name, n));
+  auto foreign = recent_foreign_names();
+  if (!foreign) {
+    TRY_ASSIGN(const auto topics, foreign_topics(nullptr, catalogue));
+    foreign.emplace();
+    for (const TopicInfo& t : topics)
+      foreign->push_back(t.name);
+    const std::lock_guard guard(metadata_mutex_);
+    foreign_names_ = *foreign;
+    if (catalogue.topics.size() >= kManyTopics)
+      foreign_names_until_ms_ = steady_ms() + kListingLastsMs;
   }
+  const auto check = [&](const std::string& other) -> Result<void> {
+    const auto blurred = [](char c) { return c == '.' ? '_' : c; };
+    if (!std::ranges::equal(name, other, {}, blurred, blurred)) return {};
+    if (other == name) return fail(Errc::kExists, fmt::format("topic '{}' already exists", name));
+    return fail(Errc::kExists, fmt::format("topic '{}' collides with '{}': Kafka does not allow "
+                                           "names that differ only in '.' and '_'",
+                                           name, other));
+  };
+  for (const CatalogueEntry& e : catalogue.topics)
+    TRY(check(e.name));
+  for (const std::string& other : *foreign)
+    TRY(check(other));
   return {};
 }
 
 Result<void> Store::may_create(const std::string& name) {
   TRY(check_topic_name(name));
   TRY(refuse_brokers_topics(name, "made"));
-  TRY_ASSIGN(const Catalogue catalogue, read_catalogue(env_.fs, env_.root));
-  TRY(check_new_name(name, catalogue));
+  TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
+  TRY(check_new_name(name, *catalogue));
   return check_no_folder(env_, name, std::nullopt, 0, 1);
 }
 
@@ -248,7 +255,8 @@ Result<TopicInfo> Store::adopt_topic(const std::string& name, const Uuid& id,
   TRY(refuse_brokers_topics(name, "made"));
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_byte("topics"));
-  TRY_ASSIGN(Catalogue catalogue, read_catalogue(env_.fs, env_.root));
+  TRY_ASSIGN(const auto before, current_catalogue(env_));
+  Catalogue catalogue = *before;
   const auto problem = finish_leaving(catalogue, name);
   TRY(check_new_name(name, catalogue));
   // What is left of an earlier topic of this name must not become part of the new one.
@@ -264,6 +272,7 @@ Result<TopicInfo> Store::adopt_topic(const std::string& name, const Uuid& id,
   const auto at = static_cast<std::ptrdiff_t>(find_entry(catalogue, name).at);
   catalogue.topics.insert(catalogue.topics.begin() + at, entry);
   TRY(write_catalogue(env_.fs, env_.root, catalogue, env_.file_mode));
+  remember_catalogue(env_, std::move(catalogue));
   fill_reserve(env_);
   return topic_info(entry);
 }

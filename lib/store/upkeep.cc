@@ -68,9 +68,9 @@ Result<void> leave_upkeep_failure(const LogEnv& env, const PartitionPlace& place
                       Durability::kNamed);
 }
 
-std::optional<std::string> upkeep_failure(const LogEnv& env, const PartitionPlace& place) {
-  const std::string path = join_path(place.dir, kUpkeepFile);
-  const auto text = read_file(env.fs, path, kUpkeepBytesMax);
+std::optional<std::string> upkeep_failure(Fs& fs, const std::string& dir) {
+  const std::string path = join_path(dir, kUpkeepFile);
+  const auto text = read_file(fs, path, kUpkeepBytesMax);
   if (!text) return std::nullopt;
   const auto body = without_checksum(*text, path);
   if (!body || !body->starts_with(kUpkeepHead) || !body->ends_with('\n')) return std::nullopt;
@@ -80,7 +80,7 @@ std::optional<std::string> upkeep_failure(const LogEnv& env, const PartitionPlac
 }
 
 void report_upkeep_failure(const LogEnv& env, const PartitionPlace& place) {
-  if (const auto why = upkeep_failure(env, place); why && env.notice)
+  if (const auto why = upkeep_failure(env.fs, place.dir); why && env.notice)
     env.notice(fmt::format("{}: the last {} failed: {}", place.name(),
                            place.config.tier.enabled ? "offload" : "compaction", *why));
 }

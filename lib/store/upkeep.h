@@ -38,8 +38,7 @@ inline constexpr const char* kUpkeepFile = "spool.upkeep";
 [[nodiscard]] Result<void> leave_upkeep_failure(const LogEnv& env, const PartitionPlace& place,
                                                 const std::string& sentence);
 /// What was left; nullopt where nothing was, or it does not read.
-[[nodiscard]] std::optional<std::string> upkeep_failure(const LogEnv& env,
-                                                        const PartitionPlace& place);
+[[nodiscard]] std::optional<std::string> upkeep_failure(Fs& fs, const std::string& dir);
 /// Passes that, if there is any, to env.notice.
 void report_upkeep_failure(const LogEnv& env, const PartitionPlace& place);
 

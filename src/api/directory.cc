@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/directory/appender_cache.h"
 #include "backend/directory/keep_up.h"
 #include "backend/store_rules.h"
 #include "io/posix_fs.h"
@@ -23,6 +24,7 @@ std::string variable(const char* name) {
 Result<std::shared_ptr<Directory>> Directory::open(const std::string& path, bool writable,
                                                    bool create) {
   if (path.empty()) return fail(Errc::kUsage, "the path is empty");
+  AppenderCache::use_half_of_the_files();  // the rest is the program's
   auto out = std::make_shared<Directory>();
   out->root_ = std::filesystem::absolute(path).string();
   out->home_ = variable("HOME");
@@ -70,13 +72,22 @@ void Directory::schedule_upkeep(const LogEnv& env, const PartitionPlace& place) 
   const auto attempt = [this, at](const auto& step) {
     try {
       step();
-    } catch (const std::exception& e) {
+    } catch (const std::exception&) {
       unschedule(at);
-      notify(fmt::format("compaction or offloading of '{}' failed: {}", at.topic, e.what()));
+      report_exception();
     }
   };
   // keep_up() records a failure, and the next segment tries again.
   attempt([&] { upkeep_.run([=, this] { attempt([&] { (void)run_upkeep(at); }); }); });
+}
+
+void Directory::report_exception() {
+  const Error error = current_exception_error();
+  try {
+    notify("compaction or offloading failed: " + error.context);
+  } catch (const std::bad_alloc&) {
+    notify(error.context);
+  }
 }
 
 void Directory::unschedule(const TopicPartition& at) {

@@ -32,6 +32,7 @@ class Directory {
  private:
   [[nodiscard]] Store::Options store_options();
   void schedule_upkeep(const LogEnv& env, const PartitionPlace& place);
+  void report_exception();
   void unschedule(const TopicPartition& at);
   [[nodiscard]] Result<void> run_upkeep(const TopicPartition& at);
 

@@ -8,6 +8,7 @@
 
 #include "api/settings.h"
 #include "backend/directory/server_options.h"
+#include "backend/group_start.h"
 #include "backend/producer.h"
 
 namespace spool::api {
@@ -179,10 +180,15 @@ Result<void> Reader::start_partitions() {
   for (Partition* p : closed) {
     const auto found = committed.find(p->at());
     p->committed = found == committed.end() ? std::nullopt : std::optional(found->second);
-    const Offset from = choose_start(*p);
-    TRY(p->open(from, Access::kInterleaved, partitions_.size()));
-    if (!std::exchange(p->begun, true)) p->start = from;
-    if (grouped_ && reset_to_end_ && !p->committed) starts[p->at()] = p->start;
+    StartQuery query{std::exchange(p->sought, std::nullopt), p->end_when_sought, p->committed,
+                     reset_to_end_ ? ResetPolicy::kLatest : ResetPolicy::kEarliest};
+    if (!p->committed) query.latest = p->start;
+    if (!p->committed && !query.chosen && p->begun) query = {p->start, kNoLimit, std::nullopt};
+    TRY_ASSIGN(const Start start, choose_start(*consumer_, *p->fetcher, query));
+    TRY(p->open(start.offset, Access::kInterleaved, partitions_.size()));
+    if (!std::exchange(p->begun, true)) p->start = start.offset;
+    if (grouped_ && (start.reason == Start::Reason::kLatest || (reset_to_end_ && !p->committed)))
+      starts[p->at()] = start.offset;
   }
   unstarted_ = false;
   if (starts.empty()) return {};
@@ -193,20 +199,6 @@ Result<void> Reader::start_partitions() {
     partitions_.at(at.partition).uncommitted = !done;
   }
   return done || done.error().code == Errc::kRebalancing ? Result<void>() : done;
-}
-
-Offset Reader::choose_start(Partition& p) {
-  const Fetcher& log = *p.fetcher;
-  std::optional<Offset> from = std::exchange(p.sought, std::nullopt);
-  // A standby member does not rewind a group that has since passed the end that it saw.
-  if (!from || (p.committed > p.end_when_sought && p.committed <= log.high_watermark))
-    from = p.committed;
-  if (!from) return std::max(p.start, log.log_start);
-  if (*from >= log.log_start && *from <= log.high_watermark) return *from;
-  const Offset reset = *from > log.log_start && reset_to_end_ ? log.last_stable : log.log_start;
-  directory_->notify(fmt::format("{}: offset {} is not in the log; reading starts at {}", p.name(),
-                                 from->value(), reset.value()));
-  return reset;
 }
 
 /// Takes the next record from the partitions in turn, one batch at a time.

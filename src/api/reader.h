@@ -62,7 +62,6 @@ class Reader {
   [[nodiscard]] bool release_revoked();
   void release(Partition& partition);
   [[nodiscard]] Result<void> start_partitions();
-  [[nodiscard]] Offset choose_start(Partition& partition);
   [[nodiscard]] Result<int> wait_for_record(int timeout_ms);
   [[nodiscard]] Result<bool> next_batch();
   void show_record();

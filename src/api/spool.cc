@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <new>
-#include <system_error>
 
 #include <fmt/format.h>
 
@@ -14,14 +13,28 @@
 #include "api/settings.h"
 #include "api/writer.h"
 #include "backend/admin.h"
+#include "io/unforked.h"
 
-struct spool_dir {
+namespace spool::api {
+
+struct Handle {
+  const std::uint32_t process = fork_depth();
+  /// A call ended in an exception, and may have skipped a record or half appended one.
+  bool interrupted = false;
+
+  [[nodiscard]] bool inherited() const { return process != fork_depth(); }
+};
+
+}  // namespace spool::api
+
+struct spool_dir : spool::api::Handle {
+  explicit spool_dir(std::shared_ptr<spool::api::Directory> opened) : shared(std::move(opened)) {}
   std::shared_ptr<spool::api::Directory> shared;
 };
-struct spool_writer : spool::api::Writer {
+struct spool_writer : spool::api::Handle, spool::api::Writer {
   using Writer::Writer;
 };
-struct spool_reader : spool::api::Reader {
+struct spool_reader : spool::api::Handle, spool::api::Reader {
   using Reader::Reader;
 };
 
@@ -66,27 +79,58 @@ int result_of(const Result<bool>& result) {
   return *result ? SPOOL_OK : SPOOL_AGAIN;
 }
 
-int report_exception(const std::exception& exception) {
-  try {
-    const auto* const system = dynamic_cast<const std::system_error*>(&exception);
-    const bool thread = system && system->code() == std::errc::resource_unavailable_try_again;
-    last_error = fmt::format("{}{}", thread ? "cannot start a thread: " : "", exception.what());
-  } catch (const std::bad_alloc&) {
-    last_error = "out of memory";  // short enough to need none
+/// A required pointer, or a handle that may be absent.
+struct Argument {
+  // NOLINTBEGIN(google-explicit-constructor): written as a list of plain pointers
+  Argument(const void* pointer) : missing(pointer == nullptr) {}
+  Argument(const spool_dir* dir) : missing(dir == nullptr), handle(dir) {}
+  Argument(spool_writer* writer) : missing(writer == nullptr), handle(writer), stateful(writer) {}
+  Argument(spool_reader* reader) : missing(reader == nullptr), handle(reader), stateful(reader) {}
+  // NOLINTEND(google-explicit-constructor)
+  static Argument optional(spool_reader* reader) {
+    Argument out(reader);
+    out.missing = false;
+    return out;
   }
-  return SPOOL_ERROR;
+
+  bool missing;
+  const Handle* handle = nullptr;
+  Handle* stateful = nullptr;
+};
+
+[[gnu::cold]] int refuse(Errc code, const char* function, const char* why) {
+  return result_of(Error{code, 0, fmt::format("{}: {}", function, why)});
 }
 
-/// Runs `body` unless one of the function's required pointers is NULL.
-int guarded(const char* function, std::initializer_list<const void*> required, const auto& body) {
+/// Runs `body` if all arguments are usable.
+int guarded(const char* function, std::initializer_list<Argument> arguments, const auto& body) {
   try {
-    for (const void* pointer : required)
-      if (pointer == nullptr)
-        return result_of(Error{Errc::kUsage, 0, fmt::format("{}: an argument is NULL", function)});
+    for (const Argument& argument : arguments) {
+      if (argument.missing) return refuse(Errc::kUsage, function, "an argument is NULL");
+      if (argument.handle == nullptr) continue;
+      if (argument.handle->inherited())
+        return refuse(Errc::kUsage, function,
+                      "the handle was opened before fork(); call spool_open() in the child");
+      if (argument.handle->interrupted)
+        return refuse(Errc::kIo, function,
+                      "an earlier call was refused memory or a thread; open a new handle");
+    }
     return result_of(body());
-  } catch (const std::exception& exception) {
-    return report_exception(exception);
+  } catch (const std::exception&) {
+    for (const Argument& argument : arguments)
+      if (argument.stateful != nullptr) argument.stateful->interrupted = true;
+    last_error = current_exception_error().context;
+    return SPOOL_ERROR;
   }
+}
+
+/// An inherited handle is not freed: its threads do not exist, and its files are the parent's.
+template <class T>
+int close_handle(const char* function, T* handle) {
+  if (handle == nullptr) return SPOOL_OK;
+  const std::unique_ptr<T> owned(handle->inherited() ? nullptr : handle);
+  if (owned && owned->interrupted) (void)guarded(function, {}, [&] { return owned->close(); });
+  return guarded(function, {handle}, [&] { return handle->close(); });
 }
 
 template <class T>
@@ -153,13 +197,13 @@ int spool_open(const char* path, int mode, spool_dir** dir) {
     if (mode != SPOOL_READ_ONLY && mode != SPOOL_READ_WRITE && mode != SPOOL_CREATE)
       return fail(Errc::kUsage, fmt::format("spool_open: unknown mode {}", mode));
     TRY_ASSIGN(auto shared, Directory::open(path, mode != SPOOL_READ_ONLY, mode == SPOOL_CREATE));
-    *dir = new spool_dir{std::move(shared)};
+    *dir = new spool_dir(std::move(shared));
     return {};
   });
 }
 
 void spool_close(spool_dir* dir) {
-  delete dir;
+  if (dir != nullptr && !dir->inherited()) delete dir;
 }
 
 int spool_on_notice(spool_dir* dir, void (*notice)(void*, const char*), void* context) {
@@ -295,16 +339,17 @@ int spool_last_offset(spool_writer* writer, int32_t* partition, int64_t* offset)
 }
 
 int spool_txn_commit(spool_writer* writer, spool_reader* reader) {
-  return guarded(__func__, {writer}, [&] { return writer->commit(reader); });
+  return guarded(__func__, {writer, Argument::optional(reader)},
+                 [&] { return writer->commit(reader); });
 }
 
 int spool_txn_abort(spool_writer* writer, spool_reader* reader) {
-  return guarded(__func__, {writer}, [&] { return writer->abort(reader); });
+  return guarded(__func__, {writer, Argument::optional(reader)},
+                 [&] { return writer->abort(reader); });
 }
 
 int spool_writer_close(spool_writer* writer) {
-  const std::unique_ptr<spool_writer> owned(writer);
-  return owned ? guarded(__func__, {}, [&] { return owned->close(); }) : SPOOL_OK;
+  return close_handle(__func__, writer);
 }
 
 int spool_reader_open(spool_dir* dir, const char* topic, int32_t partition,
@@ -358,8 +403,7 @@ int spool_group_offset(spool_dir* dir, const char* group, const char* topic, int
 }
 
 void spool_reader_close(spool_reader* reader) {
-  const std::unique_ptr<spool_reader> owned(reader);
-  if (owned) (void)guarded(__func__, {}, [&] { return owned->close(); });
+  (void)close_handle(__func__, reader);
 }
 
 }  // extern "C"

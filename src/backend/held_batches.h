@@ -39,6 +39,7 @@ class HeldBatches {
   void clear();
 
   [[nodiscard]] bool empty() const { return held_.empty(); }
+  [[nodiscard]] std::size_t count() const { return held_.size(); }
   [[nodiscard]] std::int64_t bytes() const { return bytes_; }
 
  private:

@@ -8,9 +8,8 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sys/time.h>
+#include <system_error>
 #include <unistd.h>
-
-#include "base/check.h"
 
 namespace spool {
 
@@ -76,7 +75,8 @@ extern "C" void on_signal(int signal) {
 }  // namespace
 
 void install_signals() {
-  CHECK(::pipe2(signal_pipe.data(), O_CLOEXEC | O_NONBLOCK) == 0);
+  if (::pipe2(signal_pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0)
+    throw std::system_error(errno, std::generic_category(), "cannot create a pipe");
   main_thread = ::pthread_self();
   struct sigaction action{};
   action.sa_handler = on_signal;

@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "io/unforked.h"
 #include "kafka/messages/api_versions.h"
 #include "net/tls_session.h"
 
@@ -62,11 +63,11 @@ Connection::Connection(net::Address address, Options options)
     : address_(std::move(address)), options_(std::move(options)) {}
 
 Connection::~Connection() {
-  if (fd_ >= 0) ::close(fd_);
+  if (fd_ >= 0) close_unforked(fd_);
 }
 
 tl::unexpected<Error> Connection::lost(int sys_errno) {
-  if (fd_ >= 0) ::close(fd_);
+  if (fd_ >= 0) close_unforked(fd_);
   fd_ = -1;
   const std::string where = net::format_address(address_);
   if (sys_errno == 0)
@@ -96,7 +97,8 @@ Result<void> Connection::wait(short events) {
 
 Result<void> Connection::connect() {
   const auto try_one = [&](int family, const sockaddr* address, socklen_t size) -> Result<void> {
-    fd_ = ::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    fd_ = open_unforked(
+        [family] { return ::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0); });
     if (fd_ < 0) return lost(errno);
     int error = ::connect(fd_, address, size) == 0 ? 0 : errno;
     if (error == EINPROGRESS || error == EINTR) {

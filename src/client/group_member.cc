@@ -122,11 +122,13 @@ void GroupMember::wait(int ms) const {
   silence(control_fd_);
 }
 
-void GroupMember::run() {
+void GroupMember::run() try {
   const auto ended = live();
   if (stop_) return say_goodbye();
   set(State::kFailed,
       ended ? Error{Errc::kUnreachable, 0, "the server closed the connection"} : ended.error());
+} catch (const std::exception&) {
+  set(State::kFailed, current_exception_error());
 }
 
 Result<std::unique_ptr<Connection>> GroupMember::connect(std::int64_t timeout_ms) {

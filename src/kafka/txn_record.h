@@ -17,6 +17,8 @@
 namespace spool::kafka {
 
 inline constexpr std::string_view kTransactionTopic = "__transaction_state";
+/// Small, because each local command that begins a transaction reads what is not compacted yet.
+inline constexpr std::string_view kTransactionSegmentBytes = "1048576";
 
 /// Milliseconds since 1970.
 using TxnTime = std::chrono::milliseconds;

@@ -1,6 +1,7 @@
 /// libspool.so through its public header, on a plain directory and on a served one.
 
 #include <csignal>
+#include <fstream>
 #include <functional>
 #include <map>
 #include <memory>
@@ -610,7 +611,114 @@ TEST_P(ApiThreads, TellsOfRecordsThatWereDeletedBeforeTheyWereRead) {
       &notices));
   EXPECT_LT(take(reader("t", {"group=g"})).size(), 8);
   OK(spool_on_notice(dir_, nullptr, nullptr));
-  EXPECT_THAT(notices, HasSubstr("t-0: offset 1 is not in the log"));
+  EXPECT_THAT(notices, HasSubstr("t-0: offsets 1 to "));
+}
+
+TEST_P(ApiThreads, LatestCommitsItsStartWhenTheGroupIsBeyondTheLogEnd) {
+  namespace fs = std::filesystem;
+  if (GetParam()) stop_broker();
+  produce("t", {"a"});
+  fs::copy(root_ + "/t-0", temp_ / "backup");
+  produce("t", {"b", "c", "d", "e"});
+  Reader from = reader("t", {"group=g"});
+  EXPECT_EQ(take(from).size(), 5);
+  OK(spool_commit(from.get()));
+  from.reset();
+  fs::remove_all(root_ + "/t-0");
+  fs::rename(temp_ / "backup", root_ + "/t-0");
+  if (GetParam()) start_broker();
+  EXPECT_EQ(take(reader("t", {"group=g", "reset=latest"})), Texts{});
+  EXPECT_EQ(committed("t"), 1);
+  produce("t", {"x", "y"});
+  EXPECT_EQ(take(reader("t", {"group=g", "reset=latest"})), (Texts{"x", "y"}));
+}
+
+TEST_P(ApiThreads, WritersShareTheLimitOfOpenFiles) {
+  OK(spool_topic_create(dir_, "t", 24, nullptr));
+  rlimit usual{};
+  ::getrlimit(RLIMIT_NOFILE, &usual);
+  const rlimit low{256, usual.rlim_max};
+  ::setrlimit(RLIMIT_NOFILE, &low);
+  std::vector<Writer> writers;
+  for (int i = 0; i < 6; ++i)
+    writers.push_back(writer({i % 2 == 0 ? "transactional=false" : "transactional=true"}));
+  for (std::size_t turn = 0; turn < 12; ++turn) {
+    const Writer& to = writers[turn % writers.size()];
+    for (int partition = 0; partition < 24; ++partition)
+      OK(append(to, "t", "v", partition));
+    OK(turn % 2 == 0 ? spool_flush(to.get()) : spool_txn_commit(to.get(), nullptr));
+  }
+  writers.clear();
+  ::setrlimit(RLIMIT_NOFILE, &usual);
+  EXPECT_EQ(take(reader("t")).size(), 12 * 24);
+}
+
+TEST_P(ApiThreads, AForkedChildHasNeitherHandlesNorLocks) {
+  produce("t", {"a", "b"});
+  Writer to = writer();
+  Reader from = reader("t", {"group=g"});
+  EXPECT_EQ(take(from, 1), Texts{"a"});
+  std::array<int, 2> told{};
+  ASSERT_EQ(::pipe(told.data()), 0);
+  const pid_t child = ::fork();
+  if (child == 0) {
+    const spool_record* record = nullptr;
+    int count = 0;
+    char good = append(to, "t", "child") == SPOOL_MISUSE && spool_flush(to.get()) == SPOOL_MISUSE &&
+                spool_read(from.get(), 0, &record) == SPOOL_MISUSE &&
+                spool_topic_partitions(dir_, "t", &count) == SPOOL_MISUSE &&
+                std::string_view(spool_errmsg()).find("fork()") != std::string_view::npos &&
+                spool_writer_close(to.release()) == SPOOL_MISUSE;
+    spool_reader_close(from.release());
+    spool_close(dir_);
+    for (const auto& fd : std::filesystem::directory_iterator("/proc/self/fd")) {
+      std::error_code ignored;
+      if (std::filesystem::read_symlink(fd, ignored).string().starts_with(root_)) good = 0;
+    }
+    ::_exit(::write(told[1], &good, 1) == 1 ? 0 : 1);
+  }
+  char good = 0;
+  ::close(told[1]);
+  EXPECT_EQ(::read(told[0], &good, 1), 1);
+  ::close(told[0]);
+  ::waitpid(child, nullptr, 0);
+  EXPECT_EQ(good, 1);
+  OK(spool_commit(from.get()));
+  OK(append(to, "t", "c"));
+  OK(spool_flush(to.get()));
+  EXPECT_EQ(take(from, 2), (Texts{"b", "c"}));
+}
+
+TEST_P(ApiThreads, RefusedMemoryIsAnError) {
+  if (std::getenv("ASAN_OPTIONS") != nullptr || std::getenv("TSAN_OPTIONS") != nullptr)
+    GTEST_SKIP() << "a sanitizer reserves more memory than any limit";
+  const std::string value(std::size_t{40} << 20, 'v');
+  OK(spool_topic_create(dir_, "t", 1, List{"max.message.bytes=99000000"}));
+  rlimit usual{};
+  ::getrlimit(RLIMIT_AS, &usual);
+  std::size_t stored = 0;
+  int refused = 0;
+  // The limit falls in turn on the caller's copy, on compression and on reading.
+  for (rlim_t spare = 0; stored < 2; spare += 10 << 20) {
+    Writer to = writer({"compression=lz4"});
+    const Reader from = reader("t");
+    rlim_t pages = 0;
+    std::ifstream("/proc/self/statm") >> pages;
+    const rlimit low{pages * static_cast<rlim_t>(::getpagesize()) + spare, usual.rlim_max};
+    ::setrlimit(RLIMIT_AS, &low);
+    int result = append(to, "t", value);
+    if (result == SPOOL_OK) result = spool_flush(to.get());
+    const spool_record* record = nullptr;
+    const int read = spool_read(from.get(), 0, &record);
+    ::setrlimit(RLIMIT_AS, &usual);
+    EXPECT_THAT(read, testing::AnyOf(SPOOL_OK, SPOOL_END, SPOOL_ERROR));
+    EXPECT_THAT(result, testing::AnyOf(SPOOL_OK, SPOOL_ERROR));
+    EXPECT_EQ(spool_writer_close(to.release()), result);
+    stored += result == SPOOL_OK;
+    refused += result == SPOOL_ERROR;
+  }
+  EXPECT_GT(refused, 1);
+  EXPECT_EQ(take(reader("t")).size(), stored);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Runs generated command sequences on a directory, on a served directory, with -b, and with -b without the
-native fast paths. Stdout, exit status and committed offsets must match. $SPOOL is the binary to test."""
+native fast paths. On the directories, some steps use libspool. Stdout, exit status and committed offsets must
+match. $SPOOL is the binary to test."""
 
 import argparse
 import contextlib
@@ -153,7 +154,8 @@ def deployment(kafka):
         with subprocess.Popen(serve, env=base, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as broker:
             address = broker.stdout.readline().strip().removeprefix("BROKERS=")
             assert address, "the broker did not start"
-            cluster = base | {"SPOOL_BOOTSTRAP_SERVER": kafka or address}
+            cluster = base | {"SPOOL_BOOTSTRAP_SERVER": kafka or address, "LIBRARY": "spool"}
+            base["LIBRARY"] = str((root / "bin/spool").resolve().with_name("spool_library_consume"))
             yield root, [Mode("directory", base | {"SPOOL_DIR": f"{root}/plain"}),
                          Mode("served", base | {"SPOOL_DIR": f"{root}/served"}),
                          Mode("-b", cluster, bool(kafka)),

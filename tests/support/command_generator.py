@@ -207,6 +207,13 @@ class Generator:
             yield Step(f"[ -p acks ] || mkfifo acks records; sed '{acknowledged}w acks' <records & (exec {command} "
                        "-F '%t %p %o\\n' --ack-fd 3 >records 3<acks); s=$?; wait; exit $s", "by_partition", offsets)
 
+    def library(self):
+        """$LIBRARY is api/consume.c on a directory, and the command itself with -b."""
+        topic, group = self.topic(), self.pick("$G", "$G", "$H")
+        self.groups.append(group)
+        yield Step(f"$LIBRARY consume {topic} -p {self.partition(topic)} -g {group} --reset "
+                   f"{self.pick('earliest', 'latest')} -F '%o %v\\n'", offsets=f"spool groups export {group}")
+
     def follow(self):
         topic = self.topic()
         if self.chance(0.1):
@@ -310,7 +317,8 @@ def generate(seed, length):
     """Returns at least `length` steps. A longer sequence of the same seed starts with the shorter one."""
     g = Generator(seed)
     weights = {g.produce: 6, g.abort: 1, g.consume: 10, g.consume_and_commit: 10, g.follow: 2, g.replay: 3,
-               g.inspect_topics: 2, g.change_topic: 4, g.manage_groups: 3, g.reset_offsets: 3, g.invalid: 3}
+               g.inspect_topics: 2, g.change_topic: 4, g.manage_groups: 3, g.reset_offsets: 3, g.invalid: 3,
+               g.library: 5}
     steps = list(g.produce("$A"))
     while len(steps) < length:
         steps += g.random.choices(list(weights), weights.values())[0]()

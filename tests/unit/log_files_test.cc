@@ -69,7 +69,13 @@ TEST(Checkpoint, GivesTheOffsetOfOnePartition) {
   const TempDir dir;
   const std::string path = dir / "log-start-offset-checkpoint";
   const auto of = [&](const char* topic, int p) {
-    return checkpoint_offset(posix_fs(), path, topic, PartitionId(p));
+    SystemClock clock;
+    DirLocks locks(posix_fs(), parent_path(path), 0600);
+    PartitionPlace place;
+    place.topic = topic;
+    place.partition = PartitionId(p);
+    return checkpoint_offset({posix_fs(), clock, locks, parent_path(path), "", 0600, 0700, {}},
+                             kLogStartCheckpoint, place);
   };
   EXPECT_EQ(must(of("t", 0)), std::nullopt);
   spew(path, "");

@@ -64,6 +64,7 @@ Result<void> install_refetched(const LogEnv& env, const PartitionPlace& place,
   TRY(env.fs.rename(join_path(place.dir, kNewLog),
                     segment_path(place.dir, segment.base, kLogSuffix)));
   TRY(env.fs.sync_dir(place.dir));
+  TRY(remove_search_hints(env, place));
   return edit_inventory(env, place, segment.base, range_end, entries);
 }
 

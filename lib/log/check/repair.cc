@@ -42,6 +42,7 @@ Result<void> PartitionRepair::run(bool apply) {
   if (!folder && folder.error().code == Errc::kNotFound) return {};
   if (!folder) return fail(folder.error());
   if (apply_) TRY(unlink_if_there(env_.fs, path(kInventoryFile)));
+  if (apply_) TRY(remove_search_hints(env_, place_));
   TRY(finish_swaps());
   TRY(repair_logs());
   return repair_small_files();

@@ -306,8 +306,7 @@ bool PartitionCheck::damaged(const std::string& path) const {
 std::vector<Offset> PartitionCheck::trimmed_to() const {
   std::vector<Offset> out;
   if (facts_.log_start) out.push_back(*facts_.log_start);
-  const auto now = checkpoint_offset(env_.fs, join_path(env_.root, kLogStartCheckpoint),
-                                     place_.topic, place_.partition);
+  const auto now = checkpoint_offset(env_, kLogStartCheckpoint, place_);
   if (now && *now) out.push_back(**now);
   return out;
 }

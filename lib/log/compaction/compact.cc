@@ -62,9 +62,7 @@ Result<CompactPlan> plan_compaction(const LogEnv& env, const PartitionPlace& pla
   plan.log_end = view.log_end;
   const auto& bases = plan.files.segments;
   if (bases.size() < 2) return plan;
-  TRY_ASSIGN(const auto checkpoint,
-             checkpoint_offset(env.fs, join_path(env.root, kCleanerCheckpoint), place.topic,
-                               place.partition));
+  TRY_ASSIGN(const auto checkpoint, checkpoint_offset(env, kCleanerCheckpoint, place));
   if (checkpoint && *checkpoint > plan.log_start && *checkpoint <= plan.log_end)
     plan.dirty_from = *checkpoint;
   if (compacted_to <= plan.log_end) plan.dirty_from = std::max(plan.dirty_from, compacted_to);

@@ -9,8 +9,9 @@
  * Threads.    Any number of threads may use a spool_dir at once. A writer or a reader may move
  *             between threads, but only one may use it at a time.
  * Processes.  Other handles, other processes and `spool serve` may use the directory at the same
- *             time. A child of fork() must not use or close its parent's handles, and holds the
- *             parent's locks until it execs or exits.
+ *             time. A child of fork() has none of its parent's locks. There the parent's handles
+ *             give SPOOL_MISUSE, and closing them does nothing.
+ * Memory.     A writer or reader whose call was refused memory or a thread can only be closed.
  * Durability. A function that changes the directory returns when the change is on disk.
  * Blocking.   A call may wait for locks, for a tiered topic's store, or up to two minutes for a
  *             broker that does not answer. No timeout argument shortens those waits.

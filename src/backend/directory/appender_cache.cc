@@ -1,6 +1,9 @@
 #include "backend/directory/appender_cache.h"
 
 #include <algorithm>
+#include <atomic>
+#include <mutex>
+#include <pthread.h>
 #include <sys/resource.h>
 
 #include <fmt/format.h>
@@ -17,56 +20,99 @@ constexpr std::size_t kFilesEach = 4;
 constexpr std::size_t kOtherFiles = 64;
 constexpr std::size_t kOpenMax = 1024;
 
-std::size_t by_file_limit(bool reads_too) {
+/// Of one cache. A parked partition takes about two kilobytes.
+constexpr std::size_t kParkedMax = 4096;
+
+std::atomic<bool> half_of_the_files{false};
+
+std::size_t by_file_limit() {
   rlimit files{};
   if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return 1;
-  const rlim_t ours = reads_too ? files.rlim_cur / 2 : files.rlim_cur;
+  const rlim_t ours = half_of_the_files ? files.rlim_cur / 2 : files.rlim_cur;
   if (ours <= kOtherFiles + kFilesEach) return 1;
   return std::min<std::size_t>((ours - kOtherFiles) / kFilesEach, kOpenMax);
 }
 
 }  // namespace
 
-AppenderCache::AppenderCache(Store& store, bool reads_too)
-    : store_(store), open_max_(by_file_limit(reads_too)), server_(store.root(), server_options()) {}
+struct AppenderCache::Budget {
+  std::mutex mutex;
+  std::list<Entry*> open;  ///< the one used last is at the end
+};
 
-/// Needs mutex_. Only this cache hands pointers out: one that nobody has cannot get a user now.
-std::vector<AppenderCache::Writer> AppenderCache::take_idle() {
-  // Closing syncs, which is cheaper for several partitions at once.
-  const std::size_t wanted = std::min(open_max_ / 8 + 1, kStepMax);
-  std::vector<Writer> idle;
-  for (auto entry = entries_.begin(); entry != entries_.end() && idle.size() < wanted;) {
-    if (entry->appender.use_count() > 1) {
-      ++entry;
-      continue;
-    }
-    idle.push_back(std::move(entry->appender));
-    by_name_.erase(entry->name);
-    entry = entries_.erase(entry);
-  }
-  return idle;
+/// Never destroyed, because threads may append during exit. A child of fork() starts afresh.
+AppenderCache::Budget& AppenderCache::budget() {
+  static Budget* const all = [] {
+    ::pthread_atfork(nullptr, nullptr, [] { std::construct_at(&budget()); });
+    return new Budget;
+  }();
+  return *all;
 }
 
-Result<std::shared_ptr<client::PartitionWriter>> AppenderCache::get(const TopicInfo& topic,
-                                                                    PartitionId partition) {
-  std::string name = fmt::format("{}-{}", topic.name, partition.value());
-  std::vector<Writer> idle;
-  std::shared_ptr<client::PartitionWriter> made;
-  {
-    const std::lock_guard guard(mutex_);
-    if (const auto found = by_name_.find(name); found != by_name_.end()) {
-      entries_.splice(entries_.end(), entries_, found->second);
-      return found->second->appender;
-    }
-    if (entries_.size() >= open_max_) idle = take_idle();
-    if (entries_.size() >= open_max_) return std::shared_ptr<client::PartitionWriter>();
-    made = std::make_shared<client::PartitionWriter>(store_.env(), store_.place(topic, partition),
-                                                     server_);
-    entries_.push_back({name, made});
-    by_name_.emplace(std::move(name), std::prev(entries_.end()));
+void AppenderCache::use_half_of_the_files() {
+  half_of_the_files = true;
+}
+
+AppenderCache::AppenderCache(Store& store)
+    : store_(store), server_(store.root(), server_options()) {}
+
+AppenderCache::~AppenderCache() {
+  Budget& all = budget();
+  const std::lock_guard guard(all.mutex);
+  for (const auto& [name, entry] : entries_)
+    if (entry.open) all.open.erase(*entry.open);
+}
+
+/// Needs Budget::mutex, under which a pointer that nobody has cannot get a user.
+bool AppenderCache::make_room(Budget& all) {
+  const std::size_t limit = by_file_limit();
+  for (auto at = all.open.begin(); at != all.open.end() && all.open.size() >= limit;) {
+    Entry& entry = **at++;
+    if (entry.writer.use_count() > 1) continue;
+    entry.writer->park();
+    all.open.erase(*std::exchange(entry.open, std::nullopt));
   }
-  TRY(close(idle));
-  return made;
+  // A cache may always have one, so that it never waits for the others.
+  return all.open.size() < limit ||
+         std::ranges::none_of(entries_, [](const auto& e) { return e.second.open.has_value(); });
+}
+
+/// Removes writers from the cache, parked.
+std::vector<AppenderCache::Writer> AppenderCache::take(bool parked_only) {
+  Budget& all = budget();
+  std::vector<Writer> out;
+  const std::lock_guard guard(all.mutex);
+  if (parked_only && entries_.size() < kOpenMax + kParkedMax) return out;
+  out.reserve(entries_.size());
+  std::erase_if(entries_, [&](const auto& named) {
+    const Entry& entry = named.second;
+    if (entry.open && parked_only) return false;
+    if (entry.open) all.open.erase(*entry.open);
+    entry.writer->park();
+    out.push_back(entry.writer);
+    return true;
+  });
+  return out;
+}
+
+Result<AppenderCache::Writer> AppenderCache::get(const TopicInfo& topic, PartitionId partition) {
+  TRY(close(take(true)));
+  const std::string name = fmt::format("{}-{}", topic.name, partition.value());
+  Budget& all = budget();
+  const std::lock_guard guard(all.mutex);
+  auto found = entries_.find(name);
+  if (found != entries_.end() && found->second.open) {
+    all.open.splice(all.open.end(), all.open, *found->second.open);
+    return found->second.writer;
+  }
+  if (!make_room(all)) return Writer();
+  if (found == entries_.end()) {
+    auto made = std::make_shared<client::PartitionWriter>(store_.env(),
+                                                          store_.place(topic, partition), server_);
+    found = entries_.emplace(name, Entry{std::move(made), {}}).first;
+  }
+  found->second.open = all.open.insert(all.open.end(), &found->second);
+  return found->second.writer;
 }
 
 DirLocks::Operation AppenderCache::operation() {
@@ -91,8 +137,14 @@ std::vector<Result<void>> AppenderCache::sync(std::span<const Writer> writers) {
 Result<void> AppenderCache::close(std::span<const Writer> writers) {
   Result<void> result;
   while (!writers.empty()) {
-    const std::size_t step = std::min(writers.size(), kStepMax);
-    for (const auto& closed : pool_.run(step, [&](std::size_t i) { return writers[i]->close(); }))
+    // Closing reopens the files for a moment.
+    const std::size_t step = std::min({writers.size(), kStepMax, by_file_limit() / 8 + 1});
+    const auto close_one = [&](std::size_t i) {
+      const auto closed = writers[i]->close();
+      writers[i]->park();
+      return closed;
+    };
+    for (const auto& closed : pool_.run(step, close_one))
       if (!closed && result) result = closed;
     writers = writers.subspan(step);
   }
@@ -100,15 +152,7 @@ Result<void> AppenderCache::close(std::span<const Writer> writers) {
 }
 
 Result<void> AppenderCache::close_all() {
-  std::vector<Writer> writers;
-  {
-    const std::lock_guard guard(mutex_);
-    for (Entry& e : entries_)
-      writers.push_back(std::move(e.appender));
-    entries_.clear();
-    by_name_.clear();
-  }
-  return close(writers);
+  return close(take(false));
 }
 
 }  // namespace spool

@@ -1,11 +1,11 @@
 #pragma once
-/// What a command appends with: a bounded number of partitions is open at a time, for each takes
-/// three descriptors.
+/// What a command appends with. Each open partition takes four descriptors, so all caches of a
+/// process share one budget, and park the partitions that were used longest ago.
 
 #include <cstdint>
 #include <list>
 #include <memory>
-#include <mutex>
+#include <optional>
 #include <span>
 #include <unordered_map>
 #include <vector>
@@ -23,15 +23,18 @@ class AppenderCache {
   /// Partitions created or closed in one concurrent step. A starting server waits for the step.
   static constexpr std::size_t kStepMax = 64;
 
-  /// As many are open as the limit of open files allows. `reads_too`: half of that is left to a
-  /// LaneMerge.
-  explicit AppenderCache(Store& store, bool reads_too = false);
+  explicit AppenderCache(Store& store);
+  ~AppenderCache();
+  AppenderCache(const AppenderCache&) = delete;
+  AppenderCache& operator=(const AppenderCache&) = delete;
 
-  /// The writer of a partition; who has the pointer keeps it open. Where too many are, the least
-  /// recently used ones are closed first; nullptr when all are in use. What was
-  /// appended must be synced, where that is wanted, before the pointer is let go.
-  [[nodiscard]] Result<std::shared_ptr<client::PartitionWriter>> get(const TopicInfo& topic,
-                                                                     PartitionId partition);
+  /// The budget is otherwise nearly all that the limit of open files allows.
+  static void use_half_of_the_files();
+
+  /// The writer of a partition, which is not parked while someone has the pointer. What was
+  /// appended must be synced, where that is wanted, before the pointer is let go. nullptr if the
+  /// caller has to let go of others first.
+  [[nodiscard]] Result<Writer> get(const TopicInfo& topic, PartitionId partition);
   /// What many appends in a row need only once; a moment at most, for a server waits for it.
   /// Nothing where a server has the directory.
   [[nodiscard]] DirLocks::Operation operation();
@@ -45,19 +48,19 @@ class AppenderCache {
 
  private:
   struct Entry {
-    std::string name;
-    std::shared_ptr<client::PartitionWriter> appender;
+    Writer writer;
+    std::optional<std::list<Entry*>::iterator> open;  ///< its place in Budget::open
   };
-  [[nodiscard]] std::vector<Writer> take_idle();
+  struct Budget;
+  [[nodiscard]] static Budget& budget();
+  [[nodiscard]] bool make_room(Budget& all);
+  [[nodiscard]] std::vector<Writer> take(bool parked_only);
   [[nodiscard]] Result<void> close(std::span<const Writer> writers);
 
   Store& store_;
-  const std::size_t open_max_;
   client::DirServer server_;
   IoPool pool_;
-  std::mutex mutex_;          ///< guards all below
-  std::list<Entry> entries_;  ///< the one used last is at the end
-  std::unordered_map<std::string, std::list<Entry>::iterator> by_name_;
+  std::unordered_map<std::string, Entry> entries_;  ///< guarded by Budget::mutex
 };
 
 }  // namespace spool

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <numeric>
 #include <sys/eventfd.h>
-#include <system_error>
 #include <unistd.h>
 
 #include "backend/signals.h"
@@ -94,12 +93,28 @@ Batcher::Batcher(AppenderCache& appenders, Options options)
   wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wake_fd_ < 0) error_ = system_error(errno, "cannot create an eventfd");
   try {
-    append_thread_ = std::thread([this] { append_loop(); });
-    sync_thread_ = std::thread([this] { sync_loop(); });
-  } catch (const std::system_error&) {
+    append_thread_ = std::thread([this] { run_thread(&Batcher::append_loop, append_done_); });
+    sync_thread_ = std::thread([this] { run_thread(&Batcher::sync_loop, sync_done_); });
+  } catch (const std::exception&) {
     shut_down();
     throw;
   }
+}
+
+void Batcher::run_thread(void (Batcher::*loop)(), bool& done) {
+  const NudgedThread nudged;  // after a signal, neither a lock nor a stalled reader is waited for
+  std::optional<Error> thrown;
+  try {
+    (this->*loop)();
+  } catch (const std::exception&) {
+    thrown = current_exception_error();
+  }
+  const std::lock_guard guard(mutex_);
+  if (!error_) error_ = std::move(thrown);
+  done = true;
+  for (auto* waiting : {&stored_, &synced_, &room_})
+    waiting->notify_all();
+  if (error_) wake();
 }
 
 Batcher::~Batcher() {
@@ -582,7 +597,6 @@ Result<void> Batcher::create_queued(Lane& first) {
 }
 
 void Batcher::append_loop() {
-  const NudgedThread nudged;  // a lock is not waited for for ever after a signal
   for (;;) {
     std::vector<Batch> run;
     {
@@ -613,9 +627,6 @@ void Batcher::append_loop() {
     if (sync_wanted()) stored_.notify_one();
     if (to_append_.empty() && input_waits_) wake();
   }
-  const std::lock_guard guard(mutex_);
-  append_done_ = true;
-  stored_.notify_one();
 }
 
 /// Needs mutex_.
@@ -658,7 +669,6 @@ std::optional<Error> Batcher::sync_all(std::vector<Batch>& batches) {
 }
 
 void Batcher::sync_loop() {
-  const NudgedThread nudged;  // a reader of the reports that takes nothing is not waited for
   for (;;) {
     std::vector<Batch> batches;
     {
@@ -679,9 +689,6 @@ void Batcher::sync_loop() {
     acknowledge(std::move(batches));
   }
   if (options_.report) report_rest();
-  const std::lock_guard guard(mutex_);
-  sync_done_ = true;
-  room_.notify_all();
 }
 
 void Batcher::acknowledge(std::vector<Batch> batches) {

@@ -153,6 +153,7 @@ class Batcher {
   void renew_operation();
   [[nodiscard]] Result<void> create_queued(Lane& first);
   void shut_down();
+  void run_thread(void (Batcher::*loop)(), bool& done);
   void append_loop();
   void sync_loop();
   [[nodiscard]] Result<void> open_now(const Lane& lane);

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "base/result.h"
@@ -74,7 +75,8 @@ struct DirServer {
   const std::string dir;
   const std::function<bool()> give_up;
   Line appends;  ///< for the thread that appends
-  Line syncs;    ///< for the one that syncs
+  Line syncs;    ///< for those that sync
+  std::mutex syncs_mutex;
 
  private:
   std::int64_t producer_id_ = -1;

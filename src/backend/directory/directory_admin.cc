@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/directory_backend.h"
+#include "backend/directory/keep_up.h"
 #include "backend/directory/local_server.h"
 #include "backend/directory/open_transactions.h"
 #include "backend/directory/server_options.h"
@@ -138,6 +139,15 @@ Result<TopicInfo> DirectoryAdmin::alter_topic(TopicInfo topic, const TopicChange
   if (topic.config.remote_storage() && !after.config.remote_storage())
     for (const PartitionId p : after.partitions)
       TRY(delete_objects(store_, store_.place(after, p)));
+  if (after.config.retention_bytes() == topic.config.retention_bytes()) return after;
+  for (const PartitionId p : after.partitions) {
+    const auto freed = apply_retention(store_.env(), store_.place(after, p));
+    if (freed) continue;
+    if (freed.error().code == Errc::kServed) break;  // the broker applies it
+    return fail(freed.error().code,
+                fmt::format("topic '{}' is altered, but its space is not freed: {}", after.name,
+                            freed.error().message()));
+  }
   return after;
 }
 
@@ -194,13 +204,11 @@ Result<PerPartition<TrimResult>> DirectoryAdmin::delete_records(
 
 Result<std::optional<std::vector<OpenTransaction>>> DirectoryAdmin::list_transactions(
     const TopicInfo& topic, const Partitions& partitions, bool required) {
-  if (!transactions_ || required) {
-    TRY_ASSIGN(transactions_, client::TxnLog(store_).all());
-  }
+  if (required) transactions_.reset();
   std::vector<OpenTransaction> out;
   for (const PartitionId p : partitions) {
     TRY_ASSIGN(const auto open,
-               client::open_transactions(store_, store_.place(topic, p), *transactions_));
+               client::open_transactions(store_, store_.place(topic, p), transactions_, required));
     out.insert(out.end(), open.begin(), open.end());
   }
   return std::optional(std::move(out));

@@ -1,7 +1,6 @@
 #include "backend/directory/io_pool.h"
 
 #include <algorithm>
-#include <system_error>
 #include <utility>
 
 #include "backend/signals.h"
@@ -27,7 +26,7 @@ std::vector<Result<void>> IoPool::run(std::size_t count, const Task& task) {
     try {
       while (threads_.size() < std::min(count / kTasksPerThread, kIoThreadsMax))
         threads_.emplace_back([this] { work(); });
-    } catch (const std::system_error&) {  // the threads that exist do the work
+    } catch (const std::exception&) {  // the threads that exist do the work
     }
     jobs_.push_back(&job);
     queued_.notify_all();
@@ -42,7 +41,12 @@ void IoPool::run_next(Job& job, std::unique_lock<std::mutex>& guard) {
   const std::size_t index = job.started++;
   if (job.started == job.results.size()) std::erase(jobs_, &job);
   guard.unlock();
-  auto result = job.task(index);
+  Result<void> result;
+  try {
+    result = job.task(index);
+  } catch (const std::exception&) {
+    result = fail(current_exception_error());
+  }
   guard.lock();
   job.results[index] = std::move(result);
   if (++job.finished == job.results.size()) finished_.notify_all();

@@ -10,6 +10,9 @@ struct KeptUp {
   Compacted compacted;
 };
 
+/// retention.ms and retention.bytes alone.
+[[nodiscard]] Result<Expired> apply_retention(const LogEnv& env, const PartitionPlace& place);
+
 /// Applies the topic's configs, and records the outcome for upkeep_failure(). `topic` is from
 /// prepare_upkeep().
 [[nodiscard]] Result<KeptUp> keep_up(Store& store, const TopicInfo& topic, PartitionId partition,

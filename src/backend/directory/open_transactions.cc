@@ -10,18 +10,26 @@
 #include "log/lookup.h"
 #include "log/producer_replay.h"
 #include "log/state_file.h"
+#include "log/transactions.h"
 #include "record/marker.h"
 
 namespace spool::client {
 
 Result<std::vector<OpenTransaction>> open_transactions(Store& store, const PartitionPlace& place,
-                                                       const TxnLog::All& known) {
+                                                       std::optional<TxnLog::All>& known,
+                                                       bool thorough) {
   std::vector<OpenTransaction> out;
   const LogEnv& env = store.env();
   TRY_ASSIGN(const auto state, read_state(env.fs, place.dir));
   if (state && state->plain) return out;
   TRY_ASSIGN(const PartitionView view, view_partition(env, place));
-  TRY_ASSIGN(const ProducerReplay replay, replay_producers(env, place, view.files, view.log_end));
+  TRY_ASSIGN(const Offset stable, last_stable_offset(env, place, view.log_start, view.log_end));
+  if (!thorough && stable == view.log_end) return out;
+  TRY_ASSIGN(const ProducerReplay replay,
+             replay_producers(env, place, view.files, view.log_end, thorough ? Offset(0) : stable));
+  if (!known) {
+    TRY_ASSIGN(known, TxnLog(store).all());
+  }
   for (const auto& [id, p] : replay.producers()) {
     if (p.first_offset < Offset(0)) continue;
     OpenTransaction& open = out.emplace_back();
@@ -30,7 +38,7 @@ Result<std::vector<OpenTransaction>> open_transactions(Store& store, const Parti
     open.coordinator_epoch = p.coordinator_epoch;
     open.first = p.first_offset;
     open.since = p.timestamp;
-    for (const auto& [name, one] : known) {
+    for (const auto& [name, one] : *known) {
       if (one.record.producer.id != id || !one.record.open() ||
           !one.record.partitions.contains(open.at))
         continue;

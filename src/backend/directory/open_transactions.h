@@ -11,12 +11,11 @@
 
 namespace spool::client {
 
-/// Those of a partition, by their first offsets; `known` is what the coordinator knows. Reads what
-/// the log has behind its newest snapshot of producers; nothing where there never was a
-/// transaction.
-[[nodiscard]] Result<std::vector<OpenTransaction>> open_transactions(Store& store,
-                                                                     const PartitionPlace& place,
-                                                                     const TxnLog::All& known);
+/// Those of a partition, by their first offsets. `known` is what the coordinator knows, and is
+/// loaded when first needed. `thorough` reads the whole log after its newest producer snapshot,
+/// which also finds the coordinator epoch that an abort needs.
+[[nodiscard]] Result<std::vector<OpenTransaction>> open_transactions(
+    Store& store, const PartitionPlace& place, std::optional<TxnLog::All>& known, bool thorough);
 
 /// Ends it: in all its partitions where somebody knows of it, as it was decided there, else by
 /// aborting; one that hangs is aborted in this partition. Its producer can write to it no more.

@@ -245,8 +245,7 @@ Result<void> PartitionWriter::sync() {
 /// What a server has written is synced by it, or by us when it has gone.
 Result<void> PartitionWriter::sync_there(const Unsynced& what) {
   // Partitions are synced concurrently, but share one connection.
-  static std::mutex connection_mutex;
-  const std::lock_guard guard(connection_mutex);
+  const std::lock_guard guard(server_.syncs_mutex);
   const auto ask = [&]() -> Result<void> {
     TRY_ASSIGN(Connection* const server, server_.syncs.get());
     TRY(send_produce(*server, place(), wire::Records(), -1));

@@ -38,11 +38,14 @@ class PartitionWriter {
                                         const std::function<void(const Appender::Appended&)>& done);
   [[nodiscard]] Result<void> sync();
   [[nodiscard]] Result<void> close();
+  void park() { appender_.park(); }
 
   // What needs the directory to itself: Errc::kServed where a server has it.
   [[nodiscard]] Result<void> open_alone();
   [[nodiscard]] Result<Appender::Appended> append_as_it_stands(Bytes batch, Offset end);
   [[nodiscard]] Result<void> begin_at(Offset start);
+  /// For transactions, which decide by themselves when to use a server, and sync through this.
+  [[nodiscard]] Appender& appender() { return appender_; }
   /// After one of the three.
   [[nodiscard]] Offset next_offset() const { return appender_.next_offset(); }
 

@@ -27,7 +27,9 @@ std::unique_ptr<ReplayTarget> DirectoryBackend::replay_target() {
   return std::make_unique<ReplayWriter>(*store_);
 }
 
-ReplayWriter::ReplayWriter(Store& store) : store_(store), appenders_(store, true) {}
+ReplayWriter::ReplayWriter(Store& store) : store_(store), appenders_(store) {
+  AppenderCache::use_half_of_the_files();  // the rest is for the sources
+}
 ReplayWriter::~ReplayWriter() = default;
 
 Result<TopicInfo> ReplayWriter::find_topic(const std::string& name) {

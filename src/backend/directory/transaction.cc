@@ -181,6 +181,7 @@ Result<TxnRecord> Transaction::next_record() {
 }
 
 Result<void> Transaction::commit_here(const Consumed* consumed) {
+  TRY(store_.env().locks.begin());  // a server's log of transactions need not be read
   TxnLog& log = files_.log();
   TRY(files_.end(id_));
   TRY_ASSIGN(TxnRecord record, next_record());
@@ -194,7 +195,9 @@ Result<void> Transaction::commit_here(const Consumed* consumed) {
   // that nobody knows.
   TRY(log.put(id_, record, before != nullptr ? before->at : Offset(-1), synced_));
   producer_ = record.producer;
-  auto written = write_here(record, consumed);
+  // One batch reaches the disk whole or not at all, so it can share the sync of its marker.
+  const bool single = consumed == nullptr && held_.count() == 1;
+  auto written = write_here(record, consumed, single);
   if (!written) {
     // Where this fails, too, the next command does it.
     (void)files_.end(id_);
@@ -216,6 +219,10 @@ Result<void> Transaction::commit_here(const Consumed* consumed) {
     return fail(std::move(error));
   }
   const auto finished = files_.finish(id_);
+  if (!finished && single && synced_) {
+    TRY_ASSIGN(Appender* const to, files_.appender(*record.partitions.begin()));
+    if (to != nullptr) TRY(to->sync());
+  }
   if (!finished && finished.error().code != Errc::kServed)
     store_.env().notice(
         "the transaction is committed, but not visible until the next transaction starts: " +
@@ -224,7 +231,8 @@ Result<void> Transaction::commit_here(const Consumed* consumed) {
 }
 
 /// All that the transaction has, up to the decision.
-Result<void> Transaction::write_here(const TxnRecord& record, const Consumed* consumed) {
+Result<void> Transaction::write_here(const TxnRecord& record, const Consumed* consumed,
+                                     bool single) {
   TRY_ASSIGN(const TxnLog::Known* const known, files_.log().find(id_));
   const Offset ongoing = known->at;
   const auto still = [&]() -> Result<void> {
@@ -240,7 +248,7 @@ Result<void> Transaction::write_here(const TxnRecord& record, const Consumed* co
     return {};
   });
   TRY(appended);
-  TRY(files_.sync());
+  if (!single) TRY(files_.sync());
   if (consumed == nullptr) return {};
   TRY_ASSIGN(const PartitionId offsets, consumed->offsets.partition_of(consumed->who.group));
   consumed->offsets.admit(offsets, record.producer.id, record.producer.epoch);

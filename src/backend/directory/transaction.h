@@ -11,7 +11,7 @@
 ///   take a free `spool-local-N` (txn_files.h)   the same
 ///   end what its last owner left                InitProducerId
 ///   record: Ongoing, with all partitions
-///   append batches, sync; offsets               Produce; TxnOffsetCommit
+///   append batches, sync if several; offsets    Produce; TxnOffsetCommit
 ///   record: PrepareCommit, sync   <- decides -> EndTxn
 ///   markers, sync; record: CompleteCommit
 
@@ -80,7 +80,8 @@ class Transaction {
   };
   [[nodiscard]] Result<void> take_slot();
   [[nodiscard]] Result<void> commit_here(const Consumed* consumed);
-  [[nodiscard]] Result<void> write_here(const kafka::TxnRecord& record, const Consumed* consumed);
+  [[nodiscard]] Result<void> write_here(const kafka::TxnRecord& record, const Consumed* consumed,
+                                        bool single);
   [[nodiscard]] Result<void> commit_there(const Consumed* consumed);
   [[nodiscard]] Result<void> write_there(Connection& server, const Consumed* consumed);
   [[nodiscard]] Result<kafka::TxnRecord> next_record();

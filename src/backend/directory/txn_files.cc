@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <sys/resource.h>
 #include <utility>
 
 #include <fmt/format.h>
@@ -19,17 +18,6 @@ using kafka::TxnState;
 namespace {
 
 constexpr std::string_view kOwnIds = "spool-local-";
-/// A partition has a log, two indexes and spool.synced open; the rest is for everything else.
-constexpr std::size_t kFilesEach = 4;
-constexpr std::size_t kOtherFiles = 64;
-constexpr std::size_t kOpenMax = 256;
-
-std::size_t partitions_open_max() {
-  rlimit files{};
-  if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return 1;
-  if (files.rlim_cur <= kOtherFiles + kFilesEach) return 1;
-  return std::min<std::size_t>((files.rlim_cur - kOtherFiles) / kFilesEach, kOpenMax);
-}
 
 }  // namespace
 
@@ -53,50 +41,37 @@ std::optional<std::int32_t> txn_slot_of(std::string_view id) {
 }
 
 TxnFiles::TxnFiles(Store& store, bool synced)
-    : store_(store), synced_(synced), open_max_(partitions_open_max()), log_(store) {}
+    : store_(store), synced_(synced), log_(store), appenders_(store) {}
 
 Result<Appender*> TxnFiles::appender(const TopicPartition& at) {
-  auto found = open_.find(at);
-  if (found == open_.end()) {
-    const auto topic = store_.find_topic(at.topic);
-    if (!topic && topic.error().code == Errc::kNotFound) return nullptr;
-    if (!topic) return fail(topic.error());
-    if (!std::binary_search(topic->partitions.begin(), topic->partitions.end(), at.partition))
-      return nullptr;
-    if (open_.size() >= open_max_) TRY(close_oldest());
-    auto made = std::make_unique<Appender>(store_.env(), store_.place(*topic, at.partition));
-    found = open_.emplace(at, Open{std::move(made)}).first;
+  const auto has_partition = [&](const TopicInfo& topic) {
+    return std::ranges::binary_search(topic.partitions, at.partition);
+  };
+  TopicInfo& topic = topics_[at.topic];
+  if (!has_partition(topic)) {
+    auto found = store_.find_topic(at.topic);
+    if (!found && found.error().code == Errc::kNotFound) return nullptr;
+    TRY_ASSIGN(topic, std::move(found));
+    if (!has_partition(topic)) return nullptr;
   }
-  found->second.touched = true;
-  found->second.last_used = ++uses_;
-  return found->second.appender.get();
-}
-
-Result<void> TxnFiles::close_oldest() {
-  const auto oldest = std::min_element(
-      open_.begin(), open_.end(),
-      [](const auto& a, const auto& b) { return a.second.last_used < b.second.last_used; });
-  const Open open = std::move(oldest->second);
-  open_.erase(oldest);
-  if (synced_ && open.touched) TRY(open.appender->sync());
-  const auto closed = open.appender->close();
-  return closed || closed.error().code == Errc::kServed ? Result<void>() : closed;
+  for (;;) {
+    TRY_ASSIGN(const auto writer, appenders_.get(topic, at.partition));
+    if (writer) return &(*unsynced_.insert(writer).first)->appender();
+    TRY(sync());
+  }
 }
 
 Result<void> TxnFiles::sync() {
-  for (auto& [at, open] : open_)
-    if (std::exchange(open.touched, false) && synced_) TRY(open.appender->sync());
-  return {};
+  Result<void> result;
+  for (const auto& writer : std::exchange(unsynced_, {}))
+    if (auto done = synced_ ? writer->appender().sync() : Result<void>(); result) result = done;
+  return result;
 }
 
 Result<void> TxnFiles::close() {
-  Result<void> result;
-  for (const auto& [at, open] : open_)
-    if (auto closed = open.appender->close();
-        !closed && result && closed.error().code != Errc::kServed)
-      result = closed;
-  open_.clear();
-  return result;
+  unsynced_.clear();
+  topics_.clear();
+  return appenders_.close_all();
 }
 
 Result<void> TxnFiles::end(const std::string& id) {

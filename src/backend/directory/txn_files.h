@@ -17,8 +17,10 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
+#include "backend/directory/appender_cache.h"
 #include "backend/directory/txn_log.h"
 #include "client/connection.h"
 #include "io/range_locks.h"
@@ -46,8 +48,7 @@ class TxnFiles {
     return kafka::TxnTime(store_.env().clock.now().value());
   }
 
-  /// nullptr where the topic is gone. The pointer is good until the next call: a bounded number of
-  /// partitions is open at a time, for each takes three descriptors.
+  /// nullptr where the topic is gone. The pointer is good until the next call.
   [[nodiscard]] Result<Appender*> appender(const TopicPartition& at);
   /// All that was appended by appender() is on disk then, where it is to be `synced`.
   [[nodiscard]] Result<void> sync();
@@ -60,19 +61,12 @@ class TxnFiles {
   [[nodiscard]] Result<void> finish(const std::string& id);
 
  private:
-  struct Open {
-    std::unique_ptr<Appender> appender;
-    bool touched = false;         ///< since the last sync()
-    std::uint64_t last_used = 0;  ///< of uses_
-  };
-  [[nodiscard]] Result<void> close_oldest();
-
   Store& store_;
   const bool synced_;
-  const std::size_t open_max_;
   TxnLog log_;
-  std::map<TopicPartition, Open> open_;
-  std::uint64_t uses_ = 0;
+  AppenderCache appenders_;
+  std::map<std::string, TopicInfo> topics_;
+  std::set<AppenderCache::Writer> unsynced_;
 };
 
 /// Ends the transactions of commands that died. Gives how many; 0 where we may not write to the

@@ -9,8 +9,6 @@ namespace {
 using kafka::kTransactionTopic;
 
 constexpr std::size_t kChunk = std::size_t{1} << 18;
-/// Each command that begins a transaction reads what is not compacted yet.
-constexpr std::string_view kSegmentBytes = "1048576";
 
 }  // namespace
 
@@ -29,7 +27,7 @@ Result<void> TxnLog::make_topic() {
   if (there) return {};
   TopicConfig config;
   TRY(config.set("cleanup.policy", "compact"));
-  TRY(config.set("segment.bytes", kSegmentBytes));
+  TRY(config.set("segment.bytes", kafka::kTransactionSegmentBytes));
   auto made = store_.create_topic(std::string(kTransactionTopic), 1, config);
   if (!made && made.error().code != Errc::kExists) return fail(made.error());
   TRY_ASSIGN(const bool now, open_topic());

@@ -79,7 +79,8 @@ Result<void> make_topic(Broker& broker, std::string_view name) {
   if (broker.topics().find(name)) return {};
   TopicConfig config;
   TRY(config.set("cleanup.policy", "compact"));
-  TRY(config.set("segment.bytes", kCoordinatorSegmentBytes));
+  // Smaller than Kafka's, since a start reads what is not compacted yet.
+  TRY(config.set("segment.bytes", "16777216"));
   const auto made = broker.metadata().create_topic(std::string(name), 1, config);
   if (!made && made.error().code != Errc::kExists) return fail(made.error());
   return {};

@@ -114,7 +114,7 @@ Result<void> TxnService::make_log() {
   if (broker_.topics().find(kTransactionTopic)) return {};
   TopicConfig config;
   TRY(config.set("cleanup.policy", "compact"));
-  TRY(config.set("segment.bytes", kCoordinatorSegmentBytes));
+  TRY(config.set("segment.bytes", kafka::kTransactionSegmentBytes));
   auto made = broker_.metadata().create_topic(std::string(kTransactionTopic), 1, config);
   if (!made && made.error().code != Errc::kExists) return fail(made.error());
   return {};

@@ -20,8 +20,6 @@
 namespace spool::broker {
 
 using kafka::kTransactionTopic;
-/// Smaller than a broker's, since a start reads what is not compacted yet.
-inline constexpr std::string_view kCoordinatorSegmentBytes = "16777216";
 
 /// Thread-safe, but for begin().
 class TxnService {

@@ -1,0 +1,41 @@
+#include "backend/group_start.h"
+
+#include <fmt/format.h>
+
+namespace spool {
+
+Offset retained_from(Consumer& consumer, const Fetcher& log, Offset offset) {
+  const Offset first = log.log_start;
+  if (offset < first)
+    consumer.options.notice(fmt::format("{}: offsets {} to {} were deleted; reading starts at {}",
+                                        log.name(), offset.value(), first.value() - 1,
+                                        first.value()));
+  return std::max(offset, first);
+}
+
+Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQuery& query) {
+  using Reason = Start::Reason;
+  const std::optional<Offset>& committed = query.committed;
+  const bool valid = committed && *committed <= log.high_watermark;
+  // A standby member does not rewind a group that has since passed the end that it saw.
+  if (query.chosen && !(valid && *committed > query.chosen_at_end))
+    return Start{retained_from(consumer, log, *query.chosen), Reason::kChosen};
+  if (valid) return Start{retained_from(consumer, log, *committed), Reason::kCommitted};
+  const std::string why =
+      committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
+                              committed->value(), log.high_watermark.value())
+                : query.holder + " has no offset for this partition";
+  if (query.reset == ResetPolicy::kError)
+    return fail(Errc::kOutOfRange,
+                fmt::format("{}: {} (--reset error); set an offset with 'spool reset-offsets'",
+                            log.name(), why));
+  Start start{log.log_start, Reason::kEarliest};
+  if (query.reset == ResetPolicy::kLatest)
+    start = {std::max(query.latest.value_or(log.last_stable), log.log_start), Reason::kLatest};
+  if (committed)
+    consumer.options.notice(
+        fmt::format("{}: {}; reading starts at {}", log.name(), why, start.offset.value()));
+  return start;
+}
+
+}  // namespace spool

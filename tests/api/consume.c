@@ -1,0 +1,37 @@
+/* `spool consume TOPIC -p N -g GROUP --reset RESET -F '%o %v\n'` through libspool, for
+ * cli/differential.py. It takes exactly those arguments, and the directory from SPOOL_DIR. */
+
+#include <inttypes.h>
+#include <spool/spool.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static int checked(int result) {
+  if (result >= 0) return result;
+  (void)fprintf(stderr, "%s\n", spool_errmsg());
+  _Exit(-result);
+}
+
+int main(int argc, char** argv) {
+  if (argc != 11) return 2;
+  char group[128];
+  char reset[32];
+  (void)snprintf(group, sizeof group, "group=%s", argv[6]);
+  (void)snprintf(reset, sizeof reset, "reset=%s", argv[8]);
+  const char* const settings[] = {group, reset, NULL};
+  spool_dir* dir = NULL;
+  spool_reader* reader = NULL;
+  checked(spool_open(getenv("SPOOL_DIR"), SPOOL_READ_WRITE, &dir));
+  checked(spool_reader_open(dir, argv[2], (int32_t)strtol(argv[4], NULL, 10), settings, &reader));
+  const spool_record* record = NULL;
+  int printed = 0;
+  while (checked(spool_read(reader, 0, &record)) != SPOOL_END) {
+    if (record == NULL) continue;
+    const char* const value = record->value.data != NULL ? record->value.data : "";
+    printed = printf("%" PRId64 " %.*s\n", record->offset, (int)record->value.size, value);
+  }
+  if (printed) checked(spool_commit(reader));
+  spool_reader_close(reader);
+  spool_close(dir);
+  return 0;
+}
