@@ -53,11 +53,13 @@ Result<Expired> expire_both(const LogEnv& env, const PartitionPlace& place, Offs
   return Expired{done.segments, done.bytes};
 }
 
-/// Whether the remote segments that overlap [base, end) are all older than `cutoff`.
-bool remote_range_older(const RemoteLog& log, Offset base, Offset end, TimestampMs cutoff) {
+/// Whether the remote segments that overlap [base, end) are all older than `cutoff`. As in Kafka, a
+/// segment with a timestamp in the future counts from its modification time.
+bool remote_range_older(const RemoteLog& log, Offset base, Offset end, TimestampMs cutoff,
+                        TimestampMs now) {
   const auto after = std::ranges::lower_bound(log.segments, end, {}, &RemoteSegment::base);
   for (auto at = after; at != log.segments.begin() && at[-1].end > base; --at)
-    if (at[-1].newest() >= cutoff) return false;
+    if ((at[-1].newest() > now ? at[-1].modified : at[-1].newest()) >= cutoff) return false;
   return true;
 }
 
@@ -74,7 +76,8 @@ Result<Expired> expire_local(const LogEnv& env, const PartitionPlace& place) {
   std::size_t count = std::min(count_over(sizes, place.config.tier.local_bytes), offloaded);
   while (count < offloaded &&
          (bases[count + 1] <= view.log_start ||
-          (cutoff && remote_range_older(*view.remote, bases[count], bases[count + 1], *cutoff))))
+          (cutoff && remote_range_older(*view.remote, bases[count], bases[count + 1], *cutoff,
+                                        env.clock.now()))))
     ++count;
   if (count == 0) return Expired{};
   // The manifest's writer may have died before it synced the rename.
