@@ -32,8 +32,9 @@ class RemoteFile final : public ReadOnlyFile {
     if (count == 0) return count;
     const auto read = reader_->read(out.first(count), at);
     if (read) return count;
-    if (read.error().code != Errc::kNotFound) return fail(read.error());
+    // After a topic's deletion, the store looks like one that never had it.
     if (place_.confirm) TRY(place_.confirm());
+    if (read.error().code != Errc::kNotFound) return fail(read.error());
     TRY_ASSIGN(const RemoteLogPtr now, read_remote_log(env_, place_));
     const RemoteSegment* const listed = now ? now->find(base_) : nullptr;
     if (listed == nullptr || listed->folder != folder_) return fail(read.error());

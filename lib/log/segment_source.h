@@ -19,7 +19,8 @@ class SegmentSource {
    public:
     virtual ~Reader() = default;
     /// Fills `out`, which lies within the object. Errc::kNotFound if the object is missing,
-    /// Errc::kCorrupt if it is too short, Errc::kUnreachable if the store is down.
+    /// Errc::kCorrupt if it is too short, Errc::kUnreachable if the store is down or is not the
+    /// directory's.
     [[nodiscard]] virtual Result<void> read(MutableBytes out, std::int64_t at) = 0;
     [[nodiscard]] virtual std::string url() const = 0;
   };

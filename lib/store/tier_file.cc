@@ -16,6 +16,7 @@ namespace {
 Result<void> write_tier_file(const LogEnv& env, const TierFile& file) {
   std::string text = fmt::format("spool tier 1\nurl {}\nowner {}\ndirectory {}\n", file.url,
                                  file.owner, file.identity);
+  if (!file.store_id.empty()) text += fmt::format("store {}\n", file.store_id);
   for (const std::string& topic : file.deleted)
     text += fmt::format("deleted {}\n", topic);
   return replace_file(env.fs, join_path(env.root, kTierFile), with_checksum(std::move(text)),
@@ -38,6 +39,7 @@ Result<std::optional<TierFile>> read_tier_file(const LogEnv& env) {
     if (name == "url") out.url = line;
     if (name == "owner" && Uuid::parse(line)) out.owner = line;
     if (name == "directory") out.identity = line;
+    if (name == "store") out.store_id = line;
     if (name == "deleted") out.deleted.emplace_back(line);
   }
   if (!out.url.empty() && !out.owner.empty()) return std::optional(std::move(out));

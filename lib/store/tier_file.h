@@ -21,6 +21,8 @@ struct TierFile {
   std::string identity;
   /// "TOPIC/ID" of deleted topics whose objects may still exist.
   std::vector<std::string> deleted;
+  /// From the store's marker; empty if none was recorded.
+  std::string store_id = {};
 
   bool operator==(const TierFile&) const = default;
 };

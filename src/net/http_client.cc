@@ -7,13 +7,23 @@
 #include <chrono>
 #include <curl/curl.h>
 #include <dlfcn.h>
+#include <linux/sockios.h>
+#include <set>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
 #include "base/check.h"
 
 namespace spool::net {
+
+struct HttpConnections {
+  std::set<int> sockets;
+  std::shared_ptr<CURLM> multi;  ///< destroyed first, which closes the sockets
+};
+
 namespace {
 
 #define SPOOL_CURL_FUNCTIONS(X) \
@@ -62,9 +72,14 @@ Result<Curl> load_curl() {
 /// One request and its response.
 class CurlTransfer {
  public:
-  CurlTransfer(const Curl& curl, CURLM* multi, const HttpOptions& options,
+  CurlTransfer(const Curl& curl, HttpConnections& connections, const HttpOptions& options,
                const HttpRequest& request)
-      : curl_(curl), options_(options), request_(request), multi_(multi), easy_(curl.easy_init()) {
+      : curl_(curl),
+        options_(options),
+        request_(request),
+        sockets_(connections.sockets),
+        multi_(connections.multi.get()),
+        easy_(curl.easy_init()) {
     CHECK(multi_ != nullptr && easy_ != nullptr);
   }
   ~CurlTransfer() {
@@ -133,8 +148,15 @@ class CurlTransfer {
     return size;
   }
 
-  static curl_socket_t open_socket(void* /*unused*/, curlsocktype /*purpose*/, curl_sockaddr* to) {
-    return ::socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+  static curl_socket_t open_socket(void* sockets, curlsocktype /*purpose*/, curl_sockaddr* to) {
+    const int socket = ::socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+    if (socket >= 0) static_cast<std::set<int>*>(sockets)->insert(socket);
+    return socket;
+  }
+
+  static int close_socket(void* sockets, curl_socket_t socket) {
+    static_cast<std::set<int>*>(sockets)->erase(socket);
+    return ::close(socket);
   }
 
   void set_transport() {
@@ -145,6 +167,9 @@ class CurlTransfer {
     set(CURLOPT_TIMEOUT_MS, long{options_.timeout_ms});
     set(CURLOPT_ERRORBUFFER, cause_.data());
     set(CURLOPT_OPENSOCKETFUNCTION, &open_socket);
+    set(CURLOPT_OPENSOCKETDATA, &sockets_);
+    set(CURLOPT_CLOSESOCKETFUNCTION, &close_socket);
+    set(CURLOPT_CLOSESOCKETDATA, &sockets_);
     set(CURLOPT_WRITEFUNCTION, &receive);
     set(CURLOPT_WRITEDATA, this);
     set(CURLOPT_HEADERFUNCTION, &receive_header);
@@ -178,8 +203,7 @@ class CurlTransfer {
     set(CURLOPT_HTTPHEADER, headers_);
     set(CURLOPT_USERAGENT, "spool");
     set(CURLOPT_URL, request.url.c_str());
-    // libcurl 8.14 refuses to sign a request with this option.
-    if (request.aws_sigv4.empty()) set(CURLOPT_PATH_AS_IS, 1L);
+    set(CURLOPT_PATH_AS_IS, 1L);
     set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
     if (request.method == "HEAD") set(CURLOPT_NOBODY, 1L);
     if (request.body) {
@@ -190,7 +214,6 @@ class CurlTransfer {
       set(CURLOPT_USERNAME, request.user.c_str());
       set(CURLOPT_PASSWORD, request.password.c_str());
     }
-    if (!request.aws_sigv4.empty()) set(CURLOPT_AWS_SIGV4, request.aws_sigv4.c_str());
     return {};
   }
 
@@ -199,6 +222,9 @@ class CurlTransfer {
     curl_off_t received = 0;
     curl_.easy_getinfo(easy_, CURLINFO_SIZE_UPLOAD_T, &sent);
     curl_.easy_getinfo(easy_, CURLINFO_SIZE_DOWNLOAD_T, &received);
+    // libcurl counts bytes as they enter the send buffer, which a slow link takes long to drain.
+    for (const int socket : sockets_)
+      if (int queued = 0; ::ioctl(socket, SIOCOUTQ, &queued) == 0) sent -= queued;
     const auto now = std::chrono::steady_clock::now();
     if (std::exchange(transferred_, sent + received) != sent + received) last_progress_ = now;
     return now - last_progress_ > std::chrono::milliseconds(request_.stall_timeout_ms);
@@ -242,6 +268,7 @@ class CurlTransfer {
   const Curl& curl_;
   const HttpOptions& options_;
   const HttpRequest& request_;
+  std::set<int>& sockets_;
   CURLM* multi_;
   CURL* easy_;
   curl_slist* headers_ = nullptr;
@@ -258,8 +285,11 @@ class CurlTransfer {
 Result<HttpResponse> HttpClient::send(const HttpRequest& request) {
   static const Result<Curl> curl = load_curl();
   if (!curl) return fail(curl.error());
-  if (!connections_) connections_.reset(curl->multi_init(), curl->multi_cleanup);
-  return CurlTransfer(*curl, connections_.get(), options_, request).run();
+  if (!connections_) {
+    connections_ = std::make_shared<HttpConnections>();
+    connections_->multi.reset(curl->multi_init(), curl->multi_cleanup);
+  }
+  return CurlTransfer(*curl, *connections_, options_, request).run();
 }
 
 std::string url_escape(std::string_view text) {

@@ -62,15 +62,16 @@ struct HttpRequest {
   /// For Basic authentication, unless both are empty.
   std::string user;
   std::string password;
-  /// "aws:amz:REGION:SERVICE" signs the request with `user` and `password` instead.
-  std::string aws_sigv4 = {};
   /// If set, takes the body of a 2xx response in place of HttpResponse::body, without a size limit.
   HttpSink sink = {};
-  /// Fails the request when no byte is sent or received for this long; 0 for no limit.
+  /// Fails the request when no byte is sent, acknowledged or received for this long; 0 for no
+  /// limit.
   std::int64_t stall_timeout_ms = 0;
   /// If set, replaces HttpOptions::cancelled.
   std::function<bool()> cancelled = {};
 };
+
+struct HttpConnections;
 
 /// Keeps connections open between requests. Not thread-safe.
 class HttpClient {
@@ -83,7 +84,7 @@ class HttpClient {
 
  private:
   HttpOptions options_;
-  std::shared_ptr<void> connections_;  ///< libcurl's multi handle
+  std::shared_ptr<HttpConnections> connections_;
 };
 
 /// Percent-encodes all but the unreserved characters of RFC 3986.

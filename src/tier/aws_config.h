@@ -16,7 +16,7 @@ struct AwsConfig {
   std::string endpoint;  ///< without a trailing slash; empty for AWS
   std::string ca_bundle;
   int max_attempts = 5;
-  int timeout_ms = 6'000;  ///< for an attempt that makes no progress
+  int timeout_ms = 60'000;  ///< for an attempt that makes no progress
 
   /// The URL to which "/KEY" is appended.
   [[nodiscard]] std::string bucket_url(const std::string& bucket) const;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fcntl.h>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -15,6 +16,8 @@ namespace {
 class FileStore final : public ObjectStore {
  public:
   FileStore(Fs& fs, std::string root) : fs_(fs), root_(std::move(root)) {}
+
+  std::string endpoint() override { return {}; }
 
   Result<> read(const std::string& key, std::int64_t at, MutableBytes out,
                 const Cancelled& /*cancelled*/) override {
@@ -39,14 +42,15 @@ class FileStore final : public ObjectStore {
     return with_url("write", key, std::move(stored));
   }
 
-  Result<std::vector<Object>> list(const std::string& prefix, const Cancelled& cancelled) override {
-    return with_url("list", prefix, find(prefix, false, cancelled));
+  Result<> list(const std::string& prefix, const Visitor& visit,
+                const Cancelled& cancelled) override {
+    return find(prefix, false, visit, cancelled);
   }
 
-  Result<std::vector<Object>> list_uploads(const std::string& prefix,
-                                           const Cancelled& cancelled) override {
+  Result<> list_uploads(const std::string& prefix, const Visitor& visit,
+                        const Cancelled& cancelled) override {
     TRY(with_url("list", prefix, check_mounted()));
-    return with_url("list", prefix, find(prefix, true, cancelled));
+    return find(prefix, true, visit, cancelled);
   }
 
   Result<> remove(const Object& object, const Cancelled& /*cancelled*/) override {
@@ -170,37 +174,38 @@ class FileStore final : public ObjectStore {
   }
 
   /// Skips what is deleted during the scan.
-  Result<std::vector<Object>> find(const std::string& prefix, bool uploads,
-                                   const Cancelled& cancelled) {
-    std::vector<Object> found;
-    for (std::vector<std::string> pending{""}; !pending.empty();) {
-      if (cancelled && cancelled()) return fail(Errc::kCancelled, "interrupted");
+  Result<> find(const std::string& prefix, bool uploads, const Visitor& visit,
+                const Cancelled& cancelled) {
+    const auto failed = [&](Error error) {
+      return with_url("list", prefix, Result<>(fail(std::move(error))));
+    };
+    for (std::vector pending{prefix.substr(0, prefix.rfind('/') + 1)}; !pending.empty();) {
+      if (cancelled && cancelled()) return failed({Errc::kCancelled, 0, "interrupted"});
       const std::string dir = std::move(pending.back());
       pending.pop_back();
       auto entries = fs_.list(join_path(root_, dir));
       if (!entries) {
-        if (entries.error().code != Errc::kNotFound) return fail(entries.error());
+        if (entries.error().code != Errc::kNotFound) return failed(entries.error());
         if (fs_.stat(root_ + "/")) continue;
-        return fail(Errc::kUnreachable, "the directory does not exist; check that it is mounted");
+        return failed(
+            {Errc::kUnreachable, 0, "the directory does not exist; check that it is mounted"});
       }
       for (const DirEntry& entry : *entries) {
         const std::string name = dir + entry.name + (entry.is_dir ? "/" : "");
         if (entry.is_dir) {
-          if (name != "lost+found/" && (name.starts_with(prefix) || prefix.starts_with(name)))
-            pending.push_back(name);
+          if (name != "lost+found/" && name.starts_with(prefix)) pending.push_back(name);
           continue;
         }
         Object object = object_of(name);
         if (!object.key.starts_with(prefix) || object.upload_id.empty() == uploads) continue;
         const auto stat = fs_.stat(join_path(root_, name));
         if (!stat && stat.error().code == Errc::kNotFound) continue;
-        if (!stat) return fail(stat.error());
+        if (!stat) return failed(stat.error());
         object.size = stat->size;
-        found.push_back(std::move(object));
+        TRY(visit(object));
       }
     }
-    std::ranges::sort(found, {}, &Object::key);
-    return found;
+    return {};
   }
 
   Fs& fs_;

@@ -6,6 +6,7 @@
 
 #include "base/text_file.h"
 #include "io/read_only_file.h"
+#include "log/batch_reader.h"
 #include "store/store.h"
 
 namespace spool::tier {
@@ -14,6 +15,7 @@ namespace {
 
 constexpr std::string_view kManifestName = "manifest-";
 constexpr std::int64_t kStoredBytesMax = std::int64_t{1} << 30;
+constexpr std::int64_t kBatchesBytesMax = std::int64_t{16} << 20;
 
 class TextAsFile final : public ReadOnlyFile {
  public:
@@ -39,8 +41,8 @@ std::string partition_prefix(std::string_view owner, const PartitionPlace& place
                      place.partition.value());
 }
 
-std::string new_upload_folder(const std::string& prefix, std::int64_t revision) {
-  return fmt::format("{}{:010}-{}", prefix, revision, Uuid::random().text());
+std::string upload_folders(const std::string& prefix, std::int64_t revision) {
+  return fmt::format("{}{:010}-", prefix, revision);
 }
 
 std::string manifest_key(const std::string& prefix, std::int64_t revision) {
@@ -62,10 +64,9 @@ std::optional<ParsedKey> parse_key(std::string_view key) {
   if (rest.starts_with(kManifestName))
     return number(rest.substr(kManifestName.size()), out.revision) ? std::optional(out)
                                                                    : std::nullopt;
+  const auto has = [&](std::string_view suffix) { return segment_base(rest, suffix).has_value(); };
   if (!number(take_field(rest, '-'), out.revision) || !Uuid::parse(take_field(rest, '/')) ||
-      std::ranges::none_of(kRemoteSuffixes, [&](std::string_view suffix) {
-        return segment_base(rest, suffix).has_value();
-      }))
+      !(has(kMarkersSuffix) || std::ranges::any_of(kRemoteSuffixes, has)))
     return std::nullopt;
   out.folder = key.substr(0, key.rfind('/'));
   return out;
@@ -104,9 +105,29 @@ Result<StoredManifest> read_stored(ObjectStore& store, const ObjectStore::Object
 
 Result<std::optional<ObjectStore::Object>> newest_manifest(const LogEnv& env, ObjectStore& store,
                                                            const std::string& prefix) {
-  TRY_ASSIGN(auto objects, store.list(prefix + std::string(kManifestName), stop_of(env)));
-  std::erase_if(objects, [](const ObjectStore::Object& o) { return !parse_key(o.key); });
-  return objects.empty() ? std::nullopt : std::optional(objects.back());
+  std::optional<ObjectStore::Object> newest;
+  const auto visit = [&newest](const ObjectStore::Object& object) {
+    if (parse_key(object.key) && (!newest || newest->key < object.key)) newest = object;
+    return Result<void>();
+  };
+  TRY(store.list(prefix + std::string(kManifestName), visit, stop_of(env)));
+  return newest;
+}
+
+Result<void> read_batches(const LogEnv& env, ObjectStore& store, const ObjectStore::Object& object,
+                          const std::function<void(const BatchView&)>& on_batch) {
+  Buffer bytes;
+  bytes.resize(
+      static_cast<std::size_t>(std::clamp<std::int64_t>(object.size, 0, kBatchesBytesMax)));
+  TRY(store.read(object.key, 0, bytes.mutable_bytes(), stop_of(env)));
+  BatchReader reader(std::make_shared<TextAsFile>(bytes.text()), 0, std::size_t{1} << 16);
+  while (reader.position() < object.size) {
+    TRY_ASSIGN(const BatchReader::Item item, reader.next());
+    if (item != BatchReader::Item::kBatch)
+      return fail(Errc::kCorrupt, fmt::format("the object '{}' is damaged", object.key));
+    on_batch(reader.view());
+  }
+  return {};
 }
 
 Result<void> write_text(const LogEnv& env, ObjectStore& store, const std::string& key,
@@ -117,17 +138,21 @@ Result<void> write_text(const LogEnv& env, ObjectStore& store, const std::string
 
 Result<void> remove_objects(const LogEnv& env, ObjectStore& store, const std::string& prefix,
                             const std::function<bool(const ParsedKey&)>& obsolete) {
-  TRY_ASSIGN(auto objects, store.list_uploads(prefix, stop_of(env)));
-  TRY_ASSIGN(const auto finished, store.list(prefix, stop_of(env)));
-  objects.insert(objects.end(), finished.begin(), finished.end());
-  for (const bool manifests : {true, false})
-    for (const ObjectStore::Object& object : objects) {
-      auto key = parse_key(object.key);
-      if (!key || key->folder.empty() != manifests) continue;
-      key->unfinished = !object.upload_id.empty();
-      if (obsolete(*key)) TRY(store.remove(object, stop_of(env)));
-    }
-  return {};
+  bool manifests_only = true;
+  bool skipped = false;
+  const auto visit = [&](const ObjectStore::Object& object) -> Result<void> {
+    auto key = parse_key(object.key);
+    if (!key) return {};
+    key->unfinished = !object.upload_id.empty();
+    if (!obsolete(*key)) return {};
+    if (!manifests_only || key->folder.empty()) return store.remove(object, stop_of(env));
+    skipped = true;
+    return {};
+  };
+  TRY(store.list(prefix, visit, stop_of(env)));
+  manifests_only = false;
+  if (skipped) TRY(store.list(prefix, visit, stop_of(env)));
+  return store.list_uploads(prefix, visit, stop_of(env));
 }
 
 }  // namespace spool::tier

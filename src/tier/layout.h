@@ -1,7 +1,7 @@
 #pragma once
 /// The keys in a store, and the copy of a manifest that makes restoring possible.
 ///
-///     OWNER/TOPIC/TOPIC-ID/PARTITION/REVISION-RANDOM/BASE.log, .index ...
+///     OWNER/TOPIC/TOPIC-ID/PARTITION/REVISION-RANDOM/BASE.log, .index ... .markers
 ///     OWNER/TOPIC/TOPIC-ID/PARTITION/manifest-REVISION
 ///
 /// An upload can enter the manifest only in the revision that its key names. So whoever knows a
@@ -12,16 +12,22 @@
 #include <string_view>
 
 #include "log/remote_log.h"
+#include "record/batch.h"
 #include "store/catalogue.h"
 #include "tier/object_store.h"
 
 namespace spool::tier {
 
+/// Holds the control batches that end the transactions which are open at the end of a segment. Only
+/// a restore reads it, and the manifest does not list it.
+inline constexpr std::string_view kMarkersSuffix = ".markers";
+
 /// "TOPIC/TOPIC-ID".
 [[nodiscard]] std::string topic_path(std::string_view topic, const Uuid& id);
 /// With a trailing slash.
 [[nodiscard]] std::string partition_prefix(std::string_view owner, const PartitionPlace& place);
-[[nodiscard]] std::string new_upload_folder(const std::string& prefix, std::int64_t revision);
+/// What the folders of a revision's uploads start with.
+[[nodiscard]] std::string upload_folders(const std::string& prefix, std::int64_t revision);
 [[nodiscard]] std::string manifest_key(const std::string& prefix, std::int64_t revision);
 
 /// Borrows from the key.
@@ -50,6 +56,11 @@ struct StoredManifest {
 [[nodiscard]] Result<std::optional<ObjectStore::Object>> newest_manifest(const LogEnv& env,
                                                                          ObjectStore& store,
                                                                          const std::string& prefix);
+
+/// Reads a small object that consists of record batches.
+[[nodiscard]] Result<void> read_batches(const LogEnv& env, ObjectStore& store,
+                                        const ObjectStore::Object& object,
+                                        const std::function<void(const BatchView&)>& on_batch);
 
 [[nodiscard]] Result<void> write_text(const LogEnv& env, ObjectStore& store, const std::string& key,
                                       std::string_view text);

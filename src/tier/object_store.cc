@@ -49,8 +49,6 @@ Result<std::string> normalize_store_url(std::string_view url) {
       return invalid("expected a bucket name of letters, digits, '.', '-' and '_' after s3://");
     if (prefix.size() > kS3PrefixBytesMax)
       return invalid(fmt::format("the prefix is longer than {} bytes", kS3PrefixBytesMax));
-    // libcurl 8.14 computes a wrong signature for a listing of such a prefix.
-    if (prefix.find('+') != std::string::npos) return invalid("the prefix cannot contain '+'");
     path = url.substr(kS3Scheme.size());
   } else if (url.starts_with("file:///")) {
     path = url.substr(kFileScheme.size() + 1);

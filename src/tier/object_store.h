@@ -6,7 +6,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
@@ -36,7 +35,13 @@ class ObjectStore {
     std::string upload_id = {};  ///< only for an unfinished upload
   };
 
+  /// May call the store. An error ends the listing.
+  using Visitor = std::function<Result<void>(const Object&)>;
+
   virtual ~ObjectStore() = default;
+
+  /// The server that requests go to at present; empty for a directory.
+  [[nodiscard]] virtual std::string endpoint() = 0;
 
   /// Fills `out` from byte `at` on. Errc::kCorrupt if the object ends before `out` is full.
   [[nodiscard]] virtual Result<void> read(const std::string& key, std::int64_t at, MutableBytes out,
@@ -46,12 +51,12 @@ class ObjectStore {
   [[nodiscard]] virtual Result<void> write(const std::string& key, File& from, std::int64_t size,
                                            const Progress& progress,
                                            const Cancelled& cancelled) = 0;
-  /// All objects whose keys start with `prefix`, at any depth, sorted by key.
-  [[nodiscard]] virtual Result<std::vector<Object>> list(const std::string& prefix,
-                                                         const Cancelled& cancelled) = 0;
-  /// The same for uploads that are in progress or were abandoned.
-  [[nodiscard]] virtual Result<std::vector<Object>> list_uploads(const std::string& prefix,
-                                                                 const Cancelled& cancelled) = 0;
+  /// Visits the objects whose keys start with `prefix`, at any depth and in any order.
+  [[nodiscard]] virtual Result<void> list(const std::string& prefix, const Visitor& visit,
+                                          const Cancelled& cancelled) = 0;
+  /// The same for uploads that are in progress or were abandoned, if the server can list them.
+  [[nodiscard]] virtual Result<void> list_uploads(const std::string& prefix, const Visitor& visit,
+                                                  const Cancelled& cancelled) = 0;
   /// Deletes an object or aborts an unfinished upload. Succeeds if it is already gone.
   [[nodiscard]] virtual Result<void> remove(const Object& object, const Cancelled& cancelled) = 0;
 };

@@ -7,9 +7,11 @@
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "base/text_file.h"
 #include "log/remove_segments.h"
 #include "log/tiered_retention.h"
 #include "store/reserve.h"
+#include "tier/identity.h"
 #include "tier/layout.h"
 #include "tier/owner.h"
 #include "tier/upload.h"
@@ -20,6 +22,11 @@ namespace {
 
 /// During a long run, the manifest is copied to the store once per this multiple of its size.
 constexpr std::int64_t kPublishRatio = 16;
+/// A commit takes time in proportion to all segments of the partition. So uploads are committed
+/// in groups, which have this many bytes for each of those segments or a quarter of their number.
+constexpr std::int64_t kCommitBytesPerSegment = 64 << 10;
+/// Limits the size of a record in the cluster's metadata log.
+constexpr std::size_t kClusterCommitSegmentsMax = 1000;
 
 class Offload {
  public:
@@ -38,7 +45,8 @@ class Offload {
          ++i)
       total_ += stat_segment_log(env_.fs, place_.dir, bases[i]).value_or(FileStat()).size;
     const auto next_ends_by = [&](Offset end) {
-      return uploads() && offloaded_ + 1 < bases.size() && bases[offloaded_ + 1] <= end;
+      const std::size_t after = offloaded_ + pending_.size() + 1;
+      return uploads() && after < bases.size() && bases[after] <= end;
     };
     if (!next_ends_by(limit)) {
       if (!view_.remote) return next_ends_by(active);
@@ -53,6 +61,7 @@ class Offload {
     Result<bool> uploaded = true;
     while (uploaded.value_or(false) && next_ends_by(limit))
       uploaded = upload_next();
+    TRY(commit_uploads());
     // Damage in one segment must not keep the others from being restorable.
     if (uploaded || uploaded.error().code == Errc::kCorrupt) TRY(sync_store());
     TRY(uploaded);
@@ -90,11 +99,15 @@ class Offload {
     return next;
   }
 
-  /// Opens the store, and makes sure that it holds no later history of this partition.
+  /// Opens the store, and makes sure that it is the right one and holds no later history of this
+  /// partition.
   Result<void> connect() {
     TRY_ASSIGN(file_, claim_store(env_));
     TRY_ASSIGN(store_, open_object_store(file_.url));
+    endpoint_ = store_->endpoint();
+    TRY(check_store(env_, file_, *store_, view_));
     TRY_ASSIGN(const auto newest, newest_manifest(env_, *store_, prefix()));
+    if (newest) TRY(check_not_outdated(parse_key(newest->key)->revision));
     if (!newest || parse_key(newest->key)->revision <= revision()) return {};
     if (options_.change_owner) {
       TRY(options_.change_owner(view_.remote));
@@ -110,7 +123,23 @@ class Offload {
     return {};
   }
 
+  /// A copy of the store that was made before a trim has all segments, but an older manifest.
+  Result<void> check_not_outdated(std::int64_t stored) {
+    if (!view_.remote || view_.remote->end() <= view_.log_start) return {};
+    TRY_ASSIGN(const std::string state, synced_state());
+    const std::string synced =
+        read_file(env_.fs, join_path(place_.dir, kRemoteSyncedFile)).value_or("");
+    std::string_view hash = synced;
+    std::int64_t published = 0;
+    if (!number(take_field(hash), published) || stored >= published || !state.ends_with(hash))
+      return {};
+    return wrong_store(file_, *store_, "has an outdated manifest of " + place_.name());
+  }
+
   Result<void> commit(const RemoteLog& next) {
+    // The credentials file, which can name the endpoint, is read for each request.
+    if (store_->endpoint() != endpoint_)
+      return wrong_store(file_, *store_, "replaced " + endpoint_ + " during the offload");
     TRY(options_.commit ? options_.commit(view_.remote, next) : write_locally(next));
     TRY(apply_retention());
     if (revision() >= next.revision) return {};
@@ -125,35 +154,51 @@ class Offload {
 
   /// False if the segment has an open transaction.
   Result<bool> upload_next() {
-    const Offset base = view_.files.segments[offloaded_];
-    const std::string folder = new_upload_folder(prefix(), revision() + 1);
-    auto segment = upload_segment(env_, place_, base, view_.files.segments[offloaded_ + 1], *store_,
-                                  folder, [this](std::int64_t bytes) {
+    const std::size_t at = offloaded_ + pending_.size();
+    const Offset base = view_.files.segments[at];
+    const std::string folder = upload_folders(prefix(), revision() + 1) + Uuid::random().text();
+    auto segment = upload_segment(env_, place_, base, view_.files.segments[at + 1], *store_, folder,
+                                  later_markers_, [this](std::int64_t bytes) {
                                     done_ += bytes;
                                     if (options_.progress) options_.progress(done_, total_);
                                     deleted_ = is_deleted();
                                   });
     if (!segment) {
-      discard(folder + '/');
+      // After an outage this would only use up the retries again.
+      if (segment.error().code != Errc::kUnreachable) discard(folder + '/');
       if (deleted_) TRY(place_.confirm());
       if (segment.error().code != Errc::kNotFound) return fail(segment.error());
+      TRY(commit_uploads());
       TRY(apply_retention());
       if (std::ranges::binary_search(view_.files.segments, base)) return fail(segment.error());
       return true;
     }
     if (!*segment) return false;
+    pending_bytes_ += (*segment)->bytes();
+    pending_.push_back(**std::move(segment));
+    const std::int64_t all = std::ssize(view_.files.segments) + std::ssize(view_.remote->segments);
+    if (pending_bytes_ < all * kCommitBytesPerSegment && 4 * std::ssize(pending_) < all &&
+        !(options_.commit && pending_.size() == kClusterCommitSegmentsMax))
+      return true;
+    TRY(commit_uploads());
+    if (unpublished_ >= kPublishRatio * std::ssize(format_remote_log(*view_.remote)))
+      TRY(publish());
+    return true;
+  }
+
+  Result<void> commit_uploads() {
+    if (pending_.empty()) return {};
     RemoteLog next = next_revision();
     // Those are from another replica, or from a log that an unclean election has replaced.
-    std::erase_if(next.segments, [base](const RemoteSegment& s) { return s.base >= base; });
-    unpublished_ += (*segment)->bytes();
-    next.segments.push_back(**std::move(segment));
+    std::erase_if(next.segments, [this](const auto& s) { return s.base >= pending_.front().base; });
+    next.segments.insert(next.segments.end(), pending_.begin(), pending_.end());
+    pending_.clear();
+    unpublished_ += std::exchange(pending_bytes_, 0);
+    const std::string folders = upload_folders(prefix(), next.revision);
+    auto done = commit(next);
     // After any other failure the commit may still have happened.
-    if (const auto done = commit(next); !done) {
-      if (is_deleted()) discard(folder + '/');
-      return fail(done.error());
-    }
-    if (unpublished_ >= kPublishRatio * std::ssize(format_remote_log(next))) TRY(publish());
-    return true;
+    if (!done && is_deleted()) discard(folders);
+    return done;
   }
 
   [[nodiscard]] bool is_deleted() const {
@@ -217,6 +262,10 @@ class Offload {
   std::size_t offloaded_ = 0;  ///< of view_'s local segments
   TierFile file_;
   std::unique_ptr<ObjectStore> store_;
+  std::string endpoint_;                ///< at which store_ was checked
+  std::vector<RemoteSegment> pending_;  ///< uploaded, and not yet in the manifest
+  std::int64_t pending_bytes_ = 0;
+  LaterMarkers later_markers_;
   std::int64_t done_ = 0;
   std::int64_t total_ = 0;
   std::int64_t unpublished_ = 0;  ///< bytes

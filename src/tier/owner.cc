@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "log/cluster_member.h"
+#include "tier/identity.h"
 #include "tier/layout.h"
 
 namespace spool::tier {
@@ -38,58 +39,71 @@ Result<TierFile> change_owner(const LogEnv& env, std::string_view why) {
   TRY_ASSIGN(const std::string identity, directory_identity(env));
   TRY_ASSIGN(TierFile after, update_tier_file(env, [&](TierFile& file) {
                if (file.owner == before.owner)
-                 file = {file.url, Uuid::random().text(), identity, {}};
+                 file = {file.url, Uuid::random().text(), identity, {}, file.store_id};
              }));
   env.notice(fmt::format("'{}' {}: it now offloads to '{}/{}', and only reads '{}/{}'", env.root,
                          why, after.url, after.owner, before.url, before.owner));
   return after;
 }
 
-Result<void> prepare_store(const LogEnv& env, const std::string& url,
-                           const std::vector<RemoteLogPtr>& manifests) {
+Result<std::string> prepare_store(const LogEnv& env, const std::string& url,
+                                  const std::vector<RemoteLogPtr>& manifests) {
   TRY_ASSIGN(const auto store, open_object_store(url));
+  const auto marker = read_store_id(env, *store);
+  // A directory without the marker cannot be read, so the write is what reports a real problem.
+  if (!marker && (!url.starts_with("file:") || marker.error().sys_errno != 0))
+    return fail(marker.error());
+  const TierFile file = read_tier_file(env).value_or(std::nullopt).value_or(TierFile());
+  const bool current = file.url == url && check_store(env, file, *store);
   std::array<std::byte, 1> byte{};
   for (const RemoteLogPtr& log : manifests) {
-    if (!log || log->segments.empty()) continue;
+    if (current || !log || log->segments.empty()) continue;
     const std::string key = log->segments.back().key(kLogSuffix);
     const auto read = store->read(key, 0, byte, stop_of(env));
     if (read) continue;
     const Errc code = read.error().code;
-    return fail(code == Errc::kNotFound ? Errc::kConflict : code,
-                fmt::format("the store must have the segments that are already offloaded; copy "
-                            "them there first: {}",
-                            read.error().message()));
+    return fail(
+        code == Errc::kNotFound ? Errc::kConflict : code,
+        fmt::format("the store must have the segments that are already offloaded; copy "
+                    "them there first{}: {}",
+                    url.starts_with("file:")
+                        ? ""
+                        : ", or check that AWS_ENDPOINT_URL and AWS_PROFILE should select " +
+                              store->endpoint(),
+                    read.error().message()));
   }
-  // A directory without the marker cannot be read, so the write is what reports a real problem.
-  if (const auto read = store->read(kStoreMarker, 0, byte, stop_of(env)); !read) {
-    if (read.error().code == Errc::kUnreachable && !url.starts_with("file:")) return read;
-    TRY(write_text(env, *store, kStoreMarker, "spool store 1\n"));
-  }
+  if (marker.value_or(std::nullopt).value_or("").empty()) TRY(write_store_id(env, *store));
   const std::string probe = "spool.probe-" + Uuid::random().text();
   TRY(write_text(env, *store, probe, "\n"));
   TRY(store->remove({probe}, stop_of(env)));
-  TRY(store->list(probe, stop_of(env)));
-  TRY(store->list_uploads(probe, stop_of(env)));
-  return {};
+  TRY(store->list(probe, [](const ObjectStore::Object&) { return Result<void>(); }, stop_of(env)));
+  // Another directory may have assigned an ID at the same time.
+  TRY_ASSIGN(const auto id, read_store_id(env, *store));
+  return id.value_or("");
 }
 
 Result<void> set_store(Store& store, const std::string& url, bool take_over) {
   const LogEnv& env = store.env();
   TRY(env.locks.begin());  // fails if a broker has the directory
-  TRY_ASSIGN(const auto before, read_tier_file(env));
+  TRY(read_tier_file(env));
   if (take_over) TRY(require_tier_file(env));
   std::vector<RemoteLogPtr> manifests;
   TRY_ASSIGN(const auto topics, store.list_topics());
-  if (!before || before->url != url)
-    for (const TopicInfo& topic : topics)
-      for (const PartitionId p : topic.partitions)
-        manifests.push_back(read_remote_log(env, store.place(topic, p)).value_or(nullptr));
-  TRY(prepare_store(env, url, manifests));
+  for (const TopicInfo& topic : topics)
+    for (const PartitionId p : topic.partitions) {
+      const PartitionPlace place = store.place(topic, p);
+      if (!env.fs.stat(join_path(place.dir, kRemoteLogFile))) continue;
+      const RemoteLogPtr log = read_remote_log(env, place).value_or(nullptr);
+      const auto view = view_partition(env, place, log);
+      if (log && (!view || log->end() > view->log_start)) manifests.push_back(log);
+    }
+  TRY_ASSIGN(const std::string store_id, prepare_store(env, url, manifests));
   TRY_ASSIGN(const std::string identity, directory_identity(env));
   TRY(update_tier_file(env, [&](TierFile& file) {
     if (file.owner.empty() || take_over) file.identity = identity;
     if (file.owner.empty()) file.owner = Uuid::random().text();
     file.url = url;
+    file.store_id = store_id;
   }));
   return {};
 }
@@ -107,8 +121,10 @@ Result<DirLocks::ByteLock> lock_objects(const LogEnv& env, std::string_view topi
 Result<void> purge_topic(const LogEnv& env, const TierFile& file, std::string_view topic) {
   TRY_ASSIGN(const auto lock, lock_objects(env, topic));
   TRY_ASSIGN(const auto store, open_object_store(file.url));
-  auto done = remove_objects(env, *store, fmt::format("{}/{}/", file.owner, topic),
-                             [](const ParsedKey&) { return true; });
+  auto done = check_store(env, file, *store);
+  if (done)
+    done = remove_objects(env, *store, fmt::format("{}/{}/", file.owner, topic),
+                          [](const ParsedKey&) { return true; });
   if (!done)
     done.error().context =
         fmt::format("topic '{}' is deleted, but its objects remain until the next offload: {}",

@@ -19,10 +19,11 @@ namespace spool::tier {
 /// For a standalone directory. `why` completes the sentence "the directory ...".
 [[nodiscard]] Result<TierFile> change_owner(const LogEnv& env, std::string_view why);
 
-/// Checks that the store at `url` can be written and listed, and that it has the newest segment of
-/// each of `manifests`. Creates the store's marker.
-[[nodiscard]] Result<void> prepare_store(const LogEnv& env, const std::string& url,
-                                         const std::vector<RemoteLogPtr>& manifests);
+/// Checks that the store at `url` can be written and listed. Unless it is the directory's current
+/// store, it must have the newest segment of each of `manifests`. Returns the store's ID, which it
+/// assigns if necessary.
+[[nodiscard]] Result<std::string> prepare_store(const LogEnv& env, const std::string& url,
+                                                const std::vector<RemoteLogPtr>& manifests);
 /// Sets the store of a standalone directory. With `take_over`, a copy keeps the original's ID.
 [[nodiscard]] Result<void> set_store(Store& store, const std::string& url, bool take_over);
 

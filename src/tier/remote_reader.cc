@@ -15,6 +15,7 @@
 #include "base/buffer.h"
 #include "net/workers.h"
 #include "store/tier_file.h"
+#include "tier/identity.h"
 #include "tier/layout.h"
 
 namespace spool::tier {
@@ -29,8 +30,10 @@ constexpr std::int64_t kAheadBytesTotal = std::int64_t{28} << 20;
 constexpr std::int64_t kAheadRequests = 4;
 /// Readers step back by up to this much, to start at a batch boundary.
 constexpr std::size_t kTailBytes = std::size_t{256} << 10;
-/// After a failure, reads fail at once for this long instead of each using up its retries.
+/// After a failure of the whole store, reads fail at once for this long instead of each using up
+/// its retries.
 constexpr std::int64_t kFailFastMs = 1000;
+constexpr std::int64_t kStoreProbeMs = 2000;
 
 struct Extent {
   std::int64_t at = 0;
@@ -59,13 +62,17 @@ class CachedStore {
  public:
   explicit CachedStore(std::unique_ptr<ObjectStore> store) : store_(std::move(store)) {}
 
+  [[nodiscard]] ObjectStore& store() { return *store_; }
+
   Result<void> fill(const std::string& key, Extent& extent, const ObjectStore::Cancelled& stop) {
     {
       const std::lock_guard guard(mutex_);
       if (steady_ms() < fail_until_ms_) return fail(failure_);
     }
+    const std::int64_t start_ms = steady_ms();
     auto read = store_->read(key, extent.at, extent.bytes.mutable_bytes(), stop);
     if (read || read.error().code != Errc::kUnreachable) return read;
+    if (steady_ms() - start_ms < kFailFastMs || !is_down(stop)) return read;
     const std::lock_guard guard(mutex_);
     failure_ = read.error();
     fail_until_ms_ = steady_ms() + kFailFastMs;
@@ -96,6 +103,15 @@ class CachedStore {
   }
 
  private:
+  /// A server can fail for single objects, so ask for another one.
+  bool is_down(const ObjectStore::Cancelled& stop) {
+    const std::int64_t deadline_ms = steady_ms() + kStoreProbeMs;
+    std::array<std::byte, 1> byte{};
+    return !store_->read(kStoreMarker, 0, byte, [&] {
+      return stop() || steady_ms() > deadline_ms;
+    }) && !stop();
+  }
+
   const std::unique_ptr<ObjectStore> store_;
   std::mutex mutex_;                                    ///< guards all below
   std::list<std::pair<std::string, ExtentPtr>> cache_;  ///< most recently used first
@@ -115,7 +131,8 @@ class RangeReader final : public SegmentSource::Reader {
  public:
   RangeReader(const LogEnv& env, CachedStore& store, AheadPool& pool, std::string url,
               std::string key, std::int64_t size, std::int64_t streamed)
-      : store_(store),
+      : env_(env),
+        store_(store),
         pool_(pool),
         url_(std::move(url)),
         key_(std::move(key)),
@@ -135,7 +152,12 @@ class RangeReader final : public SegmentSource::Reader {
     }
     const std::int64_t end = at + std::ssize(out);
     for (std::int64_t position = at; position < end;) {
-      if (!current_ || !current_->holds(position)) TRY(load(position, end));
+      if (!current_ || !current_->holds(position)) {
+        const auto loaded = load(position, end);
+        if (!loaded && loaded.error().code == Errc::kNotFound)
+          TRY(check_store_of(env_, store_.store(), key_));
+        TRY(loaded);
+      }
       const std::int64_t count = std::min(end, current_->end()) - position;
       std::memcpy(out.data() + (position - at), current_->bytes.data() + (position - current_->at),
                   static_cast<std::size_t>(count));
@@ -216,6 +238,7 @@ class RangeReader final : public SegmentSource::Reader {
     release(spare_);
   }
 
+  const LogEnv& env_;
   CachedStore& store_;
   AheadPool& pool_;
   const std::string url_;

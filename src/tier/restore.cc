@@ -6,16 +6,24 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/text_file.h"
 #include "log/appender.h"
 #include "log/cluster_member.h"
 #include "log/lookup.h"
 #include "log/remove_segments.h"
+#include "log/segment_source.h"
+#include "record/marker.h"
+#include "tier/identity.h"
 #include "tier/layout.h"
 #include "tier/owner.h"
+#include "tier/upload.h"
 
 namespace spool::tier {
 
 namespace {
+
+/// Limits the memory that an endless listing can take.
+constexpr std::size_t kRestorePartitionsMax = 200'000;
 
 struct Candidate {
   std::string owner;
@@ -34,16 +42,22 @@ using Candidates = std::map<std::string, std::vector<Candidate>>;  ///< by topic
 /// The newest manifest of each owner for each partition.
 Result<Candidates> find_candidates(ObjectStore& store, const RestoreOptions& options) {
   const auto& topics = options.topics;
-  TRY_ASSIGN(const auto objects, store.list("", options.stop));
-  std::map<std::string, const ObjectStore::Object*> newest;
-  for (const ObjectStore::Object& object : objects)
-    if (const auto key = parse_key(object.key);
-        key && key->folder.empty() && (topics.empty() || topics.contains(std::string(key->topic))))
-      newest[object.key.substr(0, object.key.rfind('/'))] = &object;
+  std::map<std::string, ObjectStore::Object> newest;
+  const auto visit = [&](const ObjectStore::Object& object) -> Result<void> {
+    const auto key = parse_key(object.key);
+    if (!key || !key->folder.empty() ||
+        !(topics.empty() || topics.contains(std::string(key->topic))))
+      return {};
+    if (auto& known = newest[parent_path(object.key)]; known.key < object.key) known = object;
+    if (newest.size() <= kRestorePartitionsMax) return {};
+    return fail(Errc::kTooLarge, fmt::format("'{}' has more than {} partitions; name the topics",
+                                             options.url, kRestorePartitionsMax));
+  };
+  TRY(store.list("", visit, options.stop));
   Candidates out;
   for (const auto& [prefix, object] : newest) {
-    const ParsedKey key = *parse_key(object->key);
-    TRY_ASSIGN(StoredManifest manifest, read_stored(store, *object, options.stop));
+    const ParsedKey key = *parse_key(object.key);
+    TRY_ASSIGN(StoredManifest manifest, read_stored(store, object, options.stop));
     out[std::string(key.topic)].push_back(
         {std::string(key.owner), key.partition, std::move(manifest)});
   }
@@ -78,8 +92,82 @@ RestorePlan::Topic choose(std::vector<Candidate>& all, const RestoreOptions& opt
   return out;
 }
 
+using CutTransactions = std::map<std::int64_t, TxnMarker>;  ///< by producer ID
+
+/// One unreadable object must not prevent a restore.
+void warn_if_unread(const LogEnv& env, const Result<void>& read) {
+  if (!read && read.error().code != Errc::kCancelled)
+    env.notice("a restored transaction may lack its marker: " + read.error().message());
+}
+
+/// Adds the transactions whose markers were uploaded with a segment and lie beyond the last one.
+Result<void> add_stored_markers(const LogEnv& env, ObjectStore& store, const RemoteLog& log,
+                                CutTransactions& out) {
+  std::set<std::string> prefixes;
+  std::set<std::string> keys;
+  for (const RemoteSegment& segment : log.segments) {
+    prefixes.insert(parent_path(segment.folder) + '/');
+    keys.insert(segment.key(kMarkersSuffix));
+  }
+  const auto visit = [&](const ObjectStore::Object& object) -> Result<void> {
+    if (!keys.contains(object.key)) return {};
+    warn_if_unread(env, read_batches(env, store, object, [&](const BatchView& batch) {
+                     const BatchHeader& h = batch.header;
+                     if (const auto commits = marker_commits(batch);
+                         commits && h.base_offset >= log.end())
+                       out[h.producer_id] = {h.producer_id, h.producer_epoch, 0, *commits};
+                   }));
+    return {};
+  };
+  for (const std::string& prefix : prefixes)
+    TRY(store.list(prefix, visit, stop_of(env)));
+  return {};
+}
+
+/// Adds the transactions that are open in the last batches, for segments that an earlier release
+/// uploaded without markers. Finding all would take a download of the whole log.
+Result<void> add_last_transactions(const LogEnv& env, const PartitionPlace& place,
+                                   const RemoteSegment& last, CutTransactions& out) {
+  TRY_ASSIGN(const std::shared_ptr<File> file, open_remote(env, place, last, kLogSuffix));
+  BatchReader reader(file, remote_position_for(env, place, last, *file, last.end - 1),
+                     std::size_t{1} << 16);
+  std::map<std::int64_t, BatchHeader> open;
+  for (;;) {
+    TRY_ASSIGN(const BatchReader::Item item, reader.next());
+    if (item != BatchReader::Item::kBatch) break;
+    const BatchHeader& h = reader.view().header;
+    if (h.control()) open.erase(h.producer_id);
+    if (!h.control() && h.transactional()) open[h.producer_id] = h;
+  }
+  if (open.empty()) return {};
+  TRY_ASSIGN(const auto aborted, read_remote_aborted(env, place, last));
+  for (const auto& entry : open) {
+    const BatchHeader& h = entry.second;
+    const bool commits = std::ranges::none_of(aborted, [&h](const AbortedEntry& e) {
+      return e.producer_id == h.producer_id && e.last >= h.base_offset;
+    });
+    out.emplace(h.producer_id, TxnMarker{h.producer_id, h.producer_epoch, 0, commits});
+  }
+  return {};
+}
+
+/// Appends the markers that were not offloaded. Repeating this does no harm.
+Result<void> end_cut_transactions(const LogEnv& env, ObjectStore& store, const RemoteLog& log,
+                                  Appender& appender) {
+  if (log.segments.empty()) return {};
+  CutTransactions cut;
+  TRY(add_stored_markers(env, store, log, cut));
+  warn_if_unread(env, add_last_transactions(env, appender.place(), log.segments.back(), cut));
+  TRY(env.go_on());
+  for (const auto& [producer, marker] : cut) {
+    Buffer batch = marker_batch(marker, env.clock.now());
+    TRY(appender.append(batch.mutable_bytes()));
+  }
+  return cut.empty() ? Result<void>() : appender.sync();
+}
+
 /// The manifest comes last, and marks the partition as done.
-Result<void> restore_partition(const LogEnv& env, const PartitionPlace& place,
+Result<void> restore_partition(const LogEnv& env, const PartitionPlace& place, ObjectStore& store,
                                const RemoteLog& log) {
   TRY_ASSIGN(const PartitionView view, view_partition(env, place));
   if (view.log_end > view.log_start && view.log_start != log.end())
@@ -91,6 +179,7 @@ Result<void> restore_partition(const LogEnv& env, const PartitionPlace& place,
   if (view.log_end == view.log_start && !epochs.empty())
     TRY(appender.lead(epochs.back().epoch + 1));
   TRY(cut_epochs(env, place, log.end()));
+  TRY(end_cut_transactions(env, store, log, appender));
   TRY(write_remote_log(env, place, log));
   // From now on a missing manifest is damage.
   return replace_file(env.fs, join_path(place.dir, kRemoteSyncedFile), "", env.file_mode,
@@ -117,7 +206,8 @@ Result<RestorePlan> plan_restore(const RestoreOptions& options) {
   if (plan.topics.empty() || !missing.empty())
     return fail(
         Errc::kNotFound,
-        fmt::format("'{}' has no offloaded {}{}", options.url,
+        fmt::format("'{}'{} has no offloaded {}{}", options.url,
+                    store->endpoint().empty() ? "" : " at " + store->endpoint(),
                     missing.empty() ? "topics" : fmt::format("topic '{}'", *missing.begin()),
                     options.owner.empty() ? "" : " of owner " + options.owner));
   const auto other_owner = [&](const auto& topic) { return topic.owner != plan.topics[0].owner; };
@@ -137,10 +227,14 @@ Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& p
   for (const RestorePlan::Topic& topic : plan.topics)
     if (const auto there = store.find_topic(topic.entry.name); there && there->id != topic.entry.id)
       return fail(Errc::kExists, fmt::format("topic '{}' already exists", topic.entry.name));
+  TRY_ASSIGN(const auto objects, open_object_store(options.url));
+  if (before) TRY(check_store(env, *before, *objects));
+  TRY_ASSIGN(const auto store_id, read_store_id(env, *objects));
   TRY_ASSIGN(const std::string identity, directory_identity(env));
   TRY(update_tier_file(env, [&](TierFile& file) {
     if (options.take_over) file = {options.url, plan.topics.front().owner, identity, {}};
     if (file.owner.empty()) file = {options.url, Uuid::random().text(), identity, {}};
+    file.store_id = store_id.value_or("");
   }));
   for (RestorePlan::Topic& topic : plan.topics) {
     const CatalogueEntry& entry = topic.entry;
@@ -152,7 +246,7 @@ Result<void> restore(Store& store, const RestoreOptions& options, RestorePlan& p
     for (RestorePlan::Partition& partition : topic.partitions) {
       const PartitionPlace place = store.place(*info, partition.id);
       TRY_ASSIGN(const RemoteLogPtr there, read_remote_log(env, place));
-      if (!there) TRY(restore_partition(env, place, *partition.log));
+      if (!there) TRY(restore_partition(env, place, *objects, *partition.log));
       if (there && std::exchange(partition.log, there)->end() > there->end())
         options.notice(
             fmt::format("{} was restored before and lacks the store's newer records; "
@@ -174,6 +268,7 @@ Result<void> repair_manifest(const LogEnv& env, const PartitionPlace& place, boo
   const std::string path = join_path(place.dir, kRemoteLogFile);
   TRY_ASSIGN(const TierFile file, require_tier_file(env));
   TRY_ASSIGN(const auto store, open_object_store(file.url));
+  TRY(check_store(env, file, *store));
   TRY_ASSIGN(const auto object, newest_manifest(env, *store, partition_prefix(file.owner, place)));
   if (!object) {
     if (!local)
@@ -185,6 +280,11 @@ Result<void> repair_manifest(const LogEnv& env, const PartitionPlace& place, boo
   }
   TRY_ASSIGN(const StoredManifest stored, read_stored(*store, *object, stop_of(env)));
   RemoteLog log = *stored.log;
+  const std::string synced =
+      read_file(env.fs, join_path(place.dir, kRemoteSyncedFile)).value_or("");
+  if (std::int64_t revision = 0;
+      number(synced.substr(0, synced.find(' ')), revision) && log.revision < revision)
+    return wrong_store(file, *store, fmt::format("has an outdated manifest of {}", place.name()));
   // The directory is an old backup. A lower revision makes the next offload change the owner ID.
   if (log.end() > files->segments.back()) {
     std::erase_if(log.segments, [&](const auto& s) { return s.end > files->segments.front(); });

@@ -8,8 +8,10 @@
 
 #include <fmt/format.h>
 
+#include "base/clock.h"
 #include "base/printable.h"
 #include "base/text_file.h"
+#include "net/aws_sigv4.h"
 #include "tier/file_store.h"
 #include "tier/s3_digest.h"
 
@@ -17,41 +19,50 @@ namespace spool::tier {
 namespace {
 
 constexpr std::size_t kS3IdleConnectionsMax = 32;
+constexpr int kS3ConnectMsMax = 10'000;
 
-/// libcurl 7.88 signs the path and the query as they are, so both must be in canonical form:
-/// escaped once, with the parameters sorted and each followed by '='.
-std::string s3_target(const S3Request& request) {
-  std::string target = "/";
-  for (const char& c : request.key)
-    target += c == '/' ? "/" : net::url_escape({&c, 1});
-  char separator = '?';
-  for (const auto& [name, value] : request.query)
-    target += fmt::format("{}{}={}", std::exchange(separator, '&'), name, net::url_escape(value));
-  return target;
+std::string s3_escape_path(std::string_view path) {
+  std::string out;
+  for (const char& c : path)
+    out += c == '/' ? "/" : net::url_escape({&c, 1});
+  return out;
 }
 
+/// Signs with the current time, so each attempt needs its own.
 Result<net::HttpRequest> s3_http_request(const S3Request& request, const AwsConfig& config,
                                          const std::string& bucket) {
-  // libcurl would resolve "." and "..", and so address another object.
+  // A server may resolve "." and "..", and so address another object.
   if (!request.key.empty() && !is_plain_path(request.key))
     return fail(Errc::kInvalid, "invalid object key");
+  const std::string base = config.bucket_url(bucket) + '/';
+  const std::size_t host_at = base.find("//") + 2;
+  const std::size_t path_at = base.find('/', host_at);
+  std::string host = base.substr(host_at, path_at - host_at);
+  if (host.ends_with(base.starts_with("https") ? ":443" : ":80")) host.erase(host.rfind(':'));
+
+  const net::Sigv4Signer signer{config.access_key_id, config.secret_access_key, config.region, "s3",
+                                SystemClock().now()};
+  TRY_ASSIGN(const S3Digest payload, s3_digest(S3Hash::kSha256, request.body.value_or("")));
+  net::Sigv4Request canonical{request.method,
+                              s3_escape_path(net::url_unescape(base.substr(path_at)) + request.key),
+                              request.query, request.headers, payload.hex};
+  auto& headers = canonical.headers;
+  headers.insert(
+      {{"host", host}, {"x-amz-content-sha256", payload.hex}, {"x-amz-date", signer.date()}});
+  if (!config.session_token.empty()) headers["x-amz-security-token"] = config.session_token;
+  if (request.body) headers["content-type"] = "application/octet-stream";
+  TRY_ASSIGN(const std::string authorization, signer.authorization(canonical));
+
   net::HttpRequest http;
   http.method = request.method;
-  http.url = config.bucket_url(bucket) + s3_target(request);
+  http.url = base.substr(0, path_at) + canonical.path;
+  if (!request.query.empty()) http.url += '?' + canonical.query_string();
+  for (const auto& [name, value] : headers)
+    http.headers.push_back(fmt::format("{}: {}", name, value));
+  http.headers.push_back("Authorization: " + authorization);
   http.body = request.body;
   http.sink = request.sink;
-  http.user = config.access_key_id;
-  http.password = config.secret_access_key;
-  http.aws_sigv4 = fmt::format("aws:amz:{}:s3", config.region);
   http.stall_timeout_ms = std::int64_t{config.timeout_ms} * request.timeout_factor;
-  // libcurl 7.88 adds neither x-amz header. It also signs the entries that suppress a default
-  // header, such as "Expect:", so none may be used.
-  http.headers = request.headers;
-  TRY_ASSIGN(const S3Digest payload, s3_digest(S3Hash::kSha256, request.body.value_or("")));
-  http.headers.push_back("x-amz-content-sha256: " + payload.hex);
-  if (!config.session_token.empty())
-    http.headers.push_back("x-amz-security-token: " + config.session_token);
-  if (request.body) http.headers.emplace_back("Content-Type: application/octet-stream");
   return http;
 }
 
@@ -88,6 +99,14 @@ S3Failure s3_failure(const S3Request& request, const S3Response& response,
   }
   if (is({"NoSuchKey", "NoSuchUpload"}) || (status == 404 && request.method == "HEAD"))
     return as(Errc::kNotFound);
+  // botocore retries these with any status.
+  if (is({"SlowDown", "Throttling", "ThrottlingException", "ThrottledException", "RequestThrottled",
+          "RequestThrottledException", "TooManyRequestsException",
+          "ProvisionedThroughputExceededException", "TransactionInProgressException",
+          "RequestLimitExceeded", "BandwidthLimitExceeded", "LimitExceededException",
+          "EC2ThrottledException", "PriorRequestNotComplete", "RequestTimeout",
+          "RequestTimeoutException"}))
+    return {{Errc::kUnreachable, 0, text}, true};
   if (status == 401 || status == 403 ||
       is({"AccessDenied", "ExpiredToken", "InvalidToken", "TokenRefreshRequired",
           "AuthorizationHeaderMalformed"}))
@@ -95,17 +114,18 @@ S3Failure s3_failure(const S3Request& request, const S3Response& response,
   if (status == 416) return as(Errc::kCorrupt);
   if (status == 501) return as(Errc::kUnsupported);
   if (status >= 500 || status == 408 || status == 429 || status / 100 == 2 ||
-      is({"SlowDown", "RequestTimeout", "OperationAborted", "ConditionalRequestConflict",
+      is({"KMS.ThrottlingException", "OperationAborted", "ConditionalRequestConflict",
           "IncompleteBody", "BadDigest", "XAmzContentSHA256Mismatch"}))
     return {{Errc::kUnreachable, 0, text}, true};
   return as(status == 404 || status / 100 == 3 ? Errc::kUnreachable : Errc::kIo);
 }
 
-/// Waits 50 to 100 ms after the first attempt, and twice as long after each further one.
+/// The limits of 2, 4, 8, 16 and 20 seconds are botocore's, but the first retry comes at once,
+/// because it usually only replaces a broken connection.
 Result<> s3_back_off(int attempt, const ObjectStore::Cancelled& cancelled) {
-  const int limit_ms = std::min(100 << std::min(attempt - 1, 8), 20'000);
+  const int limit_ms = attempt == 1 ? 100 : std::min(1000 << std::min(attempt - 1, 5), 20'000);
   std::random_device random;
-  for (int left = std::uniform_int_distribution(limit_ms / 2, limit_ms)(random); left > 0;
+  for (int left = std::uniform_int_distribution(limit_ms * 3 / 4, limit_ms)(random); left > 0;
        left -= 20) {
     if (cancelled && cancelled()) return fail(Errc::kCancelled, "interrupted");
     std::this_thread::sleep_for(std::chrono::milliseconds(std::min(left, 20)));
@@ -136,7 +156,7 @@ Result<AwsConfig> S3Client::config() {
 Result<net::HttpResponse> S3Client::send_pooled(const net::HttpRequest& request,
                                                 const AwsConfig& settings) {
   net::HttpOptions options;
-  options.connect_timeout_ms = settings.timeout_ms;
+  options.connect_timeout_ms = std::min(settings.timeout_ms, kS3ConnectMsMax);
   options.timeout_ms = 0;
   options.ca_file = settings.ca_bundle;
   net::HttpClient client(std::move(options));
@@ -155,10 +175,10 @@ Result<net::HttpResponse> S3Client::send_pooled(const net::HttpRequest& request,
 Result<S3Response> S3Client::send(const S3Request& request,
                                   const ObjectStore::Cancelled& cancelled) {
   TRY_ASSIGN(const AwsConfig settings, config());
-  TRY_ASSIGN(net::HttpRequest http, s3_http_request(request, settings, bucket_));
-  http.cancelled = cancelled;
   for (int attempt = 1;; ++attempt) {
     if (cancelled && cancelled()) return fail(Errc::kCancelled, "interrupted");
+    TRY_ASSIGN(net::HttpRequest http, s3_http_request(request, settings, bucket_));
+    http.cancelled = cancelled;
     S3Failure failure{{Errc::kUnreachable, 0, "the response is incomplete or malformed"}, true};
     if (Result<net::HttpResponse> sent = send_pooled(http, settings)) {
       XmlElement xml = parse_xml(sent->body).value_or(XmlElement());
@@ -171,7 +191,7 @@ Result<S3Response> S3Client::send(const S3Request& request,
       failure = {sent.error(), sent.error().code == Errc::kUnreachable};
     }
     if (!failure.retriable) return fail(std::move(failure.error));
-    if (attempt == settings.max_attempts) {
+    if (attempt == std::min(settings.max_attempts, request.max_attempts)) {
       if (attempt > 1) failure.error.context += fmt::format(" ({} attempts)", attempt);
       return fail(std::move(failure.error));
     }
@@ -186,7 +206,7 @@ Result<> S3Client::read(const std::string& key, std::int64_t at, MutableBytes ou
   const auto too_short = [&](const S3Response& response) {
     return s3_object_size(response).value_or(end) < end;
   };
-  S3Request request{.key = key, .headers = {fmt::format("Range: bytes={}-{}", at, end - 1)}};
+  S3Request request{.key = key, .headers = {{"range", fmt::format("bytes={}-{}", at, end - 1)}}};
   // A server that ignores Range sends the whole object with status 200.
   request.sink = [&](const net::HttpResponse& response, std::string_view data) {
     const std::int64_t position = response.sink_bytes + (response.status == 206 ? at : 0);

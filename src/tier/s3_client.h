@@ -1,6 +1,7 @@
 #pragma once
 /// Signed requests to one S3 bucket, with retries and a connection pool.
 
+#include <limits>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -23,11 +24,12 @@ struct S3Request {
   std::string key = {};  ///< the whole key; empty addresses the bucket
   std::map<std::string, std::string> query = {};
   std::optional<std::string_view> body = {};
-  std::vector<std::string> headers = {};
+  std::map<std::string, std::string> headers = {};  ///< by lower-case name
   net::HttpSink sink = {};
   /// Checks a successful response. The request is retried if this returns false.
   std::function<bool(const S3Response&)> valid = [](const S3Response&) { return true; };
   int timeout_factor = 1;
+  int max_attempts = std::numeric_limits<int>::max();  ///< lowers the configured number
 };
 
 /// Thread-safe. Errors do not name the object.

@@ -1,7 +1,6 @@
 #include "tier/s3_store.h"
 
-#include <algorithm>
-#include <set>
+#include <bit>
 
 #include <fmt/format.h>
 
@@ -18,6 +17,11 @@ class S3Store final : public ObjectStore {
   S3Store(const std::string& bucket, const std::string& prefix)
       : bucket_(bucket), root_(prefix.empty() ? "" : prefix + "/"), client_(bucket) {}
 
+  std::string endpoint() override {
+    const AwsConfig config = client_.config().value_or(AwsConfig());
+    return config.endpoint.empty() ? config.bucket_url(bucket_) : config.endpoint;
+  }
+
   Result<> read(const std::string& key, std::int64_t at, MutableBytes out,
                 const Cancelled& cancelled) override {
     return with_url("read", key, client_.read(root_ + key, at, out, cancelled));
@@ -28,13 +32,14 @@ class S3Store final : public ObjectStore {
     return with_url("write", key, s3_upload(client_, root_ + key, from, size, progress, cancelled));
   }
 
-  Result<std::vector<Object>> list(const std::string& prefix, const Cancelled& cancelled) override {
-    return with_url("list", prefix, list_pages(prefix, false, cancelled));
+  Result<> list(const std::string& prefix, const Visitor& visit,
+                const Cancelled& cancelled) override {
+    return list_pages(prefix, false, visit, cancelled);
   }
 
-  Result<std::vector<Object>> list_uploads(const std::string& prefix,
-                                           const Cancelled& cancelled) override {
-    return with_url("list uploads in", prefix, list_pages(prefix, true, cancelled));
+  Result<> list_uploads(const std::string& prefix, const Visitor& visit,
+                        const Cancelled& cancelled) override {
+    return list_pages(prefix, true, visit, cancelled);
   }
 
   Result<> remove(const Object& object, const Cancelled& cancelled) override {
@@ -49,6 +54,7 @@ class S3Store final : public ObjectStore {
 
  private:
   using Query = std::map<std::string, std::string>;
+  static constexpr unsigned kPagesMax = 100'000;
 
   template <class T>
   Result<T> with_url(const char* verb, const std::string& key, Result<T> result) const {
@@ -74,46 +80,45 @@ class S3Store final : public ObjectStore {
     return objects;
   }
 
-  /// libcurl 8.14 signs an escaped '+' in a query as a space, and AWS's tokens often contain one.
-  static Query::value_type next_page(const std::string& token, const std::vector<Object>& page) {
-    if (token.find('+') == token.npos || page.empty()) return {"continuation-token", token};
-    return {"start-after", page.back().key};
-  }
-
-  Result<std::vector<Object>> list_pages(const std::string& prefix, bool uploads,
-                                         const Cancelled& cancelled) {
-    std::optional<std::vector<Object>> entries;
+  /// Holds one page at a time.
+  Result<> list_pages(const std::string& prefix, bool uploads, const Visitor& visit,
+                      const Cancelled& cancelled) {
+    // Listing uploads serves only to clean up, and servers without it fail in many ways.
+    const auto failed = [&](Error error) {
+      if (uploads && error.code != Errc::kCancelled) return Result<>();
+      return with_url("list", prefix, Result<>(fail(std::move(error))));
+    };
+    std::vector<Object> entries;
     S3Request request{.query = uploads ? Query{{"uploads", ""}} : Query{{"list-type", "2"}}};
     request.query["prefix"] = root_ + prefix;
+    if (uploads) request.max_attempts = 2;
     request.valid = [&](const S3Response& page) {
-      entries = parse_page(page.xml, uploads);
-      return entries.has_value();
+      auto parsed = parse_page(page.xml, uploads);
+      if (parsed) entries = std::move(*parsed);
+      return parsed.has_value();
     };
-    std::vector<Object> found;
-    for (std::set<Query> asked; asked.insert(request.query).second;) {
-      TRY_ASSIGN(const S3Response page, client_.send(request, cancelled));
-      for (Object object : *entries) {
+    Query earlier;  // for Brent's cycle detection
+    for (unsigned number = 1; number <= kPagesMax; ++number) {
+      if (request.query == earlier)
+        return failed({Errc::kUnreachable, 0, "the server repeats a page of the listing"});
+      if (std::has_single_bit(number)) earlier = request.query;
+      const Result<S3Response> page = client_.send(request, cancelled);
+      if (!page) return failed(page.error());
+      for (Object& object : entries) {
         // A key that ends in a slash is a folder placeholder, as S3 consoles create them.
         if (!object.key.starts_with(root_ + prefix) || object.key.ends_with('/')) continue;
         object.key.erase(0, root_.size());
-        found.push_back(std::move(object));
+        TRY(visit(object));
       }
-      if (page.xml["IsTruncated"] == "false") {
-        const auto id = [](const Object& object) { return std::tie(object.key, object.upload_id); };
-        std::ranges::sort(found, {}, id);
-        found.erase(std::ranges::unique(found, {}, id).begin(), found.end());
-        return found;
-      }
+      if (page->xml["IsTruncated"] == "false") return {};
       if (uploads) {
-        request.query["key-marker"] = page.xml["NextKeyMarker"];
-        request.query["upload-id-marker"] = page.xml["NextUploadIdMarker"];
+        request.query["key-marker"] = page->xml["NextKeyMarker"];
+        request.query["upload-id-marker"] = page->xml["NextUploadIdMarker"];
       } else {
-        request.query.erase("continuation-token");
-        request.query.erase("start-after");
-        request.query.insert(next_page(page.xml["NextContinuationToken"], *entries));
+        request.query["continuation-token"] = page->xml["NextContinuationToken"];
       }
     }
-    return fail(Errc::kUnreachable, "the server repeats a page of the listing");
+    return failed({Errc::kTooLarge, 0, fmt::format("the listing exceeds {} pages", kPagesMax)});
   }
 
   const std::string bucket_;

@@ -60,7 +60,7 @@ struct S3Upload {
                             .key = key,
                             .query = std::move(query),
                             .body = part.text(),
-                            .headers = {"Content-MD5: " + md5.base64},
+                            .headers = {{"content-md5", md5.base64}},
                             .valid = has_etag};
     TRY_ASSIGN(const S3Response response, client.send(request, cancelled));
     part_md5s += md5.bytes;

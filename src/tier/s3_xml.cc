@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::string_view kXmlBlanks = " \t\r\n";
 constexpr std::size_t kXmlDepthMax = 16;
+/// Limits the memory of the tree. A page of 1000 objects has about 10,000 elements.
+constexpr std::size_t kXmlElementsMax = 200'000;
 constexpr std::string_view kXmlSpecials = "&<>\"'";
 constexpr std::array<std::string_view, 5> kXmlEntities = {"&amp;", "&lt;", "&gt;", "&quot;",
                                                           "&apos;"};
@@ -43,7 +45,7 @@ std::string XmlElement::operator[](std::string_view child) const {
 
 std::optional<XmlElement> parse_xml(std::string_view document) {
   std::vector<XmlElement> open(1);  // the first entry is the parent of the root
-  while (!document.empty()) {
+  for (std::size_t elements = 0; !document.empty();) {
     const char first = document.front();
     if (first != '<' && first != '&') {
       open.back().text += first;
@@ -63,6 +65,7 @@ std::optional<XmlElement> parse_xml(std::string_view document) {
     const bool closing = token.starts_with("</");
     std::string_view name = token.substr(closing ? 2 : 1);
     name = name.substr(0, name.find_first_of(" \t\r\n/>"));
+    if (!closing && ++elements > kXmlElementsMax) return std::nullopt;
     if (!closing) open.emplace_back().name = name;
     if (name.empty() || name != open.back().name || open.size() > kXmlDepthMax) return std::nullopt;
     if (closing || token.ends_with("/>")) {

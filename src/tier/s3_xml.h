@@ -17,7 +17,7 @@ struct XmlElement {
   [[nodiscard]] std::string operator[](std::string_view child) const;
 };
 
-/// The root element; nullopt if the document is malformed or truncated.
+/// The root element; nullopt if the document is malformed, truncated or too large.
 [[nodiscard]] std::optional<XmlElement> parse_xml(std::string_view document);
 
 [[nodiscard]] std::string xml_escape(std::string_view text);

@@ -60,6 +60,8 @@ def test_failover_and_new_replica(root):
     cluster, store = TieredCluster(root).start_all(), root / "store"
     cluster.node(1).create(f"file://{store}")
     assert cluster.node(3).run("topics", "tier") == f"file://{store}\n"
+    store_id = (store / "spool.store").read_text().split()[-1]
+    eventually("the store ID", lambda: store_id in (cluster.node(3).path / "spool.tier").read_text())
     for _ in NODES:
         # Followers have not rolled, so the next leader's segment overlaps those in the store.
         cluster.all_in_sync()

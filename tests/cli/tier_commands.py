@@ -3,6 +3,7 @@
 """Tiered storage without a broker, on a file:// store: settings, readers, retention, copies and damage."""
 
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -126,6 +127,35 @@ def test_local_retention_by_time(root):
     log.run("produce", "t", stdin="new\n")
     log.run("topics", "offload", "--roll")
     assert log.local_segments() == [100, 101] and len(log.manifest()) == 2
+
+
+def test_future_timestamp_does_not_pin_local_segments(root):
+    log = Directory(root / "log").create(f"file://{root}/store", "-c", "local.retention.bytes=-2",
+                                         "-c", "local.retention.ms=1h")
+    for end in 1, 2:
+        log.run("produce", "t", "-F", r"%T %v\n", stdin="4102444800000 future\n")
+        if end == 1:
+            os.utime(log.path / "t-0" / f"{0:020}.log", (1, 1))
+        log.run("topics", "offload", "--roll")
+    assert log.local_segments() == [1, 2] and log.run("consume", "t") == "future\n" * 2
+
+
+def test_backlog_is_committed_in_groups(root):
+    log = Directory(root / "log").create(f"file://{root}/store", "-c", "remote.log.copy.disable=true",
+                                         "-c", "segment.ms=1000")
+    log.run("produce", "t", "-F", r"%T %v\n", "--batch-bytes", 1, stdin="".join(f"{n}0000 {n}\n" for n in range(101)))
+    assert len(log.local_segments()) == 101
+    damaged = log.path / "t-0" / f"{90:020}.log"
+    good = damaged.read_bytes()
+    damaged.write_bytes(good[:-1] + b"?")
+    log.call("topics", "alter", "t", "-c", "remote.log.copy.disable=false")
+    log.fails(6, "topics repair t", "topics", "offload")
+    assert len(log.manifest()) == 90 and log.local_segments()[0] == 90
+    damaged.write_bytes(good)
+    log.run("topics", "offload")
+    revisions = {folder.rpartition("/")[2].partition("-")[0] for _, _, folder in log.manifest()}
+    assert len(revisions) <= 6 and log.local_segments() == [100] and log.run("consume", "t") == lines(0, 101)
+    log.check_objects(files_in(root / "store"))
 
 
 def test_turning_it_off(root):

@@ -34,7 +34,7 @@ class Bucket:
 
 
 def test_round_trip(root, s3, proxy):
-    bucket = Bucket(root, s3, proxy, "odd prefix%ä&=")
+    bucket = Bucket(root, s3, proxy, "odd+ prefix%ä&=")
     bucket.log.run("produce", "t", stdin=LARGE)
     bucket.log.run("topics", "offload", "--roll")
     bucket.log.add_segments(20_000, 2).run("topics", "verify")

@@ -108,6 +108,41 @@ def test_transactions(root):
         stop(server)
 
 
+def test_restore_ends_cut_transactions(root):
+    """Two transactions have no records in the last remote segment, and one has ended before it."""
+    url = f"file://{root}/store"
+    log = Directory(root / "log").create(url)
+    server = Server(str(log.path))
+    outcomes = {"early": True, "good": True, "bad": False, "last": True}
+    producers = {name: Producer(server, name) for name in outcomes}
+    for name, producer in producers.items():
+        until("a producer ID", lambda producer=producer: producer.init() == 0)
+        if name == "last":
+            log.run("topics", "offload", "--roll")
+            assert producers["early"].end(True) == 0
+            until("the marker", lambda: log.describe()["end_offset"] == 4)
+        assert producer.add("t") == 0 and producer.write("t", [name.encode()])[0] == 0
+    log.run("topics", "offload", "--roll")
+    assert all(producers[name].end(outcomes[name]) == 0 for name in ("good", "bad", "last"))
+    until("the broker to offload", lambda: log.local_segments() == [5])
+    stop(server)
+    log.run("topics", "offload")
+
+    def restore(name):
+        restored, backup = Directory(root / name), Directory(root / f"{name}-backup")
+        restored.run("topics", "restore", url)
+        end = restored.describe()["end_offset"]
+        restored.run("produce", "t", stdin="later\n")
+        restored.run("replay", "t", "--verbatim", "--to-dir", backup.path)
+        assert restored.run("consume", "t") == "early\ngood\nlast\nlater\n"
+        return end, backup.run("consume", "t")
+
+    assert restore("restored") == (8, "early\ngood\nlast\nlater\n")
+    for path in list((root / "store").rglob("*.markers")):
+        path.unlink()  # earlier releases did not write these
+    assert restore("old")[0] == 6
+
+
 def test_store_down_and_damaged(root):
     log = Directory(root / "log").create(f"file://{root}/store").add_segments(0, 2)
     (root / "store").rename(root / "unmounted")

@@ -248,6 +248,9 @@ class Request(BaseHTTPRequestHandler):
             return {"PUT": "UploadPart", "POST": "CompleteMultipartUpload"}.get(self.method, "AbortMultipartUpload")
         return "ListObjectsV2" if "list-type" in self.query else f"{self.method.title()}Object"
 
+    def read_body(self, length):
+        return self.rfile.read(length)
+
     def do_GET(self):
         url = urlsplit(self.path)
         self.method = self.command
@@ -255,7 +258,7 @@ class Request(BaseHTTPRequestHandler):
         self.query = dict(parse_qsl(url.query, keep_blank_values=True))
         self._answered, self._upstream = False, None
         length = int(self.headers.get("Content-Length", 0))
-        self.body = self.rfile.read(length)
+        self.body = self.read_body(length)
         if len(self.body) < length:
             return self.drop()
         self.server.requests.append((self.method, self.path))

@@ -1,5 +1,6 @@
 #include "tier/object_store.h"
 
+#include <algorithm>
 #include <map>
 #include <sys/stat.h>
 
@@ -34,8 +35,8 @@ TEST(StoreUrl, RemovesTrailingSlashes) {
 TEST(StoreUrl, RejectsMalformedUrls) {
   for (const char* url :
        {"", "/mnt", "s3://", "s3:///x", "s3://..", "s3://b//x", "s3://b/./x", "s3://b/x/..",
-        "s3://b?x", "s3://b/x+y", "s3://b/x\n", "s3://b/\xff", "file://", "file:///",
-        "file://mnt/x", "file:x", "file:////x", "file:///a/../b", "http://b"})
+        "s3://b?x", "s3://b/x\n", "s3://b/\xff", "file://", "file:///", "file://mnt/x", "file:x",
+        "file:////x", "file:///a/../b", "http://b"})
     EXPECT_EQ(store_errc(normalize_store_url(url)), Errc::kUsage) << url;
   EXPECT_TRUE(normalize_store_url("s3://b/" + std::string(623, 'x')));
   EXPECT_FALSE(normalize_store_url("s3://b/" + std::string(624, 'x')));
@@ -60,9 +61,12 @@ class FileStoreTest : public ::testing::Test {
 
   std::vector<std::string> keys(const std::string& prefix) {
     std::vector<std::string> out;
-    const auto objects = store_->list(prefix, {}).value();
-    for (const auto& object : objects)
+    const auto visit = [&out](const ObjectStore::Object& object) {
       out.push_back(fmt::format("{}:{}", object.key, object.size));
+      return Result<>();
+    };
+    EXPECT_TRUE(store_->list(prefix, visit, {}));
+    std::ranges::sort(out);
     return out;
   }
 
@@ -72,12 +76,12 @@ class FileStoreTest : public ::testing::Test {
 };
 
 TEST_F(FileStoreTest, IsUnreachableWithoutTheMarker) {
-  EXPECT_EQ(store_errc(store_->list("", {})), Errc::kUnreachable);
+  EXPECT_EQ(store_errc(store_->list("", {}, {})), Errc::kUnreachable);
   std::filesystem::create_directory(root_);
   EXPECT_THAT(keys(""), IsEmpty());
   EXPECT_EQ(store_errc(put("a/b", "x")), Errc::kUnreachable);
   EXPECT_EQ(store_errc(get("a/b", 0, 1)), Errc::kUnreachable);
-  EXPECT_EQ(store_errc(store_->list_uploads("", {})), Errc::kUnreachable);
+  EXPECT_EQ(store_errc(store_->list_uploads("", {}, {})), Errc::kUnreachable);
   EXPECT_EQ(store_errc(store_->remove({"a/b"}, {})), Errc::kUnreachable);
   EXPECT_THAT(test::names_in(root_), IsEmpty());
 
@@ -114,10 +118,13 @@ TEST_F(FileStoreTest, ListsAndAbortsAnUnfinishedUpload) {
   ASSERT_TRUE(put(kStoreMarker, ""));
   EXPECT_FALSE(put("a/b", "x", [&](std::int64_t) {
     EXPECT_THAT(keys("a"), IsEmpty());
-    const auto uploads = store_->list_uploads("a/", {}).value();
-    ASSERT_EQ(uploads.size(), 1U);
-    EXPECT_EQ(uploads[0].key, "a/b");
-    EXPECT_TRUE(store_->remove(uploads[0], {}));
+    std::vector<std::string> uploads;
+    const auto abort = [&](const ObjectStore::Object& upload) {
+      uploads.push_back(upload.key);
+      return store_->remove(upload, {});
+    };
+    EXPECT_TRUE(store_->list_uploads("a/", abort, {}));
+    EXPECT_THAT(uploads, ElementsAre("a/b"));
   }));
   EXPECT_THAT(test::names_in(root_), ElementsAre(kStoreMarker));
 }

@@ -56,7 +56,7 @@ TEST(RemoteLog, RejectsWhatItCannotTrust) {
 
 TEST(TierLayout, RecognizesOnlyItsOwnKeys) {
   const std::string prefix = fmt::format("{0}/t/{0}/3/", Uuid::random().text());
-  const std::string folder = tier::new_upload_folder(prefix, 12);
+  const std::string folder = tier::upload_folders(prefix, 12) + Uuid::random().text();
   const std::string key = folder + "/00000000000000000000.timeindex";
   EXPECT_EQ(tier::parse_key(key)->folder, folder);
   EXPECT_EQ(tier::parse_key(key)->revision, 12);

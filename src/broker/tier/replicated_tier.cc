@@ -19,9 +19,12 @@ using cluster::kTierRecords;
 using TierRecordList = std::vector<cluster::Change::Config>;
 
 constexpr const char* kStoreRecord = "#store";
+/// Sorts before kStoreRecord, because all later records are taken for manifests.
+constexpr const char* kStoreIdRecord = "#id";
 
-std::optional<std::string> store_record(const cluster::Image& image) {
-  const auto at = image.configs().find({kTierRecords, kStoreRecord});
+std::optional<std::string> store_record(const cluster::Image& image,
+                                        const char* name = kStoreRecord) {
+  const auto at = image.configs().find({kTierRecords, name});
   return at == image.configs().end() ? std::nullopt : std::optional(at->second);
 }
 
@@ -100,6 +103,7 @@ Result<TierRecordList> ReplicatedTier::first_records() const {
   TRY_ASSIGN(const auto file, read_tier_file(env));
   if (!file) return out;
   out.push_back({kTierRecords, kStoreRecord, fmt::format("{} {}", file->owner, file->url)});
+  if (!file->store_id.empty()) out.push_back({kTierRecords, kStoreIdRecord, file->store_id});
   for (const TopicPtr& topic : broker_.topics().all())
     for (const auto& partition : topic->partitions) {
       const PartitionPlace place = partition->place();
@@ -111,8 +115,9 @@ Result<TierRecordList> ReplicatedTier::first_records() const {
   return out;
 }
 
-Result<void> ReplicatedTier::apply_store(const std::optional<std::string>& value) {
-  if (applied_store_ == std::make_optional(value)) return {};
+Result<void> ReplicatedTier::apply_store(const std::optional<std::string>& value,
+                                         const std::string& id) {
+  if (applied_store_ == std::pair(value, id)) return {};
   const LogEnv& env = broker_.store().env();
   if (const auto old = read_tier_file(env); !value || (!old && old.error().code == Errc::kCorrupt))
     TRY(unlink_if_there(env.fs, join_path(env.root, kTierFile)));
@@ -123,14 +128,16 @@ Result<void> ReplicatedTier::apply_store(const std::optional<std::string>& value
     TRY(update_tier_file(env, [&](TierFile& file) {
       if (file.owner != owner) file = {{}, owner, identity, {}};
       file.url = url;
+      file.store_id = id;
     }));
   }
-  applied_store_.emplace(value);
+  applied_store_.emplace(value, id);
   return {};
 }
 
 Result<void> ReplicatedTier::apply(const cluster::Image& image) {
-  Result<void> result = apply_store(store_record(image));
+  Result<void> result =
+      apply_store(store_record(image), store_record(image, kStoreIdRecord).value_or(""));
   std::map<std::string, std::string> applied;
   for (const ManifestRecords& records : manifests_in(image)) {
     const TopicPtr topic = broker_.topics().find(records.topic);
@@ -164,12 +171,20 @@ Result<void> ReplicatedTier::set_store(const LogEnv& env, const std::string& url
   if (supported.error != kafka::ErrorCode::kNone) return fail(Errc::kConflict, supported.message);
   const auto image = node.image();
   std::vector<RemoteLogPtr> manifests;
-  for (const ManifestRecords& records : manifests_in(*image))
-    if (image->topic(records.topic)) manifests.push_back(records.parse().value_or(nullptr));
-  TRY(tier::prepare_store(env, url, manifests));
+  for (const ManifestRecords& records : manifests_in(*image)) {
+    const RemoteLogPtr log = records.parse().value_or(nullptr);
+    if (!log || !image->topic(records.topic)) continue;
+    const TopicPtr topic = broker_.topics().find(records.topic);
+    const auto partition = topic ? topic->partition(records.partition) : nullptr;
+    if (!partition || log->end() > partition->bounds().start) manifests.push_back(log);
+  }
+  TRY_ASSIGN(const std::string id, tier::prepare_store(env, url, manifests));
   const auto before = store_record(*image);
   const std::string owner = before ? before->substr(0, before->find(' ')) : Uuid::random().text();
-  return commit({kStoreRecord, before, {{kTierRecords, kStoreRecord, owner + ' ' + url}}});
+  return commit(
+      {kStoreRecord,
+       before,
+       {{kTierRecords, kStoreRecord, owner + ' ' + url}, {kTierRecords, kStoreIdRecord, id}}});
 }
 
 Result<void> ReplicatedTier::change_owner(cluster::TierUpdate condition, std::string_view why) {

@@ -35,13 +35,14 @@ class ReplicatedTier {
   void fence(tier::OffloadOptions& options, const PartitionPlace& place, Epoch epoch);
 
  private:
-  [[nodiscard]] Result<void> apply_store(const std::optional<std::string>& value);
+  [[nodiscard]] Result<void> apply_store(const std::optional<std::string>& value,
+                                         const std::string& id);
   [[nodiscard]] Result<void> commit(const cluster::TierUpdate& update);
   [[nodiscard]] Result<void> change_owner(cluster::TierUpdate condition, std::string_view why);
 
   Broker& broker_;
   // For apply().
-  std::optional<std::optional<std::string>> applied_store_;
+  std::optional<std::pair<std::optional<std::string>, std::string>> applied_store_;
   std::map<std::string, std::string> applied_;  ///< revision lines by record name
 };
 

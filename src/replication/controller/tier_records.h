@@ -2,6 +2,7 @@
 /// Tiered storage in the config table of the cluster metadata, under the node id kTierRecords:
 ///
 ///     name                              value
+///     #id                               the ID in the store's marker, if one was recorded
 ///     #store                            OWNER URL
 ///     TOPIC/TOPIC-ID/PARTITION          the revision line of the partition's manifest
 ///     TOPIC/TOPIC-ID/PARTITION/BASE     the line of one segment
