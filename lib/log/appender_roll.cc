@@ -173,7 +173,9 @@ bool Appender::all_expired() {
   expire_due_ = expire_due_ || place_.config.tier.enabled;
   if (ms < 0) return false;
   expire_due_ = true;
-  const TimestampMs newest = indexes_->newest();
+  TimestampMs newest = indexes_->newest();
+  if (place_.config.tier.uploads && newest > now)
+    newest = tail_.file->stat().value_or(FileStat{.modified = now}).modified;
   return tail_.size > 0 && newest >= TimestampMs(0) && now - newest > ms;
 }
 

@@ -71,13 +71,17 @@ Result<std::optional<Offset>> end_after_recovery(const LogEnv& env, const Partit
 }
 
 /// The point to which all was on disk, of a partition of ours that no appender has recovered yet.
-Result<std::optional<Offset>> unrecovered_from(const LogEnv& env, const PartitionPlace& place) {
+/// In a copy it matters only where the intact batches, which reach `end`, stop before it.
+Result<std::optional<Offset>> unrecovered_from(const LogEnv& env, const PartitionPlace& place,
+                                               Offset end) {
   if (!place.ours) return std::optional<Offset>();
   TRY_ASSIGN(const FileStat folder, env.fs.stat(place.dir));
   TRY_ASSIGN(const auto state, read_state(env.fs, place.dir));
   TRY_ASSIGN(const std::string boot, env.fs.boot_id());
-  if (!may_end_at_damage(env, place, state, boot, folder)) return std::optional<Offset>();
-  return std::optional(state ? state->trusted_point() : Offset(0));
+  const Offset point = state ? state->trusted_point() : Offset(0);
+  const bool matters = may_end_at_damage(env, place, state, boot, folder) ||
+                       (end < point && !state->same_life(boot, folder));
+  return matters ? std::optional(point) : std::nullopt;
 }
 
 /// Appends never go before the recovery point, should the log have lost its end.
@@ -142,7 +146,7 @@ Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& pl
     auto end = end_of_segment(env, place, view.files.segments.back(), promised);
     if (!end && end.error().code == Errc::kNotFound && attempt < kAttempts) continue;
     if (!end) return fail(end.error());
-    if (const auto point = unrecovered_from(env, place); point && *point) {
+    if (const auto point = unrecovered_from(env, place, end->next_offset); point && *point) {
       const auto recovered = end_after_recovery(env, place, view.files.segments, **point);
       // Not the lesser of the two: the index that the first was found by may be garbled as well.
       if (recovered && *recovered) {

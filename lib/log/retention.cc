@@ -166,16 +166,23 @@ std::int64_t segment_ms_for(std::int64_t segment_ms, std::int64_t retention_ms) 
   return std::min(segment_ms, std::max(retention_ms / kSpansAim, kSegmentMsMin));
 }
 
-Result<void> end_if_expired(const LogEnv& env, const PartitionPlace& place) {
-  const std::int64_t ms = place.config.idle_roll_ms();
-  const std::int64_t now = env.clock.now().value();
-  if (ms < 0 || now < ms) return {};
+Result<bool> active_segment_older(const LogEnv& env, const PartitionPlace& place,
+                                  std::int64_t age_ms) {
+  const TimestampMs now = env.clock.now();
+  if (age_ms < 0 || now.value() < age_ms) return false;
   const auto files = list_partition(env.fs, place.dir);
-  if (!files && files.error().code == Errc::kNotFound) return {};
+  if (!files && files.error().code == Errc::kNotFound) return false;
   if (!files) return fail(files.error());
-  if (files->segments.empty()) return {};
-  TRY_ASSIGN(const bool older,
-             segment_older(env, place, files->segments.back(), TimestampMs(now - ms)));
+  if (files->segments.empty()) return false;
+  TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, files->segments.back()));
+  if (log.size == 0) return false;
+  // A timestamp in the future must not keep the segment from being offloaded.
+  if (place.config.tier.uploads && log.modified < now - age_ms) return true;
+  return segment_older(env, place, files->segments.back(), now - age_ms);
+}
+
+Result<void> end_if_expired(const LogEnv& env, const PartitionPlace& place) {
+  TRY_ASSIGN(const bool older, active_segment_older(env, place, place.config.idle_roll_ms()));
   return older ? Appender(env, place).end_segment() : Result<void>();
 }
 

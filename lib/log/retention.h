@@ -37,6 +37,10 @@ inline constexpr std::int64_t kSizeSlack = 16;
 /// least a minute, where segments would span more than all of it.
 [[nodiscard]] std::int64_t segment_ms_for(std::int64_t segment_ms, std::int64_t retention_ms);
 
+/// Whether the segment that is appended to holds records, all older than `age_ms` (-1: never).
+[[nodiscard]] Result<bool> active_segment_older(const LogEnv& env, const PartitionPlace& place,
+                                                std::int64_t age_ms);
+
 /// Ends the segment that is appended to when all that it holds is beyond retention.ms, so that it
 /// can go too.
 [[nodiscard]] Result<void> end_if_expired(const LogEnv& env, const PartitionPlace& place);

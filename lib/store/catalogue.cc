@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include <fmt/compile.h>
 #include <fmt/format.h>
 
 #include "base/text_file.h"
@@ -128,12 +129,9 @@ Catalogue readable_lines(std::string_view text) {
 std::string format_catalogue(const Catalogue& catalogue) {
   std::string body = fmt::format("{}{}\n", kCatalogueHead, kCatalogueVersion);
   for (const CatalogueEntry& t : catalogue.topics) {
-    // Appended piece by piece, because creating a topic formats all the others again.
-    for (const std::string_view field : std::initializer_list<std::string_view>{
-             "topic", t.name, t.id.text(), fmt::format_int(t.partitions).c_str(),
-             fmt::format_int(t.created.value()).c_str()})
-      body.append(field) += ' ';
-    body += t.dense ? "dense" : "sparse";
+    // Compiled, because creating a topic formats all the others again.
+    body += fmt::format(FMT_COMPILE("topic {} {} {} {} {}"), t.name, t.id.text(), t.partitions,
+                        t.created.value(), t.dense ? "dense" : "sparse");
     for (const auto& [name, value] : t.config.values())
       body.append(" ").append(name).append("=") += encode(value);
     body += '\n';

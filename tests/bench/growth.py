@@ -11,6 +11,7 @@ import os
 import re
 import subprocess
 import sys
+import time
 
 import run
 
@@ -46,20 +47,27 @@ class Library:
         return self.open(f"{kind}_open", self.dir, *arguments, words)
 
     def transactions(self, count, fsync="never", group=None):
-        """One record each, into topic t. With a group, each also commits a record of topic in."""
+        """One record each, into topic t. With a group, each also commits a record of topic in.
+
+        Returns the timestamp of the last record.
+        """
         writer = self.handle("writer", settings=["transactional=true", f"fsync={fsync}"])
         reader = self.handle("reader", b"in", -1, settings=[f"group={group}"]) if group else None
-        for n in range(count):
+        for _ in range(count):
+            now_ms = time.time_ns() // 10**6
             if reader:
                 self.open("read", reader, 10_000)
-            self.call("append", writer, b"t", 0, ctypes.byref(Record(None, 0, b"v" * 20, 20, timestamp=START_MS + n)))
+            self.call("append", writer, b"t", 0, ctypes.byref(Record(None, 0, b"v" * 20, 20, timestamp=now_ms)))
             self.call("txn_commit", writer, reader)
         self.lib.spool_reader_close(reader)
         self.call("writer_close", writer)
         self.lib.spool_close(self.dir)
+        return now_ms
 
 
 class Growth(run.Bench):
+    last_ms, input = 0, None
+
     def command(self, root, line, text=None):
         subprocess.run([self.spool, "-q", "-d", root, *line.split()], input=text, text=True, check=True,
                        env=self.environ, stdout=subprocess.DEVNULL)
@@ -67,7 +75,7 @@ class Growth(run.Bench):
     def calls(self, argv, kinds):
         """The lines of strace. The waits of threads and event loops are left out, since they depend on timing."""
         trace = self.path("trace")
-        self.seconds(["strace", "-f", "-qq", "-s0", "-o", trace, "-e", f"trace={kinds}", *argv])
+        self.seconds(["strace", "-f", "-qq", "-s0", "-o", trace, "-e", f"trace={kinds}", *argv], self.input)
         with open(trace, encoding="utf-8") as lines:
             return [line for line in lines if " = " in line and not re.search(r"poll|mmap|EAGAIN", line)]
 
@@ -80,14 +88,14 @@ class Growth(run.Bench):
         costs = []
         for size in n, 10 * n:
             make(root := self.fresh(name), size)
-            costs.append([self.cost(root, line(size) if callable(line) else line) for _, line, _ in commands])
+            costs.append([self.cost(root, line() if callable(line) else line) for _, line, _ in commands])
         for (what, _, limit), small, large in zip(commands, *costs, strict=True):
             yield self.row(f"{name}-{what}-bytes", "kB", large[0], small[0], "ratio", limit)
             yield self.row(f"{name}-{what}-calls", "", large[1], small[1], "ratio", limit)
 
     def lookups(self):
         return [("tail", "consume t -n 1", LOOKUP),
-                ("from", lambda n: f"consume t --from @{START_MS + n - 9} -c 1", LOOKUP),
+                ("from", lambda: f"consume t --from @{self.last_ms} -c 1", LOOKUP),
                 ("idle", "consume t -g idle", LOOKUP),
                 ("produce", "produce t --value v", LOOKUP),
                 ("read", "consume t", FULL_READ)]
@@ -97,7 +105,7 @@ class Growth(run.Bench):
 
     def history(self, name):
         def make(root, n):
-            Library(self.spool, root).transactions(n)
+            self.last_ms = Library(self.spool, root).transactions(n)
             self.idle_group(root)
         yield from self.compare(name, 2000 if self.quick else 10_000, make,
                                 [("describe", "topics describe t", LOOKUP), *self.lookups()])
@@ -113,6 +121,7 @@ class Growth(run.Bench):
             self.command(root, "topics create t -c segment.ms=1")
             lines = "".join(f'{{"value":"{"v" * 99}","timestamp":{START_MS + i}}}\n' for i in range(n))
             self.command(root, "produce t -J --batch-bytes 1 --fsync record", lines)
+            self.last_ms = START_MS + n - 1
             self.idle_group(root)
         yield from self.compare(name, 60 if self.quick else 400, make, self.lookups())
 
@@ -121,9 +130,8 @@ class Growth(run.Bench):
             with open(f"{root}.in", "w", encoding="ascii") as f:
                 f.writelines(f"t{i} v\n" for i in range(n))
             self.input = f"{root}.in"
-        self.input = None
         yield from self.compare(name, 30 if self.quick else 300, make, [
-            ("create", lambda _: rf"produce -F %t\x20%v\n {self.input}", FULL_READ),
+            ("create", r"produce -F %t\x20%v\n", FULL_READ),
             ("read", "consume --include t.*", FULL_READ),
             ("group", "consume --include t.* -g g", FULL_READ),
             ("describe", "groups describe g", FULL_READ),
@@ -132,7 +140,7 @@ class Growth(run.Bench):
     def groups(self, name):
         def make(root, n):
             self.command(root, "produce t", "v\n")
-            self.command(root, "reset-offsets --from-file - --execute", "".join(f"g{i},t,0,1\n" for i in range(n)))
+            self.command(root, "reset-offsets --all-groups --from-file - --execute", "".join(f"g{i},t,0,1\n" for i in range(n)))
         yield from self.compare(name, 20 if self.quick else 100, make, [
             ("idle", "consume t -g g1", LOOKUP), ("list", "groups list", FULL_READ)])
 

@@ -95,13 +95,13 @@ run spool consume gaps --skip-damaged -F '%o %v\n'
 expect_status 6
 expect_out '0 v1\n1 v2\n3 v4\n4 v5\n5 v6\n'
 
-# In a copy, and after a power cut, the next append ends the log in front of what does not read and
-# was not known to be on disk: readers end there too, and say so.
+# After a power cut, here one that tore the state file, the next append ends the log in front of what
+# does not read and was not known to be on disk: readers end there too, and say so.
 seq 3 | spool produce moved
 echo fourth | spool produce moved
 seq 5 7 | spool produce moved
 cp -a "$D" copy
-rm copy/moved-0/spool.state
+echo torn >>copy/moved-0/spool.state
 log=copy/moved-0/00000000000000000000.log
 size=$(stat -c %s "$log")
 cp "$log" whole

@@ -7,5 +7,8 @@
 need strace
 strace -o /dev/null true 2>err || skip "strace does not work here: $(cat err)"
 
-python3 -B "$(dirname "$script")/../bench/growth.py" --quick --check \
-	--only history --only segments --only topics --only groups --only syncs
+growth() { python3 -B "$(dirname "$script")/../bench/growth.py" --quick "$@"; }
+growth --check --only history --only segments --only groups --only syncs
+# The bytes grow with the topics, since every command reads the whole of spool.topics.
+growth --only topics >rows
+expect_eq 5 "$(grep -c -e '-calls .* ok$' rows)" "rows within their limit: $(cat rows)"

@@ -116,7 +116,7 @@ says 2 "topic config 'retention.ms'" topics alter kept -c retention.ms=long
 says 2 "topic config 'cleanup.policy'" topics alter kept -c cleanup.policy=7d
 says 2 "topic config 'retention.ms': '7x' is not a duration; use 500ms, 30s, 5m, 6h, 7d" \
 	topics create other -c retention.ms=7x
-says 2 "topic config 'segment.bytes': '1X' is not a size; use bytes like 4096, and 64k, 10M" \
+says 2 "topic config 'segment.bytes': '1X' is not a size; use a whole number such as 4096, 64k" \
 	produce other --config-topic segment.bytes=1X
 
 # Help: of the program, of a command, and of an action with its own options only.

@@ -73,9 +73,15 @@ for topic in __consumer_offsets __transaction_state; do
 	expect_status 6
 done
 
+# after_power_cut TOPIC BYTE: as damaged_copy, with the state file that a power cut tore.
+after_power_cut() {
+	damaged_copy "$@"
+	echo torn >>"copy/$1-0/spool.state"
+}
+
 # Salvaged records keep their offsets if those are free.
 seq 0 4 | spool produce unsynced --batch-bytes 1 --fsync never
-damaged_copy unsynced $((batch + 67))
+after_power_cut unsynced $((batch + 67))
 run spool -d copy produce unsynced --value new
 expect_err_has spool.cut-1 'topics repair'
 spool -d copy topics repair unsynced >planned 2>err
@@ -88,7 +94,7 @@ expect_ok
 expect_out '0 0\n1 new\n2 2\n3 3\n4 4\n'
 
 # Otherwise they get new ones, once, even if repair is interrupted before it renames the file.
-damaged_copy unsynced $((batch + 67))
+after_power_cut unsynced $((batch + 67))
 printf 'a\nb\nc\n' | spool -d copy produce unsynced 2>err
 spool -d copy topics repair unsynced -y >out
 mv copy/unsynced-0/spool.salvaged-1 copy/unsynced-0/spool.cut-1
@@ -103,8 +109,7 @@ spool -d copy topics verify unsynced >out
 for value in 0 1 2; do
 	echo $value | spool produce txn --transaction
 done
-damaged_copy txn 67
-rm copy/txn-0/spool.state
+after_power_cut txn 67
 truncate -s -3 "$log"
 spool -d copy produce txn --value new 2>err
 run spool -d copy topics repair txn -y
@@ -117,7 +122,7 @@ expect_out '0 new\n2 1\n'
 # An old value must not replace a newer one in a compacted topic.
 spool topics create keyed -c cleanup.policy=compact
 printf 'j:0\nk:old\n' | spool produce keyed -K: --batch-bytes 1 --fsync never
-damaged_copy keyed 67
+after_power_cut keyed 67
 echo k:new | spool -d copy produce keyed -K: 2>err
 run spool -d copy topics repair keyed -y
 expect_err_has 'newer values'

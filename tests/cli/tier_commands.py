@@ -138,6 +138,10 @@ def test_future_timestamp_does_not_pin_local_segments(root):
             os.utime(log.path / "t-0" / f"{0:020}.log", (1, 1))
         log.run("topics", "offload", "--roll")
     assert log.local_segments() == [1, 2] and log.run("consume", "t") == "future\n" * 2
+    log.run("produce", "t", "-F", r"%T %v\n", stdin="4102444800000 future\n")
+    os.utime(log.path / "t-0" / f"{2:020}.log", (1, 1))
+    log.run("topics", "compact", "t", "-q")
+    assert log.local_segments()[-1] == 3, "an idle active segment rolls"
 
 
 def test_backlog_is_committed_in_groups(root):

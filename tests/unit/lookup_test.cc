@@ -138,6 +138,7 @@ TEST_F(Lookup, NewestAreFoundThoughTheEndOfTheTimeIndexIsLost) {
 
 TEST_F(Lookup, OldSegmentsAreRuledOutByAConfirmedMaxTimestamp) {
   fill(1, 1200, 7, 20000);
+  std::filesystem::remove(file("spool.times"));
   check_newest(1);
   const auto ruled_out = [&] {
     const PartitionView v = view();

@@ -140,15 +140,16 @@ TEST_F(PowerCut, ADamagedLastBatchThatWasSyncedIsKept) {
   EXPECT_TRUE(p->read("t").error);
 }
 
-TEST_F(PowerCut, ACopyIsCheckedAsAfterAPowerCut) {
+TEST_F(PowerCut, ACopyKeepsTheBatchesAfterDamage) {
   fill();
   copy_folder(root, dir / "copy");
   root = dir / "copy";
   flip_bit(log_file(12), batch_starts(log_file(12))[1] - 1);
   auto p = new_process();
   // The state of the original says 12, and everything from there is checked.
-  EXPECT_EQ(must(append(*p->appender("t"), {"new"})).base, Offset(12));
+  EXPECT_EQ(must(append(*p->appender("t"), {"new"})).base, Offset(16));
   EXPECT_EQ(p->notices.size(), 1U);
+  EXPECT_TRUE(p->read("t").error);
 }
 
 TEST_F(PowerCut, WithoutAStateEverythingIsCheckedAndTheEpochRises) {
@@ -164,7 +165,7 @@ TEST_F(PowerCut, WithoutAStateEverythingIsCheckedAndTheEpochRises) {
     EXPECT_TRUE(p->notices.empty());
   }
   EXPECT_EQ(epochs(), "0\n3\n0 0\n1 16\n2 17\n");
-  std::filesystem::remove(file("spool.state"));
+  append_to(file("spool.state"), "x");
   flip_bit(log_file(0), 70);
   auto p = new_process();
   EXPECT_EQ(must(append(*p->appender("t"), {"new"})).base, Offset(0));
@@ -229,6 +230,7 @@ TEST_F(PowerCut, RecoveringTwiceIsRecoveringOnce) {
       const TempDir own;
       root = own / "log";
       copy_folder(saved_root, root);
+      append_to(file("spool.state"), "x");  // or it would be a copy, which is not truncated
       auto p = new_process(fs);
       const PartitionPlace place = p->place("t");
       fs.plan({call, nth, EIO, false, ""});

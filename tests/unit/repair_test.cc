@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "log/segment_times.h"
 #include "store/verify_dir.h"
 #include "support/golden.h"
 #include "support/log_fixture.h"
@@ -117,7 +118,10 @@ TEST_F(Repair, AnyFlippedBitOfOursIsMendedOrTakenOut) {
   const auto before = seen_records();
   ASSERT_EQ(before.size(), 36U);
   repair_each_flip(
-      folder(), "t", 0, 7, [](const std::string& name, std::size_t) { return name == kSyncedFile; },
+      folder(), "t", 0, 7,
+      [](const std::string& name, std::size_t) {
+        return name == kSyncedFile || name == kTimesFile;
+      },
       [&] {
         const auto after = seen_records();
         expect_subset(before, after, 3);

@@ -120,7 +120,7 @@ TEST(Size, PowersOf1024) {
     ASSERT_TRUE(got) << text;
     EXPECT_EQ(*got, bytes) << text;
   }
-  for (const char* text : {"", "k", "-1", "+1", "1kb", "1 k", "1.5k", "1P", "0x10", "1K ",
+  for (const char* text : {"", "k", "-1", "+1", "1kbb", "1 k", "1.5k", "1P", "0x10", "1K ",
                            "9223372036854775808", "9007199254740992k", "8388608T"})
     expect_usage(parse_size_bytes(text), text);
 }

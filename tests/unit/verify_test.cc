@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "log/lookup.h"
+#include "log/segment_times.h"
 #include "log/state_file.h"
 #include "log/trim.h"
 #include "store/verify_dir.h"
@@ -227,9 +228,10 @@ TEST_F(Verify, ABitFlippedAnywhereInAPartitionOfOursIsTold) {
   }
   ASSERT_EQ(texts(check()), std::vector<std::string>{});
   ASSERT_GE(names_in(folder()).size(), 9U);
-  // A torn spool.synced is normal after a power cut, and is ignored.
-  flip_all(root, "t", 0,
-           [](const std::string& name, std::size_t) { return name.ends_with(kSyncedFile); });
+  // A torn spool.synced or spool.times is normal after a power cut, and is ignored.
+  flip_all(root, "t", 0, [](const std::string& name, std::size_t) {
+    return name.ends_with(kSyncedFile) || name.ends_with(kTimesFile);
+  });
 }
 
 TEST_F(Verify, ABitFlippedAnywhereInAPartitionOfKafkasIsTold) {

@@ -13,6 +13,7 @@
 #include "log/inventory.h"
 #include "log/records_flaw.h"
 #include "log/remote_log.h"
+#include "log/segment_times.h"
 #include "log/state_file.h"
 #include "log/transactions.h"
 
@@ -94,6 +95,7 @@ void PartitionCheck::check_names(const std::vector<DirEntry>& entries) {
       continue;
     }
     if (e.name == kEpochFile || e.name == kMetadataFile || e.name == kStateFile) continue;
+    if (e.name == kStableFile || e.name == kTimesFile || e.name == kUpkeepDueFile) continue;
     if (e.name == kSyncedFile || e.name == kInventoryFile || e.name.starts_with(kRemoteLogFile) ||
         e.name.ends_with(kCheckpointSuffix))
       continue;

@@ -32,20 +32,6 @@ bool has_current_configs(const Broker& broker) {
   return node == nullptr || node->serving();
 }
 
-/// Whether all records of the segment that is appended to are older than `age_ms`, so that it can
-/// be ended: nobody else does that where nothing is appended.
-Result<bool> end_is_older(const LogEnv& env, const PartitionPlace& place, std::int64_t age_ms) {
-  const std::int64_t now = env.clock.now().value();
-  if (age_ms < 0 || now < age_ms) return false;
-  const auto files = list_partition(env.fs, place.dir);
-  if (!files && files.error().code == Errc::kNotFound) return false;
-  if (!files) return fail(files.error());
-  if (files->segments.empty()) return false;
-  TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, files->segments.back()));
-  if (log.size == 0) return false;
-  return segment_older(env, place, files->segments.back(), TimestampMs(now - age_ms));
-}
-
 /// What of a group's offsets was committed before `cutoff`; of one that had members it counts from
 /// when the last one left.
 std::vector<OffsetChange> forgotten(const GroupRecord& record, TimestampMs cutoff) {
@@ -191,7 +177,7 @@ Result<void> Upkeep::expire(const TopicInfo& kept, Partition& partition, Partiti
     const std::int64_t lag = kept.config.max_compaction_lag_ms();
     if (lag != std::numeric_limits<std::int64_t>::max()) age = age < 0 ? lag : std::min(age, lag);
   }
-  TRY_ASSIGN(const bool old, end_is_older(env, place, age));
+  TRY_ASSIGN(const bool old, active_segment_older(env, place, age));
   const bool assigned = broker_.cluster() == nullptr || !partition.replicas().replicas.empty();
   // A roll needs space, and the other segments must expire on a full disk too.
   Result<void> rolled;
