@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/long_wait.h"
 #include "cli/child.h"
 #include "cli/complete.h"
 #include "cli/context.h"
@@ -14,6 +15,7 @@
 #include "cli/help.h"
 #include "cli/hints.h"
 #include "cli/upkeep_process.h"
+#include "exec/job_guard.h"
 
 namespace spool {
 
@@ -98,6 +100,7 @@ int run_program(int argc, char** argv) {
   const std::vector<std::string> args(argv + 1, argv + argc);
   if (!args.empty() && args.front() == "__complete")
     return run_complete({args.begin() + 1, args.end()});
+  if (args.size() == 1 && args.front() == kJobGuardWord) run_job_guard();
   set_color(color_asked_for(args));
   const CommandLine line = split_command(args);
   if (line.command.empty()) {
@@ -123,6 +126,8 @@ int run_program(int argc, char** argv) {
   set_color(parsed->value("color").value_or("auto"));
   if (parsed->has("help")) return print_out(help_text(*command, parsed->words()));
   if (parsed->has("version")) return print_out("spool " SPOOL_VERSION "\n");
+  if (!parsed->has("quiet") && command->name != "serve")
+    LongWait::report_by([](const std::string& message) { say(message); });
   const int result = run_command(command->name, *parsed);
   if (result == status::kNotFound)
     if (const std::string hint = format_word_hint(*parsed); !hint.empty()) say(hint);

@@ -43,11 +43,13 @@ std::optional<std::set<int>> open_descriptors() {
 
 /// Replaces the child of a vfork(), whose signals are blocked, or sets `problem` and exits.
 /// posix_spawn() cannot set a limit, and lowering ours would fail opens in other threads.
-[[noreturn]] void exec_child(char* const* argv, int input, int output, bool new_group,
+[[noreturn]] void exec_child(char* const* argv, const SpawnOptions& options,
                              volatile int& problem) {
-  if (new_group) ::setpgid(0, 0);
-  if (input >= 0) ::dup2(input, STDIN_FILENO);
-  if (output >= 0) ::dup2(output, STDOUT_FILENO);
+  if (options.new_group) ::setpgid(0, 0);
+  for (int fd = 0; const int given : options.standard) {
+    if (given >= 0) ::dup2(given, fd);
+    ++fd;
+  }
   if (inherited_descriptors) {
     unsigned from = 0;
     for (const int fd : *inherited_descriptors) {
@@ -70,15 +72,15 @@ std::optional<std::set<int>> open_descriptors() {
   sigset_t none;
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
-  ::execvp(argv[0], argv);
+  ::execvpe(argv[0], argv, options.environment != nullptr ? options.environment : environ);
   problem = errno;
   ::_exit(kUnknownStatus);
 }
 
-[[gnu::noinline]] pid_t fork_and_exec(char* const* argv, int input, int output, bool new_group,
+[[gnu::noinline]] pid_t fork_and_exec(char* const* argv, const SpawnOptions& options,
                                       volatile int& problem) {
   const pid_t pid = ::vfork();
-  if (pid == 0) exec_child(argv, input, output, new_group, problem);
+  if (pid == 0) exec_child(argv, options, problem);
   if (pid < 0) problem = errno;
   return pid;
 }
@@ -108,7 +110,7 @@ bool ProcessWatch::ended() const {
   return fd_ >= 0 ? ::poll(&exited, 1, 0) > 0 : ::kill(pid_, 0) != 0 && errno == ESRCH;
 }
 
-Result<int> spawn(const std::vector<std::string>& words, int input, int output, bool new_group) {
+Result<int> spawn(const std::vector<std::string>& words, const SpawnOptions& options) {
   std::vector<std::string> copy = words;
   std::vector<char*> argv;
   for (std::string& word : copy)
@@ -119,7 +121,7 @@ Result<int> spawn(const std::vector<std::string>& words, int input, int output, 
   sigfillset(&all);
   ::pthread_sigmask(SIG_SETMASK, &all, &before);
   volatile int problem = 0;
-  const pid_t pid = fork_and_exec(argv.data(), input, output, new_group, problem);
+  const pid_t pid = fork_and_exec(argv.data(), options, problem);
   if (pid > 0 && problem != 0) ::waitpid(pid, nullptr, 0);
   ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   if (problem != 0) return fail(Error{Errc::kIo, problem, "cannot start '" + words.front() + "'"});
@@ -138,7 +140,7 @@ Result<void> InputCommand::start(const std::vector<std::string>& words) {
   std::array<int, 2> ends{-1, -1};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0)
     return fail(system_error(errno, "cannot create a pipe"));
-  const auto pid = spawn(words, -1, ends[1]);
+  const auto pid = spawn(words, {{-1, ends[1], -1}});
   ::close(ends[1]);
   if (pid) ::dup2(ends[0], STDIN_FILENO);
   ::close(ends[0]);

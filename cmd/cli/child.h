@@ -1,6 +1,7 @@
 #pragma once
 /// Programs that a command starts.
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -34,11 +35,14 @@ class ProcessWatch {
   const int fd_;
 };
 
-/// Starts a program, looked for along $PATH, with these as its standard input and output (-1: ours)
-/// and no other descriptor of ours. It gets the signals as a program usually has them, whatever we
-/// do with ours. With `new_group` it leads a new process group. Returns the process id.
-[[nodiscard]] Result<int> spawn(const std::vector<std::string>& words, int input, int output,
-                                bool new_group = false);
+struct SpawnOptions {
+  std::array<int, 3> standard{-1, -1, -1};  ///< its input, output and error output; -1: ours
+  bool new_group = false;                   ///< it leads a new process group
+  char* const* environment = nullptr;       ///< null: ours
+};
+/// Starts a program, looked for along $PATH, with no descriptor that spool has opened. It gets the
+/// signals as a program usually has them, whatever we do with ours. Returns the process id.
+[[nodiscard]] Result<int> spawn(const std::vector<std::string>& words, const SpawnOptions& options);
 
 /// How a program that we started has ended, as a shell says it: 128 + n when signal n ended it, 127
 /// where nobody knows. Nothing while it runs.

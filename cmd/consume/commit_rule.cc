@@ -126,6 +126,11 @@ Result<void> Committer::commit_by(const std::vector<LaneCommit>& lanes, const Co
   return {};
 }
 
+Offset Committer::ready(int number) {
+  const std::lock_guard guard(mutex_);
+  return lane(number).ready;
+}
+
 bool Committer::due() {
   const std::lock_guard guard(mutex_);
   return std::chrono::steady_clock::now() - committed_at_ >= std::chrono::milliseconds(kTickMs);

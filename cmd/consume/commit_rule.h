@@ -102,6 +102,9 @@ class Committer {
   /// Under kReported: everything below `next` is done.
   void done(int lane, Offset next);
 
+  /// What may be committed of the lane; -1 if nothing.
+  [[nodiscard]] Offset ready(int lane);
+
   /// Commits now what counts by now.
   [[nodiscard]] Result<void> commit_now(Extent extent = Extent::kGivenUp);
   /// As commit_now(), for just these and by `commit`, which may commit more in the same go. Its

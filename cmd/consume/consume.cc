@@ -16,6 +16,7 @@
 #include "consume/read_end.h"
 #include "consume/read_range.h"
 #include "consume/sink.h"
+#include "exec/command.h"
 #include "format/record_decoder.h"
 
 namespace spool {
@@ -30,8 +31,9 @@ constexpr int kDirectoryRetryMs = 250;
 constexpr int kCommitFailurePollMs = 1000;
 /// The member is reported as blocked after stdout stalls this long.
 constexpr std::int64_t kBlockedMs = 1000;
-/// At the end, a pipe's reader that stalls this long is not waited for; less after a signal.
+/// At the end, a pipe's reader that has not begun to read is waited for this long.
 constexpr std::int64_t kPipeStallMs = 5000;
+/// After a signal, any reader that stalls is.
 constexpr std::int64_t kPipeStallSignalMs = 500;
 /// librdkafka's maximum. If jobs outlasted it, members would evict each other and never commit.
 constexpr std::int32_t kExecRebalanceTimeoutMs = 86'400'000;
@@ -46,7 +48,7 @@ class ConsumeLoop {
         decoder_(std::move(serdes), printer, options.skip_undecodable),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.raw),
         delivery_(output_),
-        progress_(args, !options.follow && !group_.exec && stdout_is_file()),
+        progress_(args, !options.follow && !group_.exec && !group_.to && stdout_is_file()),
         committer_(group_.rule(), delivery_,
                    [this](const auto& commits) { return subscription_.commit(commits); }),
         subscription_(consumer, options, committer_),
@@ -67,18 +69,22 @@ class ConsumeLoop {
   };
 
   bool stopping() const {
-    return stop_ || (options_.count && context_.records >= *options_.count) ||
-           pending_signal() != 0;
+    // A stream may have to read its records again.
+    return stop_ || pending_signal() != 0 ||
+           (context_.counted() && (!group_.stream || sink_->idle()));
   }
   bool readable(const ConsumedPartition& p) const {
     return p.state == ConsumedPartition::State::kReading && !p.finished && p.fetcher->ready &&
-           sink_->accepts(p);
+           !context_.counted() && sink_->accepts(p);
   }
   Result<void> apply_tail(const std::string& topic);
   bool skips(const ConsumedPartition& p);
   void deliver(ConsumedPartition& p, bool bulk);
   Result<void> read_turn(ConsumedPartition& p);
   Result<void> read_round();
+  Result<void> start_assigned() {
+    return subscription_.start_assigned([this] { return sink_->settle(); });
+  }
   Result<void> step();
   void flush();
   void wait();
@@ -105,6 +111,7 @@ class ConsumeLoop {
   bool stop_ = false;
   bool timed_out_ = false;
   bool stdout_closed_ = false;
+  std::int64_t stalled_ms_ = 0;  ///< the reader of the pipe, at the end
   // For the committer's thread.
   std::int64_t taken_ = -1;
   std::int64_t taken_ms_ = 0;
@@ -212,18 +219,10 @@ Result<void> ConsumeLoop::step() {
   std::erase_if(skips_,
                 [&](const auto& skip) { return subscription_.readers(skip.first).empty(); });
   TRY(subscription_.poll());
-  if (subscription_.has_assigned()) {
-    TRY(sink_->settle());
-    TRY(subscription_.start_assigned());
-  }
+  if (subscription_.has_assigned()) TRY(start_assigned());
   TRY(read_round());
   if (stopping()) return {};
-  if (const auto polled = sink_->poll(); !polled) {
-    // A transaction found an input topic deleted: the next step drops its partitions.
-    const bool input_deleted =
-        polled.error().code == Errc::kDeleted && !consumer_.deleted_topics(false).empty();
-    return input_deleted ? Result<void>() : polled;
-  }
+  TRY(sink_->poll());
   if (const auto failure = committer_.failure()) return fail(*failure);
   if (std::ranges::count(partitions, ConsumedPartition::State::kRevoking,
                          &ConsumedPartition::state) > 0) {
@@ -237,17 +236,18 @@ Result<void> ConsumeLoop::step() {
   if (std::ranges::any_of(partitions, [&](const auto& p) { return readable(p); })) return {};
 
   flush();
+  if (std::ranges::any_of(partitions, [&](const auto& p) { return readable(p); })) return {};
   if (!stop_ && group_.commits() && committer_.due()) TRY(committer_.commit_now());
   if (!stop_ && sink_->idle()) {
     TRY_ASSIGN(stop_, subscription_.exhausted());
   }
-  if (!stop_) wait();
+  if (!stopping()) wait();
   return {};
 }
 
 void ConsumeLoop::wait() {
   WaitSet wait;
-  wait.fds.push_back({group_.exec ? -1 : STDOUT_FILENO, 0, 0});
+  wait.fds.push_back({group_.to || (group_.exec && !group_.stream) ? -1 : STDOUT_FILENO, 0, 0});
   wait.add(signal_fd());
   if (const auto& timeout = context_.common.timeout_ms; timeout && !sink_->working()) {
     const std::int64_t left = context_.activity_ms + *timeout - steady_ms();
@@ -266,17 +266,20 @@ void ConsumeLoop::wait() {
 
 Result<void> ConsumeLoop::run(Backend& backend) {
   if (group_.exec) {
-    TRY_ASSIGN(sink_, make_exec_sink(context_, backend));
+    sink_ = group_.stream ? make_stream_sink(context_, backend) : make_exec_sink(context_, backend);
+  } else if (group_.to) {
+    sink_ = make_copy_sink(context_, backend);
   } else {
     sink_ = make_stdout_sink(context_);
     committer_.on_tick = [this] { report_blocked(); };
   }
   TRY(subscription_.discover());
+  if (!subscription_.partitions().empty()) TRY(sink_->settle());
   if (options_.tail || options_.from_nth)
     for (const std::string& topic : subscription_.topic_names())
       if (!stopping()) TRY(apply_tail(topic));
   // Even with -c 0, so that an offsets file records the start.
-  if (!group_.name && (group_.commits() || !stopping())) TRY(subscription_.start_assigned());
+  if (!group_.name && (group_.commits() || !stopping())) TRY(start_assigned());
   context_.activity_ms = steady_ms();
   committer_.start();
   while (!stopping())
@@ -310,6 +313,7 @@ void ConsumeLoop::report_blocked() {
 /// Waits while the downstream process drains the pipe. Returns the records that it left there.
 std::int64_t ConsumeLoop::await_pipe_reader() {
   std::int64_t before = -1;
+  std::optional<LongWait> waiting;
   for (std::int64_t since = steady_ms();;) {
     // Checked first, so that a reader that takes the last record and exits has left nothing.
     const bool gone = delivery_.reader_gone();
@@ -317,8 +321,19 @@ std::int64_t ConsumeLoop::await_pipe_reader() {
     const std::int64_t left = committer_.untaken();
     if (left == 0 || !delivery_.is_pipe() || gone || taken >= output_.written()) return left;
     if (std::exchange(before, taken) != taken) since = steady_ms();
-    if (steady_ms() - since >= (pending_signal() != 0 ? kPipeStallSignalMs : kPipeStallMs))
-      return left;
+    // A reader that has begun is busy with a record. Any other may be waiting for spool to exit.
+    const std::int64_t limit = pending_signal() != 0 ? kPipeStallSignalMs
+                               : taken <= 0          ? kPipeStallMs
+                                            : context_.common.timeout_ms.value_or(INT64_MAX);
+    stalled_ms_ = steady_ms() - since;
+    if (stalled_ms_ >= limit) return left;
+    if (stalled_ms_ >= kPipeStallSignalMs && !waiting)
+      waiting.emplace("the downstream process to read the last records");
+    // The group must not wait for this reader.
+    if (group_.name && subscription_.poll_group()) {
+      const auto released = subscription_.release_revoked([](int /*id*/) { return false; });
+      if (!released) return left;
+    }
     (void)::poll(nullptr, 0, Committer::kPipeTickMs);
   }
 }
@@ -375,6 +390,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     const bool cancelled = signal != 0 && error.code == Errc::kCancelled;
     // A look-up that a signal ended needs no message; uncommitted work does.
     if (cancelled && committed && !group_.exec && !group_.ack_fd) die_of(signal);
+    if (committed && error.sys_errno == EPIPE) die_of(SIGPIPE);
     const int result = cancelled ? report_error(error) : report_failure("consume", error);
     if (result == status::kDamaged && !subscription_.partitions().empty())
       say_damages(options_, damages, true);
@@ -388,7 +404,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     say(
         fmt::format("the downstream process read nothing for {} s: the last {} record{} not "
                     "committed (use --commit end to commit all written records)",
-                    kPipeStallMs / 1000, unread, unread == 1 ? " is" : "s are"));
+                    stalled_ms_ / 1000, unread, unread == 1 ? " is" : "s are"));
     return status::kFailure;
   }
   if (!left_group) return report_error(left_group.error());
@@ -437,7 +453,12 @@ int run_consume(const Args& args) {
   auto serdes = schema::open_serdes(endpoint->schemas);
   if (!serdes) return report_failure("consume", serdes.error());
 
+  if (options->group.exec)
+    if (const auto valid = check_command(*options->group.exec); !valid)
+      return report_failure("consume", valid.error());
+
   install_signals();
+  if (options->group.grace_ms) set_signal_grace(*options->group.grace_ms);
   // A closed pipe must not end the process before its last commit.
   if (options->group.commits() || options->group.exec) std::signal(SIGPIPE, SIG_IGN);
   const auto backend = open_source(*endpoint, *options);
@@ -445,7 +466,7 @@ int run_consume(const Args& args) {
   std::int64_t damages = 0;
   ConsumerOptions reading = consumer_options(*options, endpoint->common, *printer, damages);
   reading.record_headers = !printer->value_as_it_stands() || !options->headers.empty();
-  if (options->group.dead_letter) reading.record_headers = true;
+  if (options->group.dead_letter || options->group.to) reading.record_headers = true;
   if (options->group.exec) reading.rebalance_timeout_ms = kExecRebalanceTimeoutMs;
   const auto consumer = (*backend)->consumer(reading);
   if (!consumer) return report_failure("consume", consumer.error());

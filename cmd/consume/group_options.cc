@@ -14,6 +14,7 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kBatchMax = 1'000'000;
+constexpr std::int64_t kJobsMax = 1024;
 constexpr std::int64_t kFdMax = 1 << 20;
 constexpr std::int64_t kExecRetriesMax = INT32_MAX;
 constexpr std::int64_t kExecDurationMaxMs = std::int64_t{365} * 24 * 3600 * 1000;
@@ -26,6 +27,60 @@ Result<std::int64_t> read_exec_duration(std::string_view name, const std::string
     return fail(Errc::kUsage, fmt::format("--{} takes a duration from {}ms to 365d, not '{}'", name,
                                           min_ms, text));
   return ms;
+}
+
+Result<void> read_to(const Args& args, GroupOptions& out) {
+  out.to = args.value("to");
+  if (!out.to) return {};
+  if (!out.name) return fail(Errc::kUsage, "--to requires -g");
+  for (const std::string_view other : {"offsets-file", "ack-fd", "commit"})
+    TRY(exclusive(args, {"to", other}));
+  TRY(check_topic_name(*out.to));
+  if (out.exec) return {};
+  for (const std::string_view name :
+       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "control"})
+    if (args.has(name))
+      return fail(
+          Errc::kUsage,
+          fmt::format("--to without --exec copies records unchanged, so --{} does not apply",
+                      name));
+  if (std::ranges::count(args.words(), *out.to) + std::ranges::count(args.list("topic"), *out.to) >
+      0)
+    return fail(Errc::kUsage, fmt::format("--to: topic '{}' would be copied into itself", *out.to));
+  return {};
+}
+
+Result<void> read_exec_options(const Args& args, GroupOptions& out) {
+  for (const std::string_view name : {"batch", "linger", "stream", "jobs", "keep-metadata", "grace",
+                                      "retries", "retry-delay", "exec-timeout"})
+    if (args.has(name) && !out.exec)
+      return fail(Errc::kUsage, fmt::format("--{} requires --exec", name));
+  if (const auto n = args.value("batch")) {
+    TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
+  }
+  if (const auto n = args.value("jobs")) {
+    TRY_ASSIGN(out.jobs, read_number("jobs", *n, 1, kJobsMax));
+  }
+  if (const auto linger = args.value("linger")) {
+    if (!args.has("batch")) return fail(Errc::kUsage, "--linger requires --batch");
+    TRY_ASSIGN(out.linger_ms, read_exec_duration("linger", *linger, 0));
+  }
+  if (const auto grace = args.value("grace")) {
+    TRY_ASSIGN(out.grace_ms, read_exec_duration("grace", *grace, 1));
+  }
+  out.stream = args.has("stream");
+  TRY(exclusive(args, {"stream", "batch"}));
+  TRY(exclusive(args, {"stream", "tail"}));
+  if (out.stream && args.value("delimiter") == "")
+    return fail(Errc::kUsage, "--stream needs a delimiter, but -D is empty");
+  out.keep_metadata = args.has("keep-metadata");
+  if (out.keep_metadata && !args.has("to"))
+    return fail(Errc::kUsage, "--keep-metadata requires --to");
+  if (out.keep_metadata && out.batch > 1)
+    return fail(Errc::kUsage,
+                "--keep-metadata cannot tell which record of a --batch a result is for; use "
+                "--stream or -J");
+  return read_to(args, out);
 }
 
 Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
@@ -82,18 +137,7 @@ Result<void> read_group_options(const Args& args, GroupOptions& out) {
                : commit == "never" ? CommitRule::kNever
                                    : CommitRule::kWritten;
   out.exec = args.value("exec");
-  for (const std::string_view name : {"batch", "retries", "retry-delay", "exec-timeout"})
-    if (args.has(name) && !out.exec)
-      return fail(Errc::kUsage, fmt::format("--{} requires --exec", name));
-  if (const auto n = args.value("batch")) {
-    TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
-  }
-  out.to = args.value("to");
-  if (out.to) {
-    if (!out.exec || !out.name) return fail(Errc::kUsage, "--to requires -g and --exec");
-    TRY(exclusive(args, {"to", "offsets-file"}));
-    TRY(check_topic_name(*out.to));
-  }
+  TRY(read_exec_options(args, out));
   TRY(read_exec_failure_options(args, out));
   if (const auto fd = args.value("ack-fd")) {
     TRY_ASSIGN(const std::int64_t n, read_number("ack-fd", *fd, 0, kFdMax));
@@ -103,7 +147,7 @@ Result<void> read_group_options(const Args& args, GroupOptions& out) {
       return fail(Errc::kUsage,
                   fmt::format("--ack-fd {}: no such descriptor is open for reading", n));
   }
-  if (out.exec || out.ack_fd) out.commit = CommitRule::kReported;
+  if (out.exec || out.ack_fd || out.to) out.commit = CommitRule::kReported;
   return {};
 }
 

@@ -19,8 +19,13 @@ struct GroupOptions {
   CommitRule commit = CommitRule::kWritten;
   std::optional<std::string> exec;
   std::int64_t batch = 1;
+  std::int64_t linger_ms = 0;
+  bool stream = false;
+  std::optional<std::int64_t> jobs;
+  bool keep_metadata = false;
+  std::optional<std::int64_t> grace_ms;
   std::optional<int> ack_fd;
-  std::optional<std::string> to;  ///< the topic that gets what the commands print
+  std::optional<std::string> to;  ///< the topic that gets what the commands print, or a copy
   std::int64_t retries = 0;       ///< attempts after the first
   std::int64_t retry_delay_ms = 1000;
   std::optional<std::int64_t> exec_timeout_ms;

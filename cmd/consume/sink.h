@@ -1,5 +1,5 @@
 #pragma once
-/// Where `consume` delivers records: to standard output, or to the commands of --exec.
+/// Where `consume` delivers records: to standard output, to the commands of --exec, or to a topic.
 
 #include <memory>
 
@@ -22,6 +22,15 @@ struct SinkContext {
   Subscription& subscription;
   std::int64_t records = 0;      ///< delivered so far
   std::int64_t activity_ms = 0;  ///< of the last record or acknowledgement, for --timeout
+
+  void notice(const std::string& text) const {
+    if (!common.quiet) say(text);
+  }
+  [[nodiscard]] bool counted() const { return options.count && records >= *options.count; }
+  /// Whether a record is waiting to be delivered.
+  [[nodiscard]] bool has_input() const { return !counted() && subscription.has_records(); }
+  /// Whether no record will come unless more partitions are assigned.
+  [[nodiscard]] bool input_ended() const { return counted() || subscription.all_finished(); }
 };
 
 /// For the loop's thread. A sink tells the Committer which records count as consumed.
@@ -57,6 +66,8 @@ class Sink {
 inline constexpr std::int64_t kFinalCommitMs = 10'000;
 
 [[nodiscard]] std::unique_ptr<Sink> make_stdout_sink(SinkContext& context);
-[[nodiscard]] Result<std::unique_ptr<Sink>> make_exec_sink(SinkContext& context, Backend& backend);
+[[nodiscard]] std::unique_ptr<Sink> make_exec_sink(SinkContext& context, Backend& backend);
+[[nodiscard]] std::unique_ptr<Sink> make_stream_sink(SinkContext& context, Backend& backend);
+[[nodiscard]] std::unique_ptr<Sink> make_copy_sink(SinkContext& context, Backend& backend);
 
 }  // namespace spool

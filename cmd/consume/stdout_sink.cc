@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/long_wait.h"
 #include "consume/ack_fd.h"
 #include "consume/print_run.h"
 #include "consume/sink.h"
@@ -30,7 +31,12 @@ class StdoutSink final : public Sink {
           committer_.publish();
         }) {
     if (context.options.group.ack_fd) acks_.emplace(*context.options.group.ack_fd);
+    // Acknowledgements and rebalances must be handled while the reader is behind.
+    if (acks_ || (context.options.group.name && !stdout_is_file())) output_.never_block();
   }
+  bool accepts(const ConsumedPartition& /*p*/) const override { return !output_.congested(); }
+  bool idle() const override { return output_.blocks() || output_.failed() || output_.drained(); }
+  bool working() const override { return !idle(); }
 
   bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override {
     if (record.value && record.value->size() > kLargeValue) committer_.publish();
@@ -44,7 +50,8 @@ class StdoutSink final : public Sink {
   bool deliver_segments(ConsumedPartition& p) override {
     // count_partly_written() can find the record boundaries only in plain output.
     if (marks_ && !plain_) return false;
-    if (!run_.supported() || mark_each_ || output_.escapes() || p.until_time) return false;
+    if (!run_.supported() || mark_each_ || !output_.blocks() || output_.escapes() || p.until_time)
+      return false;
     RecordStream* const stream = p.segments();
     if (stream == nullptr) return false;
     run_partition_ = &p;
@@ -53,13 +60,24 @@ class StdoutSink final : public Sink {
     return records.has_value();
   }
 
-  Result<void> poll() override { return acks_ ? read_acks() : Result<void>(); }
+  Result<void> poll() override {
+    if (output_.congested()) (void)pass_on(true);
+    return acks_ ? read_acks() : Result<void>();
+  }
   void prepare_wait(WaitSet& wait) override {
+    output_.prepare_wait(wait.fds);
     if (acks_ && !acks_->at_end()) wait.add(acks_->fd());
   }
 
   Result<void> finish(bool clean) override {
     committer_.publish();
+    // The reader may not take the rest until its acknowledgements are taken.
+    while (acks_ && pending_signal() == 0 && output_.flush() && !idle()) {
+      WaitSet wait{{}, kAckPollMs};
+      prepare_wait(wait);
+      wait.wait();
+      if (const auto read = read_acks(); !read && clean) return read;
+    }
     if (output_.finish()) return clean && acks_ ? await_acks() : Result<void>();
     // If this fails too, the next run prints those records again.
     if (context_.options.group.rule() == CommitRule::kWritten) (void)count_partly_written();
@@ -159,6 +177,7 @@ Result<void> StdoutSink::await_acks() {
   ::close(STDOUT_FILENO);  // the reader may wait for end of file before its last acknowledgement
   context_.activity_ms = steady_ms();
   const auto& timeout = context_.common.timeout_ms;
+  const LongWait waiting("the last acknowledgements on --ack-fd");
   for (;;) {
     TRY(read_acks());
     TRY(committer_.commit_now());

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "backend/signals.h"
 #include "consume/read_range.h"
 #include "format/pattern.h"
 #include "io/posix_fs.h"
@@ -16,8 +17,9 @@ namespace {
 constexpr int kMissingRetryMs = 250;  ///< for a missing topic, or a partition without a leader
 constexpr int kListTopicsMs = 1000;
 constexpr int kOthersPollMs = 100;  ///< between checks of what other members have committed
-/// In an urgent rebalance, a downstream process that stalls this long is not waited for.
-constexpr int kRevokeStallMs = 5000;
+/// In a rebalance, a downstream process that stalls this long is not waited for.
+constexpr int kRevokeStallMs = 20'000;
+constexpr int kUrgentRevokeStallMs = 5000;
 
 }  // namespace
 
@@ -59,6 +61,76 @@ std::vector<std::string> Subscription::topic_names() const {
   for (const ConsumedPartition& p : partitions_)
     if (seen.insert(p.at().topic).second) out.push_back(p.at().topic);
   return out;
+}
+
+bool Subscription::has_records() const {
+  return std::ranges::any_of(partitions_, [](const ConsumedPartition& p) {
+    return p.state == State::kReading &&
+           (p.rewound || (!p.finished && (!p.caught_up || p.fetcher->ready)));
+  });
+}
+
+bool Subscription::all_finished() const {
+  return std::ranges::none_of(partitions_, [](const ConsumedPartition& p) {
+    return p.state == State::kAssigned ||
+           (p.state == State::kReading && (p.rewound || !p.finished));
+  });
+}
+
+Result<std::vector<TopicInfo>> Subscription::topics_with_configs() {
+  std::vector<TopicInfo> out;
+  for (const auto& [name, topic] : topics_)
+    TRY(consumer_.load_config(out.emplace_back(topic)));
+  return out;
+}
+
+bool Subscription::outlasts(const Error& error, bool in_transaction) {
+  const bool outage = error.code == Errc::kUnreachable || error.code == Errc::kTimeout ||
+                      (in_transaction && consumer_.transactions_expire() &&
+                       (error.code == Errc::kConflict || error.code == Errc::kIo));
+  if (!outage || !options_.follow || pending_signal() != 0) return false;
+  if (!in_outage_.exchange(true)) consumer_.options.notice(error.message() + "; trying again");
+  return true;
+}
+
+void Subscription::rewind(int id, Offset offset) {
+  ConsumedPartition* const p = find(id);
+  if (p == nullptr) return;
+  p->close();
+  p->delivered = offset;
+  p->rewound = p->finished = true;
+  p->caught_up = false;
+}
+
+void Subscription::reassign(int id) {
+  ConsumedPartition* const p = find(id);
+  if (p == nullptr) return;
+  const bool revoking = p->state == State::kRevoking;
+  unassign(*p);
+  if (revoking) consumer_.release({p->at()});
+  if (!revoking) p->state = State::kAssigned;
+}
+
+Result<void> Subscription::open(ConsumedPartition& p, Offset from) {
+  p.rewound = false;
+  p.topic_partitions = topics_.at(p.at().topic).partitions.size();
+  const bool turns = options_.follow || group_.exec;
+  return p.open(from, turns ? Access::kInterleaved : Access::kSequential, p.topic_partitions);
+}
+
+/// A member that has nothing to do, although there are records.
+void Subscription::note_waiting() {
+  const bool owns =
+      std::ranges::any_of(partitions_, [](const auto& p) { return p.owned() && !p.finished; });
+  const char* what = nullptr;
+  if (!owns && !consumer_.fully_assigned()) {
+    what = "to assign partitions; a member that is busy, or on a cluster was killed, delays that";
+  } else if (!owns && !in_state(State::kUnassigned).empty()) {
+    what = "to have a partition for this member, or to finish; other members have the partitions";
+  }
+  if (std::exchange(waiting_for_, what) == what) return;
+  waiting_.reset();
+  if (what != nullptr) waiting_.emplace(fmt::format("group '{}' {}", *group_.name, what));
 }
 
 bool Subscription::survives_deletion(const std::string& topic) const {
@@ -205,6 +277,8 @@ Result<void> Subscription::poll() {
   if (!draining_ && (changed || (steady_ms() >= next_discovery_ms_ && awaits_topics())))
     TRY(discover());
   TRY(poll_group());
+  for (ConsumedPartition& p : partitions_)
+    if (p.rewound && p.owned()) TRY(open(p, p.delivered));
   return check_deleted();
 }
 
@@ -277,7 +351,8 @@ Result<void> Subscription::release_revoked(const std::function<bool(int id)>& bu
   for (const ConsumedPartition* p : revoking)
     left += p->delivered - p->processed;
   if (std::exchange(revoking_left_, left) != left) revoking_progress_ms_ = steady_ms();
-  const bool stalled = urgent_ && steady_ms() - revoking_progress_ms_ >= kRevokeStallMs;
+  const bool stalled =
+      steady_ms() - revoking_progress_ms_ >= (urgent_ ? kUrgentRevokeStallMs : kRevokeStallMs);
   std::vector<TopicPartition> released;
   for (const ConsumedPartition* p : revoking)
     if (!busy(p->id) && (stalled || committer_.settled(p->id))) released.push_back(p->at());
@@ -317,8 +392,16 @@ bool Subscription::has_assigned() const {
                              [](const auto& p) { return p.state == State::kAssigned; });
 }
 
-Result<void> Subscription::start_assigned() {
+Result<void> Subscription::start_assigned(const std::function<Result<void>()>& prepare) {
   if (steady_ms() < next_start_ms_) return {};
+  auto started = prepare();
+  if (started) started = try_start_assigned();
+  if (started || by_id_.empty() || !outlasts(started.error())) return started;
+  next_start_ms_ = steady_ms() + kMissingRetryMs;
+  return {};
+}
+
+Result<void> Subscription::try_start_assigned() {
   const auto assigned = in_state(State::kAssigned);
   TRY_ASSIGN(const auto offsets, committed(assigned, true));
   for (ConsumedPartition* p : assigned)
@@ -329,7 +412,6 @@ Result<void> Subscription::start_assigned() {
     TRY(consumer_.load_offsets(
         fetchers_of(assigned),
         {options_.follow || group_.reset == ResetPolicy::kLatest, may_defer()}));
-  const Access access = options_.follow || group_.exec ? Access::kInterleaved : Access::kSequential;
   for (ConsumedPartition* p : assigned) {
     if (!p->resolved || !p->fetcher->available) {
       note_unavailable(*p);
@@ -346,7 +428,7 @@ Result<void> Subscription::start_assigned() {
     p->state = State::kReading;
     p->delivered = p->processed = p->start;
     if (commit_start) committer_.done(p->id, p->start);
-    TRY(p->open(p->start, access, topics_.at(p->at().topic).partitions.size()));
+    TRY(open(*p, p->start));
   }
   return {};
 }
@@ -370,7 +452,8 @@ Result<void> Subscription::stop_following() {
 
 Result<bool> Subscription::exhausted() {
   for (const ConsumedPartition& p : partitions_)
-    if (p.state != State::kUnassigned && (p.state != State::kReading || !p.finished)) return false;
+    if (p.state != State::kUnassigned && (p.state != State::kReading || !p.finished || p.rewound))
+      return false;
   if ((named_topic_missing() || topics_.empty()) && !draining_) return false;
   const auto others = in_state(State::kUnassigned);
   if (others.empty()) return true;
@@ -410,7 +493,10 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
 void Subscription::prepare_wait(WaitSet& wait) {
   consumer_.prepare_wait(wait);
   if (awaits_topics() || has_assigned()) wait.at_most(kMissingRetryMs);
+  if (std::ranges::any_of(partitions_, [](const auto& p) { return p.rewound && p.owned(); }))
+    wait.at_most(0);
   if (!group_.name) return;
+  note_waiting();
   if (!options_.follow || next_others_ms_ > steady_ms()) wait.at_most(kOthersPollMs);
   if (!in_state(State::kRevoking).empty()) wait.at_most(Committer::kPipeTickMs);
 }
@@ -424,9 +510,11 @@ void Subscription::consume_skipped(ConsumedPartition& p) {
   }
 }
 
-Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Producer* transaction) {
+Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Producer* transaction,
+                                  const std::string& metadata) {
   PartitionOffsets offsets;
   Consumer::CommitTarget target{transaction};
+  target.metadata = metadata;
   {
     const std::lock_guard guard(mutex_);
     for (const LaneCommit& c : commits)
@@ -442,6 +530,9 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   }
   while (!offsets.empty()) {
     auto done = consumer_.commit(offsets, target);
+    if (done) in_outage_ = false;
+    if (!done && transaction == nullptr && outlasts(done.error()))
+      return fail(Errc::kRebalancing, done.error().context);
     if (done || done.error().code != Errc::kDeleted || transaction != nullptr) return done;
     const auto deleted = consumer_.deleted_topics(false);
     if (std::erase_if(offsets, [&](const auto& o) { return deleted.contains(o.first.topic); }) == 0)

@@ -2,6 +2,7 @@
 /// The topics and partitions of one `consume`: which exist, which are assigned to this process,
 /// where each starts, and where their offsets are committed.
 
+#include <atomic>
 #include <list>
 #include <map>
 #include <mutex>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "backend/partition_reader.h"
+#include "base/long_wait.h"
 #include "consume/commit_rule.h"
 #include "consume/consume_options.h"
 #include "consume/offsets_file.h"
@@ -31,7 +33,8 @@ struct ConsumedPartition : PartitionReader {
   /// Whether --exec or --ack-fd have yet to confirm a record.
   [[nodiscard]] bool in_flight() const { return processed < delivered; }
 
-  int id = -1;       ///< for the Committer; each assignment gets a new one
+  std::size_t topic_partitions = 0;  ///< all of its topic, when it was assigned
+  int id = -1;                       ///< for the Committer; each assignment gets a new one
   Offset delivered;  ///< after the last record that was printed or queued for a command
   Offset processed;  ///< after the last record that --exec or --ack-fd confirmed
 
@@ -40,6 +43,7 @@ struct ConsumedPartition : PartitionReader {
   bool appeared = false;        ///< --include found it after the command began
   bool explicit_start = false;  ///< the options give its start, and that has not been used yet
   Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time
+  bool rewound = false;                  ///< it is closed, and opens again at `delivered`
   std::optional<Offset> uncommitted;     ///< where it was released under --commit never
 };
 
@@ -61,6 +65,22 @@ class Subscription {
   /// After the last record that an earlier assignment of the partition delivered.
   [[nodiscard]] Offset delivered_before(const TopicPartition& at) { return delivered_before_[at]; }
 
+  [[nodiscard]] bool has_records() const;
+  [[nodiscard]] bool all_finished() const;
+  [[nodiscard]] bool has_deleted() { return !consumer_.deleted_topics(false).empty(); }
+  [[nodiscard]] Result<std::vector<TopicInfo>> topics_with_configs();
+  [[nodiscard]] Result<std::string> committed_metadata(const ConsumedPartition& p) {
+    return consumer_.committed_metadata(p.at());
+  }
+  /// Whether this is an outage of a broker, and the command follows and so waits for its end. Says
+  /// so once. `in_transaction`: the transaction may also have timed out meanwhile. Any thread.
+  [[nodiscard]] bool outlasts(const Error& error, bool in_transaction = false);
+
+  /// Delivers an assignment's records again from `offset`, after the next poll().
+  void rewind(int id, Offset offset);
+  /// Ends an assignment but keeps the partition, which starts again at the group's offset.
+  void reassign(int id);
+
   /// Looks for the topics, and for partitions that they have gained.
   [[nodiscard]] Result<void> discover();
   /// Applies the backend's news: new data, added and deleted topics, rebalances.
@@ -68,8 +88,8 @@ class Subscription {
   [[nodiscard]] Result<void> poll_group();
   /// Whether start_assigned() has work to do.
   [[nodiscard]] bool has_assigned() const;
-  /// Begins to read newly assigned partitions.
-  [[nodiscard]] Result<void> start_assigned();
+  /// Begins to read newly assigned partitions, after `prepare` has succeeded.
+  [[nodiscard]] Result<void> start_assigned(const std::function<Result<void>()>& prepare);
   /// Releases revoked partitions that are committed and not `busy`.
   [[nodiscard]] Result<void> release_revoked(const std::function<bool(int id)>& busy);
   /// Returns the error, unless the command survives_deletion().
@@ -84,7 +104,8 @@ class Subscription {
   void consume_skipped(ConsumedPartition& partition);
   /// Leaves out deleted topics; a transaction that has one fails with Errc::kDeleted.
   [[nodiscard]] Result<void> commit(const std::vector<LaneCommit>& commits,
-                                    Producer* transaction = nullptr);
+                                    Producer* transaction = nullptr,
+                                    const std::string& metadata = {});
 
  private:
   using State = ConsumedPartition::State;
@@ -106,6 +127,9 @@ class Subscription {
   void note_unavailable(ConsumedPartition& partition);
   void drop_lost(const std::vector<TopicPartition>& lost);
   void unassign(ConsumedPartition& partition);
+  [[nodiscard]] Result<void> open(ConsumedPartition& partition, Offset from);
+  [[nodiscard]] Result<void> try_start_assigned();
+  void note_waiting();
 
   Consumer& consumer_;
   const ConsumeOptions& options_;
@@ -124,6 +148,9 @@ class Subscription {
   std::int64_t next_discovery_ms_ = 0;
   std::int64_t next_start_ms_ = 0;
   std::int64_t next_others_ms_ = 0;
+  std::optional<LongWait> waiting_;
+  const char* waiting_for_ = nullptr;
+  std::atomic<bool> in_outage_{false};
 
   std::mutex mutex_;  ///< guards changes of the members below, which commit() reads
   std::vector<TopicPartition> by_id_;

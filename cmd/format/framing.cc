@@ -76,6 +76,13 @@ Result<bool> Framer::take_given(std::optional<std::string_view> value, ParsedRec
   return true;
 }
 
+Result<void> Framer::take_line(std::string_view line, ParsedRecord& out) {
+  out.clear();
+  ++number_;
+  TRY(shape(line, 0, out));
+  return {};
+}
+
 Result<Framer::Step> Framer::next(std::string_view buffer, bool eof, ParsedRecord& out) {
   out.clear();
   if (discarding_) return discard(buffer, eof);
@@ -189,6 +196,7 @@ Result<Framer::Step> Framer::shape(std::string_view text, std::size_t consumed, 
     const std::size_t at = text.find(*options_.key_delimiter);
     if (at != std::string_view::npos) {
       out.key = text.substr(0, at);
+      out.key_given = true;
       out.value = text.substr(at + options_.key_delimiter->size());
     } else if (options_.on_bad != FramingOptions::OnBad::kKeyless) {
       TRY(bad(Errc::kInvalid,

@@ -56,6 +56,9 @@ class Framer {
   /// was passed over. `out` borrows from it.
   [[nodiscard]] Result<bool> take_given(std::optional<std::string_view> value, ParsedRecord& out);
 
+  /// A piece that the caller has cut off at the delimiter. Requires OnBad::kStop.
+  [[nodiscard]] Result<void> take_line(std::string_view line, ParsedRecord& out);
+
   /// Null unless the input is JSON.
   [[nodiscard]] const JsonRecordParser* json() const { return json_ ? &*json_ : nullptr; }
 

@@ -283,10 +283,12 @@ Result<> JsonRecordParser::Impl::field(JsonField meaning, std::string_view name,
     if (n) out.timestamp = TimestampMs(*n);
   } else if (meaning == JsonField::kKey) {
     TRY_ASSIGN(out.key, bytes(in, name));
+    out.key_given = true;
   } else if (meaning == JsonField::kValue) {
     TRY_ASSIGN(out.value, bytes(in, name));
     out.value_given = true;
   } else {
+    out.headers_given = true;
     return headers(in, name, out);
   }
   return {};

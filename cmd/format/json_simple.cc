@@ -42,6 +42,8 @@ class SimpleRecordReader {
     do {
       if (!member(out)) return false;
     } while (take(","));
+    out.key_given = (seen_ & kKey) != 0;
+    out.headers_given = (seen_ & kHeaders) != 0;
     return at_ == brace_ && out.value_given;
   }
   [[nodiscard]] bool ascii() const { return high_bits(all_) == 0; }

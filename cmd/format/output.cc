@@ -1,6 +1,7 @@
 #include "format/output.h"
 
 #include <cerrno>
+#include <sys/eventfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -26,6 +27,15 @@ Output::~Output() {
   }
   filled_.notify_one();
   if (thread_.joinable()) thread_.join();
+  if (wake_fd_ >= 0) ::close(wake_fd_);
+}
+
+void Output::never_block() {
+  wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);  // without one it blocks as before
+}
+
+void Output::prepare_wait(std::vector<pollfd>& fds) {
+  if (wake_fd_ >= 0) fds.push_back({wake_fd_, POLLIN, 0});
 }
 
 bool stdout_is_file() {
@@ -60,6 +70,16 @@ bool Output::write_now(std::string_view text, std::size_t unescaped) {
 }
 
 bool Output::flush() {
+  return hand_over(wake_fd_ < 0);
+}
+
+bool Output::hand_over(bool wait) {
+  if (!wait) {
+    eventfd_t count = 0;
+    (void)::eventfd_read(wake_fd_, &count);
+    const std::lock_guard guard(mutex_);
+    if (!ready_.empty()) return problem_ == 0;
+  }
   if (pending() == 0) return !failed();
   const std::size_t unescaped = pending();
   bytes_ += static_cast<std::int64_t>(unescaped);
@@ -67,7 +87,7 @@ bool Output::flush() {
   // The first piece is written at once, for most outputs have no second one; and a very large one,
   // which must not be there twice.
   const bool large = text_.size() > kLargeBytes;
-  if (!std::exchange(threaded_, true) || large) {
+  if (wait && (!std::exchange(threaded_, true) || large)) {
     const std::size_t before = block_.size();
     const bool good = (before == 0 || write_now(block_.text(), before)) &&
                       (text_.empty() || write_now(text_, unescaped - before));
@@ -89,6 +109,10 @@ bool Output::flush() {
 }
 
 bool Output::write_through(std::string_view large) {
+  if (wake_fd_ >= 0) {
+    block().append(as_bytes(large));
+    return flush();
+  }
   if (!flush()) return false;
   bytes_ += static_cast<std::int64_t>(large.size());
   return write_now(large, large.size());
@@ -101,7 +125,7 @@ void Output::write_loop() {
     std::size_t unescaped = 0;
     {
       std::unique_lock guard(mutex_);
-      writing_ = false;
+      if (std::exchange(writing_, false) && wake_fd_ >= 0) (void)::eventfd_write(wake_fd_, 1);
       if (ready_.empty()) taken_.notify_one();
       filled_.wait(guard, [&] { return stop_ || !ready_.empty(); });
       if (ready_.empty()) return;
@@ -111,6 +135,7 @@ void Output::write_loop() {
       writing_ = true;
       taken_.notify_one();
     }
+    if (wake_fd_ >= 0) (void)::eventfd_write(wake_fd_, 1);
     const bool good = write_out(piece.text(), unescaped);
     const int problem = errno;
     piece.clear();
@@ -123,7 +148,7 @@ void Output::write_loop() {
 }
 
 bool Output::finish() {
-  (void)flush();
+  (void)hand_over(true);
   std::unique_lock guard(mutex_);
   taken_.wait(guard, [&] { return problem_ != 0 || (ready_.empty() && !writing_); });
   return problem_ == 0;

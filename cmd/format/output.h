@@ -6,9 +6,11 @@
 #include <condition_variable>
 #include <cstdint>
 #include <mutex>
+#include <poll.h>
 #include <string>
 #include <string_view>
 #include <thread>
+#include <vector>
 
 #include "base/buffer.h"
 
@@ -44,6 +46,15 @@ class Output {
   [[nodiscard]] bool escapes() const { return escape_; }
   /// Hands over what is pending.
   [[nodiscard]] bool flush();
+  /// From now on flush() leaves what is pending while the reader is behind. The caller has to stop
+  /// adding while the output is congested(), and to call flush() again after a wait.
+  void never_block();
+  [[nodiscard]] bool blocks() const { return wake_fd_ < 0; }
+  [[nodiscard]] bool congested() const { return !blocks() && pending() >= kFullBytes; }
+  /// Whether write(2) has taken everything.
+  [[nodiscard]] bool drained() const { return pending() == 0 && written() == bytes_; }
+  /// After never_block(): adds a descriptor that is readable when a write has completed.
+  void prepare_wait(std::vector<pollfd>& fds);
   /// Waits until all is written. False when writing failed: problem() is its errno.
   [[nodiscard]] bool finish();
   [[nodiscard]] bool failed();
@@ -59,6 +70,7 @@ class Output {
 
  private:
   void write_loop();
+  [[nodiscard]] bool hand_over(bool wait);
   [[nodiscard]] bool write_now(std::string_view text, std::size_t unescaped);
   [[nodiscard]] bool write_out(std::string_view text, std::size_t unescaped);
 
@@ -77,6 +89,7 @@ class Output {
   int problem_ = 0;
   std::thread thread_;  ///< started by the second flush: a short output needs none
   bool threaded_ = false;
+  int wake_fd_ = -1;
 };
 
 /// Whether standard output is a regular file.

@@ -31,6 +31,8 @@ struct ParsedRecord {
   std::optional<PartitionId> partition;
   std::optional<TimestampMs> timestamp;  ///< kNoTimestamp when the input says -1
   bool value_given = false;              ///< false: the input has no value at all, not even a null
+  bool key_given = false;
+  bool headers_given = false;
 
   /// Empties everything; keeps the capacity of `headers`.
   void clear() {
@@ -38,7 +40,7 @@ struct ParsedRecord {
     headers.clear();
     partition.reset();
     timestamp.reset();
-    value_given = false;
+    value_given = key_given = headers_given = false;
   }
 };
 

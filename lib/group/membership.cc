@@ -19,6 +19,7 @@ constexpr std::array<std::int64_t, 4> kLookAgainMs{1, 5, 20, 50};
 /// How often to look all the same: with a share that is not complete, and with one that is.
 constexpr std::int64_t kWantingMs = 100;
 constexpr std::int64_t kContentMs = 1000;
+constexpr std::int64_t kAdoptMs = 1500;
 constexpr int kFileToken = 0;
 /// With many topics a look takes long, and may take only a small part of the time.
 constexpr std::int64_t kRestPerLookMs = 20;
@@ -82,10 +83,15 @@ Membership::~Membership() {
   }
 }
 
-/// The lowest free slot.
+/// The slot that it has for other topics, so that its rank is the same; else the lowest free one.
 Result<std::int32_t> Membership::take_slot(std::int64_t base) {
   const std::int32_t first = options_.is_static ? kStaticSlots : 0;
   const std::int32_t end = options_.is_static ? kSlots : kStaticSlots;
+  if (!topics_.empty()) {
+    const std::int32_t usual = topics_.begin()->second.slot;
+    TRY_ASSIGN(const bool got, locks_.try_lock(base + usual));
+    if (got) return usual;
+  }
   TRY_ASSIGN(const auto taken, locks_.held_by_others(base, kSlots));
   for (std::int32_t slot = first; slot < end; ++slot) {
     if (std::binary_search(taken.begin(), taken.end(), slot)) continue;
@@ -256,74 +262,97 @@ Result<std::vector<PartitionId>> Membership::shared(const Topic& topic) {
   return out;
 }
 
-Result<bool> Membership::claim(const std::string& name, Topic& topic, PartitionId p,
-                               Change& change) {
+Result<bool> Membership::claim(Topic& topic, PartitionId p, Change& change) {
+  const std::string& name = topic.record.topic;
   if (topic.held.contains(p)) return true;
   TRY_ASSIGN(const bool got, locks_.try_lock(topic.claims + p.value()));
   if (!got) return false;
   topic.held.insert(p);
+  topic.free_since.erase(p);
+  topic.adopted.erase(p);
   claims_.insert({name, p});
   change.gained.push_back({name, p});
   return true;
 }
 
-Result<void> Membership::look_as_told(const std::string& name, Topic& topic, Change& change) {
-  for (const PartitionId p : topic.held)
-    if (!told_->contains({name, p})) change.give_up.push_back({name, p});
-  for (const PartitionId p : topic.partitions) {
-    if (!told_->contains({name, p})) continue;
-    TRY_ASSIGN(const bool got, claim(name, topic, p, change));
-    if (!got) change.wanting = true;
+/// Shares partitions among `members`. `all` are those of the topics that have just these members.
+Result<void> Membership::share(const std::vector<Shared>& all, std::int32_t members,
+                               std::int32_t rank, Change& change) {
+  const auto count = static_cast<std::int32_t>(all.size());
+  const Share own = fair_share(count, members, rank);
+  // Of several topics, a member prefers some partitions of each to all of one.
+  const bool several = count > 0 && all.front().topic != all.back().topic;
+  const auto preferred = [&](std::int32_t i) {
+    return several ? i % members == rank : i >= own.first && i < own.first + own.count;
+  };
+  const auto counts = [](const Shared& s) {
+    return s.topic->held.contains(s.partition) && !s.topic->adopted.contains(s.partition);
+  };
+  auto have = std::ranges::count_if(all, counts);
+  // What is not preferred goes first, and comes last.
+  for (const bool inside : {false, true})
+    for (std::int32_t i = 0; i < count && have > own.count; ++i) {
+      const Shared& s = all[static_cast<std::size_t>(i)];
+      if (preferred(i) != inside || !counts(s)) continue;
+      change.give_up.push_back({s.topic->record.topic, s.partition});
+      --have;
+    }
+  for (const bool inside : {true, false})
+    for (std::int32_t i = 0; i < count && have < own.count; ++i) {
+      const Shared& s = all[static_cast<std::size_t>(i)];
+      if (preferred(i) != inside || s.topic->held.contains(s.partition)) continue;
+      TRY_ASSIGN(const bool got, claim(*s.topic, s.partition, change));
+      if (got) ++have;
+    }
+  if (have < own.count) change.wanting = true;
+  if (!several || members == 1) return {};
+  // Members with other topics, or of an older version, count differently. What all of them leave
+  // alone is adopted.
+  for (const Shared& s : all) {
+    Topic& topic = *s.topic;
+    if (topic.held.contains(s.partition)) continue;
+    TRY_ASSIGN(const bool taken, locks_.others_in(topic.claims + s.partition.value(), 1));
+    if (taken) topic.free_since.erase(s.partition);
+    if (taken || looked_ - topic.free_since.emplace(s.partition, looked_).first->second < kAdoptMs)
+      continue;
+    TRY_ASSIGN(const bool got, claim(topic, s.partition, change));
+    if (got) topic.adopted.insert(s.partition);
   }
   return {};
 }
 
-Result<void> Membership::look_at(const std::string& name, Topic& topic, Change& change) {
-  const std::size_t gained_before = change.gained.size();
-  if (options_.is_static) {
-    TRY(want(topic));  // others may have had the same choice
-    for (const PartitionId p : topic.partitions) {
-      TRY_ASSIGN(const bool got, claim(name, topic, p, change));
-      if (!got) change.wanting = true;
-    }
-  } else if (told_) {
-    TRY(look_as_told(name, topic, change));
-  } else {
-    TRY_ASSIGN(const auto others, locks_.held_by_others(topic.members, kStaticSlots));
-    const auto rank = static_cast<std::int32_t>(
-        std::lower_bound(others.begin(), others.end(), topic.slot) - others.begin());
-    const auto members = static_cast<std::int32_t>(others.size()) + 1;
+Result<void> Membership::share_all(Change& change) {
+  std::map<std::pair<std::int32_t, std::int32_t>, std::vector<Shared>> by_members_and_rank;
+  for (auto& [name, topic] : topics_) {
+    TRY_ASSIGN(auto others, locks_.held_by_others(topic.members, kStaticSlots));
+    const auto rank =
+        static_cast<std::int32_t>(std::ranges::lower_bound(others, topic.slot) - others.begin());
+    auto& all = by_members_and_rank[{static_cast<std::int32_t>(others.size()) + 1, rank}];
+    if (std::exchange(topic.others, others) != others) topic.adopted.clear();
     TRY_ASSIGN(const std::vector<PartitionId> partitions, shared(topic));
-    const auto count = static_cast<std::int32_t>(partitions.size());
-    const Share own = fair_share(count, members, rank);
-    const auto in_range = [&](std::int32_t i) {
-      return i >= own.first && i < own.first + own.count;
-    };
-    std::int32_t have = 0;
-    for (const PartitionId p : topic.held) {
-      if (std::binary_search(partitions.begin(), partitions.end(), p))
-        ++have;
-      else
-        change.give_up.push_back({name, p});
-    }
-    // What is not of our own range goes first, and comes last.
-    for (const bool inside : {false, true})
-      for (std::int32_t i = 0; i < count && have > own.count; ++i) {
-        const PartitionId p = partitions[static_cast<std::size_t>(i)];
-        if (in_range(i) != inside || !topic.held.contains(p)) continue;
-        change.give_up.push_back({name, p});
-        --have;
-      }
-    for (const bool inside : {true, false})
-      for (std::int32_t i = 0; i < count && have < own.count; ++i) {
-        const PartitionId p = partitions[static_cast<std::size_t>(i)];
-        if (in_range(i) != inside || topic.held.contains(p)) continue;
-        TRY_ASSIGN(const bool got, claim(name, topic, p, change));
-        if (got) ++have;
-      }
-    if (have < own.count) change.wanting = true;
+    for (const PartitionId p : topic.held)
+      if (!std::ranges::binary_search(partitions, p)) change.give_up.push_back({name, p});
+    for (const PartitionId p : partitions)
+      all.push_back({&topic, p});
   }
-  if (change.gained.size() > gained_before) publish(topic);
+  for (const auto& [key, all] : by_members_and_rank)
+    TRY(share(all, key.first, key.second, change));
+  return {};
+}
+
+/// For a static choice, and for what a server has assigned.
+Result<void> Membership::take_chosen(Topic& topic, Change& change) {
+  const auto chosen = [&](PartitionId p) {
+    return options_.is_static || told_->contains({topic.record.topic, p});
+  };
+  TRY(want(topic));  // others may have had the same choice
+  for (const PartitionId p : topic.held)
+    if (!chosen(p)) change.give_up.push_back({topic.record.topic, p});
+  for (const PartitionId p : topic.partitions) {
+    if (!chosen(p)) continue;
+    TRY_ASSIGN(const bool got, claim(topic, p, change));
+    if (!got) change.wanting = true;
+  }
   return {};
 }
 
@@ -341,8 +370,15 @@ Result<Membership::Change> Membership::look() {
   std::erase_if(looks_, [&](std::int64_t at) { return at <= now; });
   looked_ = now;
   Change change;
-  for (auto& [name, topic] : topics_)
-    TRY(look_at(name, topic, change));
+  if (options_.is_static || told_) {
+    for (auto& [name, topic] : topics_)
+      TRY(take_chosen(topic, change));
+  } else {
+    TRY(share_all(change));
+  }
+  std::set<std::string> grown;
+  for (const TopicPartition& at : change.gained)
+    if (grown.insert(at.topic).second) publish(topics_.at(at.topic));
   wanting_ = change.wanting;
   rested_ = steady_ms() + kRestPerLookMs * (steady_ms() - now);
   if (std::ssize(topics_) < kRestingTopicsMin) rested_ = 0;

@@ -8,11 +8,12 @@
 ///   "want G T"    131072 bytes, one for each partition: who holds it has chosen it statically, and
 ///                 waits for its claim or has it
 ///
-/// A member's rank among those alive, by slot, gives its share of a topic: P / M of the partitions
-/// that nobody has chosen, one more for the first P % M ranks. Who has more gives up what is too
-/// much, after finishing and committing it; who has less tries to claim what is free, its own range
-/// of the topic first. A claim is tried and never waited for, so nobody waits for anybody who
-/// waits: there is no dead lock. The kernel frees the claims of the dead.
+/// A member's rank among those alive, by slot, gives its share of the topics that have the same
+/// members: P / M of the partitions that nobody has chosen, one more for the first P % M ranks. Who
+/// has more gives up what is too much, after finishing and committing it; who has less tries to
+/// claim what is free, its own range of the topic first. A claim is tried and never waited for, so
+/// nobody waits for anybody who waits: there is no dead lock. The kernel frees the claims of the
+/// dead.
 ///
 /// Joining holds byte "group G" of DirLocks for a moment, and so does whoever changes a group that
 /// must have no members: nobody slips in between.
@@ -144,16 +145,24 @@ class Membership {
     MemberRecord record;
     std::int64_t index = -1;
     std::set<PartitionId> held;
+    std::set<PartitionId> adopted;  ///< held beyond the share, until the members change
+    std::map<PartitionId, std::int64_t> free_since;
+    std::vector<std::int32_t> others;  ///< their slots
+  };
+  struct Shared {
+    Topic* topic = nullptr;
+    PartitionId partition;
   };
   [[nodiscard]] Result<std::int32_t> take_slot(std::int64_t base);
-  [[nodiscard]] Result<void> look_at(const std::string& name, Topic& topic, Change& change);
-  [[nodiscard]] Result<void> look_as_told(const std::string& name, Topic& topic, Change& change);
+  [[nodiscard]] Result<void> share_all(Change& change);
+  [[nodiscard]] Result<void> share(const std::vector<Shared>& all, std::int32_t members,
+                                   std::int32_t rank, Change& change);
+  [[nodiscard]] Result<void> take_chosen(Topic& topic, Change& change);
   [[nodiscard]] Result<void> want(const Topic& topic);
   void want_no_more(const Topic& topic);
   [[nodiscard]] Result<std::vector<PartitionId>> shared(const Topic& topic);
   [[nodiscard]] Result<bool> is_free(const MembersFile::Place& place);
-  [[nodiscard]] Result<bool> claim(const std::string& name, Topic& topic, PartitionId p,
-                                   Change& change);
+  [[nodiscard]] Result<bool> claim(Topic& topic, PartitionId p, Change& change);
   void publish(Topic& topic);
 
   Store& store_;

@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "base/check.h"
+#include "base/long_wait.h"
 
 namespace spool {
 
@@ -239,11 +240,12 @@ Result<bool> DirLocks::lock_named(std::string_view name, ByteLock& lock, bool wa
       TRY(open_bytes());
       file = bytes_;
     }
-    if (!wait) {
-      TRY_ASSIGN(const bool got, file->try_lock(LockKind::kExclusive, at, 1));
-      if (!got) return false;
-    }
-    auto got = wait ? file->lock(LockKind::kExclusive, at, 1) : Result<void>();
+    TRY_ASSIGN(const bool free, file->try_lock(LockKind::kExclusive, at, 1));
+    if (!free && !wait) return false;
+    std::optional<LongWait> waiting;
+    if (!free)
+      waiting.emplace(fmt::format("another process to release the lock '{}' of '{}'", name, dir_));
+    auto got = free ? Result<void>() : file->lock(LockKind::kExclusive, at, 1);
     while (!got && got.error().code == Errc::kCancelled && !gives_up())
       got = file->lock(LockKind::kExclusive, at, 1);
     if (!got && got.error().code == Errc::kCancelled)

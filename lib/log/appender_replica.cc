@@ -9,6 +9,7 @@
 #include "log/epochs.h"
 #include "log/remove_segments.h"
 #include "log/segment.h"
+#include "log/transactions.h"
 #include "record/batch.h"
 
 namespace spool {
@@ -75,7 +76,8 @@ Result<void> Appender::cut_files(Offset end, bool keep) {
   while (epochs.size() > 1 && epochs.back().start >= end)
     epochs.pop_back();
   TRY(write_epochs(env_.fs, place_.dir, epochs, env_.file_mode));
-  if (end < tail_.base) TRY(remove_search_hints(env_, place_));
+  TRY(end < tail_.base ? remove_search_hints(env_, place_)
+                       : unlink_if_there(env_.fs, join_path(place_.dir, kStableFile)));
   TRY(remove_segments_behind(end, keep));
   TRY(cut_segment(end, keep));
   tail_ = Tail{};

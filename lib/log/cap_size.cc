@@ -98,6 +98,18 @@ Result<void> remove_pieces(const LogEnv& env, const PartitionPlace& place) {
   return {};
 }
 
+/// Fails unless all that is to stay can be read.
+Result<void> check_what_stays(const LogEnv& env, const PartitionPlace& place, const Cut& cut) {
+  Cursor cursor(env, place, cut.first);
+  while (cursor.next_offset() < cut.end.value_or(kAllAgreed)) {
+    TRY(env.go_on());
+    TRY_ASSIGN(const Cursor::Step step, cursor.next());
+    if (step == Cursor::Step::kEnd) break;
+  }
+  if (!cursor.ended_unrecovered()) return {};
+  return fail(Errc::kCorrupt, unrecovered_end(place, cursor.next_offset()));
+}
+
 Result<void> apply_cut(const LogEnv& env, const PartitionPlace& place, const Cut& cut) {
   const std::string txn_index = segment_path(place.dir, cut.base, kTxnIndexSuffix);
   const auto text = read_file(env.fs, txn_index);
@@ -153,6 +165,7 @@ Result<Expired> cap_size(const LogEnv& env, const PartitionPlace& place) {
   TRY(remove_pieces(env, place));
   TRY_ASSIGN(const auto cut, plan_cut(env, place));
   if (!cut) return Expired{};
+  TRY(check_what_stays(env, place, *cut));
   auto done = cut_oldest(env, place, *cut);
   if (!done && done.error().code == Errc::kNoSpace) {
     const auto log =

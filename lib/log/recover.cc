@@ -10,6 +10,7 @@
 #include "log/find_batch.h"
 #include "log/remove_segments.h"
 #include "log/state_file.h"
+#include "log/transactions.h"
 #include "log/verify_ranges.h"
 #include "log/walk.h"
 
@@ -101,7 +102,8 @@ Result<void> cut(const LogEnv& env, const PartitionPlace& place, const std::vect
                  Tail& tail) {
   TRY_ASSIGN(const std::string saved, free_cut_name(env.fs, place, tail.next_offset));
   TRY_ASSIGN(const std::int64_t saved_size, save_cut(env, place, saved, later, tail));
-  if (!later.empty()) TRY(remove_search_hints(env, place));
+  TRY(later.empty() ? unlink_if_there(env.fs, join_path(place.dir, kStableFile))
+                    : remove_search_hints(env, place));
   for (auto base = later.rbegin(); base != later.rend(); ++base) {
     for (const char* suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix, kTxnIndexSuffix}) {
       auto gone = env.fs.unlink(segment_path(place.dir, *base, suffix));

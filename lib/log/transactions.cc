@@ -60,7 +60,13 @@ Result<TransactionFilter::Verdict> TransactionFilter::judge(const BatchHeader& h
     if (!ahead_ || (passed_bytes_ > kCatchUpBytesMax && ahead_->next_offset() < header.base_offset))
       ahead_.emplace(env_, place_, header.base_offset, kScanAheadChunk);
     TRY(env_.go_on());
-    TRY_ASSIGN(const Cursor::Step step, next_whole(*ahead_));
+    const bool behind = ahead_->next_offset() < header.base_offset;
+    const auto stepped = next_whole(*ahead_);
+    if (!stepped && behind) {  // what lies between may have been offloaded
+      ahead_.reset();
+      continue;
+    }
+    TRY_ASSIGN(const Cursor::Step step, stepped);
     if (step == Cursor::Step::kEnd) return Verdict::kUndecided;
     const BatchView& batch = ahead_->batch();
     const bool passed = batch.header.base_offset < header.base_offset;
@@ -139,14 +145,16 @@ std::optional<OpenTransactions> from_stable_file(const LogEnv& env, const Partit
   Offset oldest = open->last_base;
   for (const auto& [producer, first] : open->first)
     oldest = std::min(oldest, first);
-  // Compaction may have removed the batch, and later markers too.
-  if (!place.dense && open->last_base < files.segments.back())
-    return OpenTransactions{std::max(oldest, start)};
   Cursor cursor(env, place, open->last_base, kBatchHeaderBytes);
   cursor.start_in(*(std::ranges::upper_bound(files.segments, open->last_base) - 1));
   if (cursor.next() != Cursor::Step::kBatch) return std::nullopt;
   const BatchHeader& last = cursor.batch().header;
-  if (last.base_offset != open->last_base || last.crc != open->last_crc) return std::nullopt;
+  const bool same = last.base_offset == open->last_base && last.crc == open->last_crc;
+  // Compaction may have removed the batch, and later markers too.
+  if (!place.dense && open->last_base < files.segments.back() &&
+      (same || last.base_offset > open->last_base))
+    return OpenTransactions{std::max(oldest, start)};
+  if (!same) return std::nullopt;
   if (oldest < start) return OpenTransactions{start};  // a trim ends what it deletes entirely
   open->as_of = last.next_offset();
   return open;

@@ -190,6 +190,8 @@ class Consumer {
   virtual void release(const std::vector<TopicPartition>& partitions) = 0;
   /// Whether this member has its whole share.
   [[nodiscard]] virtual bool fully_assigned() const = 0;
+  /// Whether a broker may abort a transaction that takes long, and then refuses its producer.
+  [[nodiscard]] virtual bool transactions_expire() const { return false; }
   /// Tells `groups describe` how long the output has been stalled; 0: it is not. Any thread.
   virtual void report_blocked(std::int64_t /*for_ms*/) {}
 
@@ -197,12 +199,15 @@ class Consumer {
   /// it, offsets that cannot be fetched at the moment are left out.
   [[nodiscard]] virtual Result<PartitionOffsets> committed(
       const std::vector<TopicPartition>& partitions, bool stable) = 0;
+  /// What was committed together with the partition's offset; see CommitTarget::metadata.
+  [[nodiscard]] virtual Result<std::string> committed_metadata(const TopicPartition& at) = 0;
   /// Where a commit goes: to the group by default.
   struct CommitTarget {
     Producer* transaction = nullptr;  ///< of the same backend; its records are committed too
     /// Stores the offsets instead of the group.
     std::function<Result<void>(const PartitionOffsets&)> store = {};
     std::string store_lock = {};  ///< names the store, where group members share it
+    std::string metadata = {};    ///< for the group, outside a transaction
   };
   /// Durable on return, as are the records below the offsets. Any thread, one call at a time.
   /// Errc::kRebalancing: try again after poll_group(). Errc::kDeleted: deleted_topics() has one of

@@ -132,6 +132,11 @@ class TopicProducer {
     if (options_.partition) return *options_.partition;
     return info_.partitions[static_cast<std::size_t>(partitioner_.choose(key).value())];
   }
+  [[nodiscard]] std::size_t partition_count() const { return info_.partitions.size(); }
+  /// The same partition for all records that come from `source` of another topic.
+  [[nodiscard]] PartitionId partition_like(PartitionId source) const {
+    return info_.partitions[static_cast<std::size_t>(source.value()) % partition_count()];
+  }
   /// Moves records without a key to another partition. Sending does so after each full batch.
   void rotate() { partitioner_.batch_done(); }
 

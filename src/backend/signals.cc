@@ -1,5 +1,6 @@
 #include "backend/signals.h"
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cerrno>
@@ -24,6 +25,7 @@ constexpr std::size_t kThreadsMax = 4096;
 
 std::atomic<int> caught_signal{0};
 std::atomic<std::int64_t> caught_at_ms{0};
+std::atomic<std::int64_t> extra_grace_ms{0};
 std::array<int, 2> signal_pipe{-1, -1};
 pthread_t main_thread;
 std::array<std::atomic<pthread_t>, kThreadsMax> nudged;  ///< 0: free
@@ -104,7 +106,10 @@ int pending_signal() {
 }
 std::int64_t ms_since_signal() {
   const std::int64_t at = caught_at_ms.load();
-  return at == 0 ? 0 : monotonic_ms() - at;
+  return at == 0 ? 0 : std::max<std::int64_t>(monotonic_ms() - at - extra_grace_ms, 0);
+}
+void set_signal_grace(std::int64_t ms) {
+  extra_grace_ms = ms - kSignalGraceMs;
 }
 bool signal_overdue() {
   return ms_since_signal() >= kSignalGraceMs;

@@ -20,6 +20,8 @@ void install_signals();
 /// process holds, no reader that takes nothing.
 [[nodiscard]] bool signal_overdue();
 inline constexpr std::int64_t kSignalGraceMs = 1000;
+/// Makes that time `ms`, by shifting what ms_since_signal() returns.
+void set_signal_grace(std::int64_t ms);
 
 /// Ends as a process does that the signal killed, so that the caller sees 128+n and no message.
 /// Does not return.

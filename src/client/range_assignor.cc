@@ -19,6 +19,10 @@ std::map<std::string, Share> assign_ranges(const std::vector<Subscriber>& subscr
       if (of_topic.empty() || of_topic.back() != &s) of_topic.push_back(&s);
     }
   }
+  // Other clients may rely on getting the same partitions of each topic.
+  const bool rotates = std::ranges::all_of(
+      subscribers, [](const Subscriber& s) { return s.member_id.starts_with("spool"); });
+  std::int32_t turn = 0;
   for (auto& [topic, members] : readers) {
     const auto known = partitions.find(topic);
     if (known == partitions.end()) continue;
@@ -28,6 +32,8 @@ std::map<std::string, Share> assign_ranges(const std::vector<Subscriber>& subscr
     const auto count = static_cast<std::int32_t>(members.size());
     const std::int32_t least = known->second / count;
     const std::int32_t extra = known->second % count;
+    std::ranges::rotate(members, members.begin() + turn % count);
+    if (rotates) turn += extra;
     std::int32_t next = 0;
     for (std::int32_t i = 0; i < count; ++i) {
       const std::int32_t end = next + least + (i < extra ? 1 : 0);

@@ -2,6 +2,7 @@
 
 #include <cerrno>
 #include <chrono>
+#include <cstring>
 #include <future>
 #include <sys/eventfd.h>
 #include <thread>
@@ -10,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/long_wait.h"
 #include "kafka/errors.h"
 #include "rdkafka/partition_list.h"
 
@@ -46,6 +48,8 @@ bool has_moved(rd_kafka_resp_err_t code) {
 
 Result<std::unique_ptr<GroupReader>> GroupReader::open(Options options) {
   configure_consumer(options.client, options.read_committed, 1);
+  // The range assignor gives all topics of one partition to the same member.
+  options.client.presets.emplace_back("partition.assignment.strategy", "roundrobin,range");
   options.client.overrides.push_back({"group.id", options.group});
   auto slot = std::make_unique<GroupReader*>(nullptr);
   options.client.owner = slot.get();
@@ -169,7 +173,8 @@ Result<void> GroupReader::poll(bool released) {
 }
 
 Result<std::map<TopicPartition, Offset>> GroupReader::committed(
-    const std::vector<TopicPartition>& partitions) {
+    const std::vector<TopicPartition>& partitions, std::string* metadata) {
+  const LongWait waiting("the group's offsets, which an open transaction may hold back");
   std::map<TopicPartition, Offset> wanted;
   for (const TopicPartition& at : partitions)
     wanted[at] = Offset(RD_KAFKA_OFFSET_INVALID);
@@ -196,6 +201,8 @@ Result<std::map<TopicPartition, Offset>> GroupReader::committed(
     if (p.err != RD_KAFKA_RESP_ERR_NO_ERROR)
       return fail(error_of(rd_, p.err, fmt::format("{}-{}", p.topic, p.partition)));
     if (p.offset >= 0) out[{p.topic, PartitionId(p.partition)}] = Offset(p.offset);
+    if (metadata != nullptr && p.metadata != nullptr)
+      metadata->assign(static_cast<const char*>(p.metadata), p.metadata_size);
   }
   return out;
 }
@@ -230,8 +237,14 @@ rd_kafka_resp_err_t GroupReader::try_commit(const rd_kafka_topic_partition_list_
   return code;
 }
 
-Result<void> GroupReader::commit(const std::map<TopicPartition, Offset>& offsets) {
+Result<void> GroupReader::commit(const std::map<TopicPartition, Offset>& offsets,
+                                 const std::string& metadata) {
+  const LongWait waiting("the cluster to confirm a commit");
   const Partitions list = make_list(rd_, offsets);
+  for (int i = 0; i < list->cnt && !metadata.empty(); ++i) {
+    list->elems[i].metadata = ::strdup(metadata.c_str());  // freed with the list
+    list->elems[i].metadata_size = list->elems[i].metadata != nullptr ? metadata.size() : 0;
+  }
   const auto until = std::chrono::steady_clock::now() + kCommitFor;
   for (;;) {
     const auto code = try_commit(*list);

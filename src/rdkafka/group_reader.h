@@ -47,13 +47,14 @@ class GroupReader {
   [[nodiscard]] bool lost() const { return rd_.assignment_lost(client_->handle()) != 0; }
 
   /// What the group has committed; partitions without an offset are left out. Waits for the end of
-  /// transactions that commit some.
+  /// transactions that commit some. `metadata` receives that of the last partition.
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> committed(
-      const std::vector<TopicPartition>& partitions);
+      const std::vector<TopicPartition>& partitions, std::string* metadata = nullptr);
   /// On return the cluster has them. Errc::kConflict when the partitions are somebody else's by
   /// now, Errc::kNotFound when the cluster does not know one of the topics: it may have the other
   /// offsets then. Any thread.
-  [[nodiscard]] Result<void> commit(const std::map<TopicPartition, Offset>& offsets);
+  [[nodiscard]] Result<void> commit(const std::map<TopicPartition, Offset>& offsets,
+                                    const std::string& metadata);
 
  private:
   /// A rebalance callback that has not been answered yet.

@@ -10,7 +10,9 @@ each run, and every case checks its result.
 import os
 import random
 import shutil
+import subprocess
 import sys
+from functools import partial
 
 import run
 
@@ -107,7 +109,45 @@ class Pipelines(run.Bench):
         if os.path.getsize(self.out) != os.path.getsize(self.lines()):
             raise SystemExit("pipelines.py: the partitions do not hold what was produced")
 
+    def stream(self, name):
+        group = 0
+
+        def timed(script):
+            nonlocal group
+            group += 1
+            subprocess.run([self.spool, "-q", "-d", self.log(), "topics", "delete", "out", "-y"], env=self.environ,
+                           stderr=subprocess.DEVNULL, check=False)
+            self.clean(self.expected)
+            return self.shell_seconds(script, SPOOL_DIR=self.log(), G=f"g{group}", IN=self.lines(), OUT=self.expected)
+
+        for tool, reference, limit in (("cat", "spool consume t | cat | spool produce out", 2),
+                                       ("jq -c .user", 'jq -c .user "$IN" >"$OUT"', 1.15)):
+            case = f"{name}-{tool.split()[0]}"
+            ours = f"spool consume t -g $G --exec '{tool}' --stream --to out"
+            other, mine = self.turns(min(self.runs, 5 if tool == "cat" else 2), partial(timed, reference),
+                                     partial(timed, ours))
+            yield self.row(case, "ms", mine * 1e3, other * 1e3, "ratio", limit)
+            self.seconds([self.spool, "-d", self.log(), "consume", "out"], stdout=self.out)
+            self.seconds([*tool.split(), self.lines()], stdout=self.expected)
+            self.same(self.out, self.expected)
+            used = self.peak(self.consume("-g", case, "--exec", tool, "--stream", "--to", "out"))
+            yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
+
+    def jobs(self, name):
+        def timed(count, *options):
+            return self.seconds(self.consume("-g", os.path.basename(self.fresh("g")), "-c", str(count), *options))
+
+        count = 100 if self.quick else 1000
+        mine, other = self.turns(self.runs, partial(timed, count, "--exec", "cat", "--to", "results"),
+                                 partial(timed, count, "--exec", "cat"))
+        yield self.row(f"{name}-to", "ms", mine * 1e3, other * 1e3, "ratio", 1.5)
+        mine, other = self.turns(self.runs, partial(timed, 80, "--exec", "sleep 0.1", "-j", "8"),
+                                 partial(self.shell_seconds, "seq 80 | xargs -P8 -n1 sh -c 'sleep 0.1'"))
+        yield self.row(f"{name}-parallel", "ms", mine * 1e3, other * 1e3, "ratio", 1.2)
+
     CASES = (
+        ("stream", stream),
+        ("jobs", jobs),
         ("where", where),
         ("grep", grep),
         ("consume-json", consume_json),

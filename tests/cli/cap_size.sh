@@ -38,3 +38,17 @@ spool produce full --value more
 run spool topics alter full -c retention.bytes=2XB
 expect_status 2
 expect_err_has "'2XB' is not a size"
+
+# Records after damage stay, even where a power cut would excuse it.
+spool topics delete full -y
+rm small/filler
+seq -f '%0100g' 50000 | spool produce torn --batch-bytes 16k
+log=$SPOOL_DIR/torn-0/00000000000000000000.log
+printf XXXX | dd of="$log" bs=1 seek=5000000 conv=notrunc status=none
+cksum <"$log" >before
+for _ in intact torn; do
+	run spool topics alter torn -c retention.bytes=2MB
+	expect_status 6
+	cksum <"$log" | cmp - before
+	: >"$SPOOL_DIR/torn-0/spool.state"
+done

@@ -8,7 +8,7 @@ need strace
 strace -o /dev/null true 2>err || skip "strace does not work here: $(cat err)"
 
 growth() { python3 -B "$(dirname "$script")/../bench/growth.py" --quick "$@"; }
-growth --check --only history --only segments --only groups --only syncs
-# The bytes grow with the topics, since every command reads the whole of spool.topics.
-growth --only topics >rows
-expect_eq 5 "$(grep -c -e '-calls .* ok$' rows)" "rows within their limit: $(cat rows)"
+growth --check --only history --only segments --only syncs
+# Commands read all of spool.topics and of the latest offsets, so only the calls are bounded here.
+growth --only topics --only groups >rows
+expect_eq 7 "$(grep -c -e '-calls .* ok$' rows)" "rows within their limit: $(cat rows)"

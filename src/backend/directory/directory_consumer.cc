@@ -11,6 +11,7 @@
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "backend/producer.h"
+#include "base/long_wait.h"
 #include "group/data_sync.h"
 #include "log/appender.h"
 
@@ -125,6 +126,11 @@ class DirectoryConsumer final : public Consumer {
     return out;
   }
 
+  Result<std::string> committed_metadata(const TopicPartition& at) override {
+    TRY_ASSIGN(const auto group, offsets_.group(*options.group));
+    return group && group->offsets.contains(at) ? group->offsets.at(at).metadata : "";
+  }
+
   Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override;
 
   Result<void> close() override {
@@ -168,11 +174,13 @@ void DirectoryConsumer::warn_of_missing_replicas(const TopicInfo& topic,
 
 /// The previous owner of a partition may have died in a transaction that commits its offset.
 Result<void> DirectoryConsumer::await_transactions(const std::vector<TopicPartition>& partitions) {
+  std::optional<LongWait> waiting;
   for (const std::int64_t since = steady_ms();;) {
     TRY_ASSIGN(const auto open, offsets_.undecided(*options.group));
     const auto unstable =
         std::ranges::find_if(partitions, [&](const auto& at) { return open.contains(at); });
     if (unstable == partitions.end()) return {};
+    if (!waiting) waiting.emplace("an open transaction that commits offsets of the group to end");
     TRY_ASSIGN(const int ended, client::end_abandoned(store_, server_options()));
     if (ended > 0) continue;
     TRY_ASSIGN(const bool served, client::is_served(store_.env().fs, store_.root()));
@@ -233,7 +241,7 @@ Result<void> DirectoryConsumer::commit(const PartitionOffsets& offsets,
   }
   std::vector<OffsetChange> changes;
   for (const auto& [at, offset] : offsets)
-    changes.push_back({at, offset, ""});
+    changes.push_back({at, offset, target.metadata});
   if (target.transaction == nullptr) return member_->commit(changes, topics_exist);
   TransactionOffsets consumed;
   consumed.commit_local = [&](client::Transaction& transaction) {

@@ -86,6 +86,7 @@ class KafkaConsumer final : public Consumer {
     for (const TopicPartition& at : partitions)
       owned_.erase(at);
   }
+  bool transactions_expire() const override { return true; }
   bool fully_assigned() const override {
     return !group_ || (!resubscribe_ && (options.static_assignment || group_->stable()));
   }
@@ -94,6 +95,11 @@ class KafkaConsumer final : public Consumer {
     // The coordinator answers nothing on this connection until the join has completed.
     if (!stable && !fully_assigned()) return PartitionOffsets();
     return group_->committed(partitions);
+  }
+  Result<std::string> committed_metadata(const TopicPartition& at) override {
+    std::string metadata;
+    TRY(group_->committed({at}, &metadata));
+    return metadata;
   }
   Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override;
   Result<void> close() override {
@@ -304,7 +310,7 @@ Result<void> KafkaConsumer::commit(const PartitionOffsets& offsets, const Commit
       };
       return target.transaction->commit_transaction(&consumed);
     }
-    auto done = note_commit(group_->commit(offsets));
+    auto done = note_commit(group_->commit(offsets, target.metadata));
     if (done || done.error().code != Errc::kNotFound || steady_ms() - since > kUnknownTopicMs)
       return done;
     (void)::poll(nullptr, 0, kUnknownTopicPollMs);

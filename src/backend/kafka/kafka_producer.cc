@@ -7,6 +7,7 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "base/long_wait.h"
 #include "client/cluster/retry.h"
 #include "client/config/java_config.h"
 #include "rdkafka/admin.h"
@@ -330,6 +331,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
   for (std::size_t i = 0; i < held_partitions_.size(); ++i)
     TRY(seal(i));
   if (held_.empty() && offsets == nullptr) return {};
+  const LongWait waiting("the cluster to confirm a transaction");
   remote::Transactions transaction = transactions();
   if (!initialized_) TRY(transaction.init());
   initialized_ = true;

@@ -1,0 +1,47 @@
+#pragma once
+/// Finds all processes of a job, and kills those of running jobs when spool dies.
+///
+/// A job stays in spool's process group, so that it can prompt on the terminal. Its processes are
+/// therefore found in /proc: those with the job's SPOOL_JOB in their environment, and their
+/// descendants. A process that has left the session is a daemon, and is not part of the job.
+
+#include <set>
+#include <string>
+
+#include "base/result.h"
+
+namespace spool {
+
+inline constexpr std::string_view kJobVariable = "SPOOL_JOB";
+
+struct JobProcesses {
+  std::string id;      ///< the value of SPOOL_JOB
+  std::set<int> pids;  ///< as last seen
+
+  /// Updates `pids` and sends them the signal, which may be 0. False if there are none.
+  bool signal(int number);
+};
+
+/// A process that outlives spool by a moment. Not thread-safe.
+class JobGuard {
+ public:
+  JobGuard() = default;
+  ~JobGuard();
+  JobGuard(const JobGuard&) = delete;
+  JobGuard& operator=(const JobGuard&) = delete;
+
+  [[nodiscard]] Result<void> start();
+  /// Before the job starts with a pid of 0, and again afterwards.
+  void watch(const std::string& id, int pid) const;
+  void forget(const std::string& id) const { watch(id, -1); }
+
+ private:
+  int fd_ = -1;
+  int pid_ = -1;
+};
+
+/// The guard process, which is spool with the argument kJobGuardWord.
+[[noreturn]] void run_job_guard();
+inline constexpr const char* kJobGuardWord = "__job-guard";
+
+}  // namespace spool

@@ -1,0 +1,331 @@
+#include "exec/results.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kRetryDoublingsMax = 5;
+constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
+
+FramingOptions framing_of_outputs(const ConsumeOptions& options, std::size_t record_bytes_max) {
+  FramingOptions out;
+  if (options.json) {
+    out.mode = FramingOptions::Mode::kJson;
+  } else if (!options.format) {
+    out.delimiter = options.delimiter;
+    out.key_delimiter = options.key_delimiter;
+    if (!options.null_marker.empty()) out.null_marker = options.null_marker;
+    if (out.delimiter.empty()) out.mode = FramingOptions::Mode::kWhole;
+  }
+  if (record_bytes_max != SIZE_MAX) {
+    out.record_bytes_max = record_bytes_max;
+    out.limit_name = "max.message.bytes";
+  }
+  return out;
+}
+
+/// Retention counts from the timestamp, so an old one could expire the dead letter on arrival.
+/// Brokers also reject timestamps far from their clock; half of each limit leaves room for skew.
+TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& config) {
+  const TimestampMs now = SystemClock().now();
+  const bool expires_soon = config.deletes() && config.retention_ms() >= 0 &&
+                            original.value() < now.value() - config.retention_ms() / 2;
+  const std::int64_t age = now.value() - std::max<std::int64_t>(original.value(), 0);
+  const bool rejected = age > config.message_timestamp_before_max_ms() / 2 ||
+                        -age > config.message_timestamp_after_max_ms() / 2;
+  return expires_soon || rejected || original == kNoTimestamp ? now : original;
+}
+
+/// How to create a missing topic, so that it takes what the input topics take.
+Result<ProducerOptions> like_sources(SinkContext& context, bool partitions, bool timestamps) {
+  ProducerOptions out;
+  out.transactional = out.commits_offsets = true;  // opens no partition
+  std::int64_t bytes_max = 0;
+  TRY_ASSIGN(const auto sources, context.subscription.topics_with_configs());
+  for (const TopicInfo& source : sources) {
+    if (partitions)
+      out.new_partitions = std::max(out.new_partitions, source.partitions.back().value() + 1);
+    bytes_max = std::max<std::int64_t>(bytes_max, source.config.max_message_bytes().value_or(0));
+    // A cluster's default would delete old records on arrival.
+    if (timestamps && source.config.is_set("retention.ms") && source.config.retention_ms() < 0)
+      TRY(out.new_config.set("retention.ms", "-1"));
+  }
+  if (bytes_max > 0) TRY(out.new_config.set("max.message.bytes", std::to_string(bytes_max)));
+  return out;
+}
+
+bool stdout_closed(const SinkContext& context) {
+  return !context.options.group.to && context.delivery.reader_gone();
+}
+
+}  // namespace
+
+std::string describe_failure(const SinkContext& context, const CommandEnd& end,
+                             std::int64_t attempt) {
+  const GroupOptions& options = context.options.group;
+  std::string text =
+      end.timed_out ? fmt::format("the command timed out after {} ms", *options.exec_timeout_ms)
+                    : fmt::format("the command exited with status {}", end.status);
+  if (end.cannot_run()) return text + " (not found or not executable)";
+  if (stdout_closed(context)) return text + " (standard output is closed)";
+  if (options.retries > 0 && attempt > 0 && pending_signal() == 0)
+    text += fmt::format(" (attempt {} of {})", attempt, options.retries + 1);
+  return text;
+}
+
+bool interrupted(const SinkContext& context) {
+  return pending_signal() != 0 || stdout_closed(context);
+}
+
+std::int64_t retry_delay_ms(const GroupOptions& options, std::int64_t failures) {
+  return options.retry_delay_ms << std::min(failures - 1, kRetryDoublingsMax);
+}
+
+Result<void> Results::open() {
+  const ConsumeOptions& options = context_.options;
+  const GroupOptions& group = options.group;
+  const bool keeps_partition = options.json || !group.exec;
+  if (group.dead_letter) {
+    TRY_ASSIGN(ProducerOptions producing, like_sources(context_, false, false));
+    TRY(producing.new_config.set("retention.ms", "-1"));
+    TRY_ASSIGN(const auto creator, backend_.producer(producing));
+    TRY(creator->open_topic(*group.dead_letter));
+  }
+  TRY_ASSIGN(const ProducerOptions producing,
+             like_sources(context_, keeps_partition,
+                          keeps_partition || group.stream || group.keep_metadata));
+  TRY_ASSIGN(auto producer, backend_.producer(producing));
+  if (group.dead_letter) {
+    TRY_ASSIGN(dead_letters_, producer->open_topic(*group.dead_letter));
+  }
+  if (group.to) {
+    TRY_ASSIGN(topic_, producer->open_topic(*group.to));
+    framing_ = framing_of_outputs(options, topic_->record_bytes_max());
+    TRY(framer());
+  }
+  producer_ = std::move(producer);
+  broken_ = false;
+  return {};
+}
+
+Result<void> Results::settle() {
+  const GroupOptions& group = context_.options.group;
+  if ((!producer_ || broken_) && (group.to || group.dead_letter)) TRY(open());
+  if (!in_doubt_) return {};
+  TRY_ASSIGN(const bool took_effect, producer_->settle());
+  in_doubt_ = false;
+  if (!took_effect) return {};
+  producer_->discard();
+  committed();
+  return {};
+}
+
+Result<void> Results::send(TopicProducer& to, PartitionId partition, const ProducerRecord& record) {
+  holds_records_ = true;
+  if (to.send(partition, record)) return {};
+  TRY(producer_->finish());
+  return fail(Errc::kCancelled, "cancelled");
+}
+
+Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Origin& origin,
+                          bool send) {
+  const JsonRecordParser* const json = framer.json();
+  if (!parsed.value_given) return framer.bad(Errc::kInvalid, json->missing_value());
+  ProducerRecord record{parsed.timestamp.value_or(kNoTimestamp), parsed.key, parsed.value,
+                        parsed.headers};
+  std::optional<PartitionId> named = parsed.partition;
+  if (const RecordCopy* const kept = origin.kept) {
+    if (!parsed.timestamp) record.timestamp = kept->timestamp;
+    if (!parsed.key_given) record.key = kept->key;
+    if (!parsed.headers_given && !kept->headers.empty()) {
+      headers_.clear();
+      for (const auto& [name, value] : kept->headers)
+        headers_.push_back({name, value});
+      record.headers = headers_;
+    }
+    if (!named && !record.key) named = topic_->partition_like(origin.partition);
+  }
+  if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
+  const auto partition = topic_->assign(record, named, {});
+  if (!partition) return framer.bad(partition.error().code, partition.error().context);
+  if (!send) return {};
+  if (json != nullptr && !json->warning().empty())
+    say("warning: " + framer.place() + ": " + json->warning());
+  if (!origin.same_key && parsed.partition && record.key && !warned_of_key_ &&
+      topic_->partition_for(record.key) != *partition) {
+    warned_of_key_ = true;
+    say(
+        fmt::format("warning: a result with a changed key keeps partition {}, so records with that "
+                    "key may be spread over partitions; remove the field, as with jq's "
+                    "del(.partition)",
+                    partition->value()));
+  }
+  return this->send(*topic_, *partition, record);
+}
+
+Result<void> Results::copy(const ConsumedPartition& from) {
+  const RecordView& r = from.record();
+  const ProducerRecord record{r.timestamp == kNoTimestamp ? SystemClock().now() : r.timestamp,
+                              r.key, r.value, *r.headers};
+  const bool keeps_partition = !r.key || from.topic_partitions == topic_->partition_count();
+  const auto partition = topic_->assign(
+      record,
+      keeps_partition ? std::optional(topic_->partition_like(from.at().partition)) : std::nullopt,
+      {});
+  if (partition) return send(*topic_, *partition, record);
+  return fail(partition.error().code, fmt::format("--to: cannot copy {} offset {}: {}", from.name(),
+                                                  r.offset.value(), partition.error().context));
+}
+
+Result<void> Results::add_dead_letter(const TopicPartition& at, const RecordCopy& original,
+                                      const CommandEnd& end, std::int64_t attempts,
+                                      const std::string& failure) {
+  const GroupOptions& group = context_.options.group;
+  const std::array<std::pair<std::string_view, std::string>, 7> facts{{
+      {"spool.dlq.topic", at.topic},
+      {"spool.dlq.partition", std::to_string(at.partition.value())},
+      {"spool.dlq.offset", std::to_string(original.offset.value())},
+      {"spool.dlq.timestamp", std::to_string(original.timestamp.value())},
+      {"spool.dlq.group", *group.name},
+      {"spool.dlq.exit-status", std::to_string(end.status)},
+      {"spool.dlq.attempts", std::to_string(attempts)},
+  }};
+  std::vector<HeaderView> headers;
+  for (const auto& [name, value] : original.headers)
+    if (!name.starts_with(kDeadLetterPrefix)) headers.push_back({name, value});
+  for (const auto& [name, value] : facts)
+    headers.push_back({name, value});
+  if (!end.errors.empty()) headers.push_back({"spool.dlq.stderr", end.errors});
+  ProducerRecord record{dead_letter_timestamp(original.timestamp, dead_letters_->config()),
+                        original.key, original.value, headers};
+  if (!end.errors.empty() && record.bytes() > dead_letters_->record_bytes_max())
+    record.headers = record.headers.first(headers.size() - 1);
+  const auto partition = dead_letters_->assign(record, std::nullopt, {});
+  if (!partition)
+    return fail(partition.error().code,
+                fmt::format("--dead-letter: cannot write to '{}': {}; {}-{} is not committed from "
+                            "offset {}",
+                            *group.dead_letter, partition.error().context, at.topic,
+                            at.partition.value(), original.offset.value()));
+  notices_.push_back(fmt::format("{}-{} offset {}: {}; sent to '{}'", at.topic,
+                                 at.partition.value(), original.offset.value(), failure,
+                                 *group.dead_letter));
+  return send(*dead_letters_, *partition, record);
+}
+
+void Results::complete(int id, Offset next) {
+  staged_[id] = next;
+  if (!context_.options.group.to && !holds_records_) committed();
+}
+
+bool Results::due() const {
+  return !notices_.empty() || steady_ms() - committed_ms_ >= Committer::kTickMs;
+}
+
+void Results::committed() {
+  for (const auto& [id, next] : std::exchange(staged_, {})) {
+    ConsumedPartition* const p = context_.subscription.find(id);
+    if (p == nullptr) continue;
+    p->processed = next;
+    context_.committer.done(id, next);
+    context_.subscription.consume_skipped(*p);
+  }
+  dead_letter_count_ += std::ssize(notices_);
+  for (const std::string& text : std::exchange(notices_, {}))
+    context_.notice(text);
+  holds_records_ = refused_ = false;
+  waiting_.reset();
+  committed_ms_ = steady_ms();
+  if (topic_ != nullptr) topic_->rotate();
+}
+
+void Results::discard() {
+  if (std::exchange(holds_records_, false) && producer_) producer_->discard();
+  staged_.clear();
+  notices_.clear();
+}
+
+Result<void> Results::spoil(const Error& error) {
+  spoiled_ = true;
+  staged_.clear();
+  return fail(error);
+}
+
+/// As after a crash: the group's offsets decide what is processed again.
+void Results::abandon() {
+  for (const auto& [id, next] : staged_)
+    context_.subscription.reassign(id);
+  discard();
+  refused_ = in_doubt_ = false;
+  waiting_.reset();
+}
+
+Result<void> Results::try_commit() {
+  TRY(settle());
+  if (staged_.empty()) return {};
+  Subscription& subscription = context_.subscription;
+  if (std::ranges::any_of(staged_, [&](const auto& s) { return !subscription.find(s.first); })) {
+    abandon();
+    return producer_->abort_transaction();
+  }
+  refused_ = true;
+  // An older offset that was committed after a transaction in doubt would rewind the group, and the
+  // transaction's records could be written twice. So older offsets go first.
+  const auto flushed = [&](const auto& s) {
+    return context_.committer.up_to_date(s.first, Extent::kTaken);
+  };
+  if (!std::ranges::all_of(staged_, flushed)) TRY(context_.committer.commit_now());
+  if (!std::ranges::all_of(staged_, flushed)) return {};
+  std::vector<LaneCommit> commits;
+  for (const auto& [id, next] : staged_)
+    commits.push_back({id, next});
+  const auto done = context_.committer.commit_by(
+      commits, [&](const auto& all) { return subscription.commit(all, producer_.get()); });
+  in_doubt_ = !done;
+  if (done) committed();
+  if (done || done.error().code == Errc::kRebalancing) return {};
+  if (!subscription.outlasts(done.error(), true)) return done;
+  context_.notice(done.error().message() + "; continuing from the committed offsets");
+  abandon();
+  broken_ = true;
+  return {};
+}
+
+Result<void> Results::commit() {
+  if (staged_.empty()) return {};
+  const auto done = try_commit();
+  if (refused_ && !waiting_) waiting_.emplace("the group to accept a commit");
+  if (done || context_.subscription.outlasts(done.error())) return {};
+  // The loop drops the partitions of a deleted topic, and the next call finds them lost.
+  const bool input_deleted =
+      done.error().code == Errc::kDeleted && context_.subscription.has_deleted();
+  return input_deleted ? Result<void>() : spoil(done.error());
+}
+
+Result<void> Results::finish() {
+  Result<void> result = commit();
+  for (const std::int64_t since = steady_ms(); result && !empty();) {
+    if (steady_ms() - since > kFinalCommitMs || signal_overdue())
+      return fail(Errc::kTimeout,
+                  "the group is rebalancing: the last results are not stored and their offsets are "
+                  "not committed; run again to retry");
+    (void)::poll(nullptr, 0, Committer::kPipeTickMs);
+    result = context_.subscription.poll_group();
+    if (result) result = commit();
+  }
+  if (producer_) (void)producer_->close();  // all that counts is committed
+  if (dead_letter_count_ > 0)
+    context_.notice(fmt::format("{} record{} dead-lettered to '{}'", dead_letter_count_,
+                                dead_letter_count_ == 1 ? "" : "s",
+                                *context_.options.group.dead_letter));
+  return result;
+}
+
+}  // namespace spool
