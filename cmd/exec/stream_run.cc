@@ -12,6 +12,9 @@ constexpr std::size_t kInputBytesWide = std::size_t{256} << 10;
 constexpr std::size_t kAnswerBytesMax = std::size_t{384} << 20;
 /// Of a command whose answers wait for those of another.
 constexpr std::size_t kWaitingOutputMax = std::size_t{1} << 20;
+/// A command with so much input before it is left alone for a moment, since it pays for waking us.
+constexpr std::size_t kWellFedBytes = std::size_t{512} << 10;
+constexpr int kWellFedMs = 2;
 
 }  // namespace
 
@@ -31,8 +34,7 @@ std::string& StreamRun::input_for(const RecordView& record) {
 void StreamRun::add(int lane, PartitionId partition, const RecordView& record) {
   Worker& worker = workers_[chosen_];
   ++worker.sent;
-  unanswered_bytes_ +=
-      sent_.emplace_back(Sent{{record, false}, lane, partition, chosen_}).record.bytes();
+  unanswered_bytes_ += sent_.emplace_back(record, lane, partition, chosen_).record.bytes();
   backlogged_ = worker.input.size() >= input_bytes_max_;
 }
 
@@ -58,10 +60,13 @@ Result<void> StreamRun::pump(Worker& worker, std::int64_t attempt, bool reads) {
     command.close_input();
     worker.input_closed = true;
   }
+  worker.well_fed = false;
   if (!reads) return {};
   worker.output.consume_front(std::exchange(worker.used, 0));
   TRY_ASSIGN(const std::size_t got, command.read(worker.output));
   worker.ended = end && got == 0;
+  worker.well_fed = got > 0 && got < kInputBytesWide / 2 && !worker.input.empty() &&
+                    command.unread() > kWellFedBytes;
   // The last line may lack its end, unless that is because the command died.
   if (worker.ended && !failure_ && !worker.output.empty() &&
       !worker.output.text().ends_with(delimiter_))
@@ -70,14 +75,14 @@ Result<void> StreamRun::pump(Worker& worker, std::int64_t attempt, bool reads) {
 }
 
 bool StreamRun::wants_output(const Worker& worker) const {
-  const Worker* const next = sent_.empty() ? nullptr : &workers_[oldest().worker];
+  const Worker* const next = unanswered() == 0 ? nullptr : &workers_[oldest().worker];
   return next == nullptr || next == &worker || next->ended || failure_ ||
          worker.output.size() - worker.used < kWaitingOutputMax;
 }
 
 Result<void> StreamRun::take_answers(const OnAnswer& on_answer) {
-  while (!sent_.empty()) {
-    const Sent& sent = sent_.front();
+  while (unanswered() > 0) {
+    const Sent& sent = oldest();
     Worker& worker = workers_[sent.worker];
     const std::string_view text = worker.output.text().substr(worker.used);
     const std::size_t end = delimiter_.size() == 1 ? text.find(delimiter_.front(), worker.searched)
@@ -93,8 +98,12 @@ Result<void> StreamRun::take_answers(const OnAnswer& on_answer) {
     worker.searched = 0;
     ++worker.answered;
     unanswered_bytes_ -= sent.record.bytes();
-    sent_.pop_front();
+    ++answered_;
   }
+  // Seldom enough that few records are moved.
+  if (answered_ >= unanswered())
+    sent_.erase(sent_.begin(),
+                sent_.begin() + static_cast<std::ptrdiff_t>(std::exchange(answered_, 0)));
   return {};
 }
 
@@ -121,8 +130,8 @@ bool StreamRun::has_read_all() const {
     return w.input.empty() && (!w.command || w.command->unread() == 0);
   };
   // The others may be held up by the one whose answer is next.
-  return sent_.empty() ? std::ranges::all_of(workers_, has_read)
-                       : has_read(workers_[oldest().worker]);
+  return unanswered() == 0 ? std::ranges::all_of(workers_, has_read)
+                           : has_read(workers_[oldest().worker]);
 }
 
 bool StreamRun::reads_ahead() {
@@ -148,6 +157,10 @@ void StreamRun::prepare_wait(WaitSet& wait, bool reads) const {
   for (const Worker& worker : workers_) {
     if (!worker.command && !worker.input.empty() && !failure_) wait.at_most(0);
     if (!worker.command || worker.ended) continue;
+    if (worker.well_fed) {
+      wait.at_most(kWellFedMs);
+      continue;
+    }
     worker.command->prepare_wait(wait, !worker.input.empty(), reads && wants_output(worker));
     if (closing_ && !worker.input_closed && worker.input.empty()) wait.at_most(0);
   }

@@ -2,7 +2,6 @@
 /// The commands of --stream from their start to their end: it sends them records, and matches their
 /// answers with those, in the order of the input.
 
-#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -17,6 +16,8 @@ namespace spool {
 class StreamRun {
  public:
   struct Sent {
+    Sent(const RecordView& from, int in_lane, PartitionId in_partition, std::uint32_t to_worker)
+        : record(from, false), lane(in_lane), partition(in_partition), worker(to_worker) {}
     RecordCopy record;
     int lane = 0;
     PartitionId partition;
@@ -32,9 +33,9 @@ class StreamRun {
   void add(int lane, PartitionId partition, const RecordView& record);
   [[nodiscard]] bool has_room() const { return !backlogged_ && !holds_too_much(); }
   [[nodiscard]] bool holds_too_much() const { return unanswered_bytes_ > kUnansweredBytesMax; }
-  [[nodiscard]] std::size_t unanswered() const { return sent_.size(); }
+  [[nodiscard]] std::size_t unanswered() const { return sent_.size() - answered_; }
   /// The oldest record that has no answer.
-  [[nodiscard]] const Sent& oldest() const { return sent_.front(); }
+  [[nodiscard]] const Sent& oldest() const { return sent_[answered_]; }
 
   /// Starts the commands that have input, and moves data. Passes the answers to `on_answer`, unless
   /// that is null.
@@ -58,7 +59,7 @@ class StreamRun {
   void prepare_wait(WaitSet& wait, bool reads) const;
 
  private:
-  static constexpr std::size_t kUnansweredBytesMax = std::size_t{24} << 20;
+  static constexpr std::size_t kUnansweredBytesMax = std::size_t{12} << 20;
 
   struct Worker {
     std::unique_ptr<Command> command;
@@ -69,6 +70,7 @@ class StreamRun {
     std::int64_t sent = 0;
     std::int64_t answered = 0;
     std::int64_t sent_before = 0;  ///< at the last reads_ahead()
+    bool well_fed = false;
     bool input_closed = false;
     bool ended = false;  ///< and all its output is read
   };
@@ -79,7 +81,8 @@ class StreamRun {
   CommandRunner& runner_;
   const std::string delimiter_;
   std::vector<Worker> workers_;
-  std::deque<Sent> sent_;
+  std::vector<Sent> sent_;
+  std::size_t answered_ = 0;  ///< of those
   std::size_t unanswered_bytes_ = 0;
   std::uint32_t chosen_ = 0;
   std::uint32_t turn_ = 0;

@@ -14,14 +14,20 @@ namespace spool::client {
 namespace {
 
 constexpr std::size_t kMemoryMax = std::size_t{4} << 20;
+/// A file up to this size is used again, which is cheaper than allocating its pages anew.
+constexpr std::int64_t kFileKeptMax = std::int64_t{128} << 20;
 
 }  // namespace
+
+HeldBatches::~HeldBatches() {
+  if (fd_ >= 0) ::close(fd_);
+}
 
 void HeldBatches::clear() {
   held_.clear();
   memory_.clear();
   memory_.shrink(kMemoryMax);
-  if (fd_ >= 0) ::close(std::exchange(fd_, -1));
+  if (fd_ >= 0 && (in_file_ == 0 || in_file_ > kFileKeptMax)) ::close(std::exchange(fd_, -1));
   in_file_ = bytes_ = 0;
 }
 

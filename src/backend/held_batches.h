@@ -18,7 +18,7 @@ class HeldBatches {
  public:
   /// The file is made in `dir`.
   explicit HeldBatches(std::string dir) : dir_(std::move(dir)) {}
-  ~HeldBatches() { clear(); }
+  ~HeldBatches();
   HeldBatches(const HeldBatches&) = delete;
   HeldBatches& operator=(const HeldBatches&) = delete;
 

@@ -46,8 +46,8 @@ seq -f '%0100g' 50000 | spool produce torn --batch-bytes 16k
 log=$SPOOL_DIR/torn-0/00000000000000000000.log
 printf XXXX | dd of="$log" bs=1 seek=5000000 conv=notrunc status=none
 cksum <"$log" >before
-for _ in intact torn; do
-	run spool topics alter torn -c retention.bytes=2MB
+for size in 2MB 3MB; do
+	run spool topics alter torn -c "retention.bytes=$size"
 	expect_status 6
 	cksum <"$log" | cmp - before
 	: >"$SPOOL_DIR/torn-0/spool.state"
