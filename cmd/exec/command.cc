@@ -28,6 +28,7 @@ constexpr int kEndPollMs = 20;
 constexpr std::size_t kErrorsKeptBytes = 2048;
 constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
 constexpr std::size_t kCommandReadBytes = std::size_t{256} << 10;
+constexpr std::size_t kKeptBytesMax = std::size_t{32} << 10;
 constexpr int kWidePipeBytes = 1 << 20;
 constexpr std::array<std::string_view, 7> kJobVariables{
     "SPOOL_TOPIC",     "SPOOL_PARTITION", "SPOOL_OFFSET", "SPOOL_KEY",
@@ -127,7 +128,7 @@ Command::~Command() {
     if (!status_) ::waitpid(pid_, nullptr, 0);
     runner_.guard_->forget(processes_.id);
   }
-  for (int* fd : {&pid_fd_, &input_fd_, &unread_fd_, &output_fd_, &errors_fd_})
+  for (int* fd : {&pid_fd_, &input_fd_, &unread_fd_, &output_fd_, &errors_fd_, &spill_fd_})
     close_fd(*fd);
 }
 
@@ -149,21 +150,18 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
   int their_errors = -1;
   const auto pid = [&]() -> Result<int> {
     TRY(open_pipe(input_fd_, unread_fd_, true));
-    if (output == Output::kPipe) TRY(open_pipe(output_fd_, their_output, false));
-    if (output == Output::kFile) {
-      TRY_ASSIGN(output_fd_, open_nameless(runner_.scratch_dir_));
-    }
+    if (output != Output::kOurs) TRY(open_pipe(output_fd_, their_output, false));
     if (options.dead_letter) TRY(open_pipe(errors_fd_, their_errors, false));
     runner_.guard_->watch(processes_.id, 0);
-    return spawn({"sh", "-c", *options.exec},
-                 {{unread_fd_, output == Output::kFile ? output_fd_ : their_output, their_errors},
+    return spawn({"sh", "-c", (options.grace_ms ? "trap '' INT; " : "") + *options.exec},
+                 {{unread_fd_, their_output, their_errors},
                   options.exec_timeout_ms.has_value(),
                   environment.data()});
   }();
   close_fd(their_output);
   close_fd(their_errors);
   TRY_ASSIGN(pid_, pid);
-  processes_.pids = {pid_};
+  processes_.shell = pid_;
   runner_.guard_->watch(processes_.id, pid_);
   pid_fd_ = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
   return {};
@@ -189,20 +187,50 @@ void Command::widen_pipes() const {
     ::fcntl(fd, F_SETPIPE_SZ, kWidePipeBytes);  // only faster, so a refusal does not matter
 }
 
-Result<std::size_t> Command::read(Buffer& into) {
+Result<std::size_t> Command::read_pipe(Buffer& into, std::size_t most) {
   if (output_fd_ < 0) return 0;
-  into.make_room(kCommandReadBytes);
-  ssize_t n = -1;
-  do {
-    n = output_ == Output::kFile ? ::pread(output_fd_, into.end(), kCommandReadBytes, read_bytes_)
-                                 : ::read(output_fd_, into.end(), kCommandReadBytes);
-  } while (n < 0 && errno == EINTR);
+  into.make_room(most);
+  const ssize_t n = ::read(output_fd_, into.end(), most);  // never waits, so is not interrupted
   if (n < 0 && errno == EAGAIN) return 0;
   if (n < 0) return fail(system_error(errno, "cannot read the command's output"));
-  if (n == 0 && output_ == Output::kPipe) close_fd(output_fd_);
-  read_bytes_ += n;
+  if (n == 0) close_fd(output_fd_);
   into.set_end(into.end() + n);
   return static_cast<std::size_t>(n);
+}
+
+/// spool writes the file itself, since a command may hide that the disk is full.
+Result<void> Command::keep_output() {
+  for (std::size_t total = 0; total < kWidePipeBytes;) {
+    TRY_ASSIGN(const std::size_t got, read_pipe(kept_, kKeptBytesMax));
+    if (got == 0) break;
+    total += got;
+    if (kept_.size() < kKeptBytesMax) continue;
+    if (spill_fd_ < 0) {
+      TRY_ASSIGN(spill_fd_, open_nameless(runner_.scratch_dir_));
+    }
+    if (!write_all(spill_fd_, kept_.text()))
+      return fail(system_error(
+          errno, fmt::format("cannot buffer the command's output in '{}'", runner_.scratch_dir_)));
+    spilled_bytes_ += kept_.size();
+    kept_.clear();
+  }
+  return {};
+}
+
+Result<std::size_t> Command::read(Buffer& into) {
+  if (output_ != Output::kKept) return read_pipe(into, kCommandReadBytes);
+  const std::size_t before = into.size();
+  if (read_bytes_ >= spilled_bytes_) {
+    into.append(kept_.bytes().subspan(read_bytes_ - spilled_bytes_));
+  } else {
+    into.make_room(kCommandReadBytes);
+    const ssize_t n =
+        ::pread(spill_fd_, into.end(), kCommandReadBytes, static_cast<off_t>(read_bytes_));
+    if (n <= 0) return fail(system_error(n < 0 ? errno : EIO, "cannot read the command's output"));
+    into.set_end(into.end() + n);
+  }
+  read_bytes_ += into.size() - before;
+  return into.size() - before;
 }
 
 void Command::terminate() {
@@ -231,12 +259,17 @@ const std::optional<CommandEnd>& Command::poll() {
     status_ = end_status(pid_);
     if (status_) {
       close_fd(pid_fd_);
-      processes_.pids.erase(pid_);
+      processes_.pids.erase(std::exchange(processes_.shell, 0));
       // What a killed shell leaves behind must not overlap with the next attempt.
       if (*status_ > status::kSignal && !terminated_) stop(false);
     }
   }
   relay_errors();
+  if (output_ == Output::kKept && kept_whole_) {
+    kept_whole_ = keep_output();
+    if (!kept_whole_) stop(false);
+    if (!kept_whole_ || status_) close_fd(output_fd_);
+  }
   if (!status_ && signal_overdue()) terminate();
   const bool overdue = kill_at_ms_ && steady_ms() >= *kill_at_ms_;
   const bool left = terminated_ && (status_ || overdue) && processes_.signal(overdue ? SIGKILL : 0);
@@ -253,7 +286,7 @@ void Command::prepare_wait(WaitSet& wait, bool writes, bool reads) const {
   // After its end the output has to be read to the last byte, which a daemon may not signal.
   if (end_ && reads) wait.at_most(0);
   if (end_) return;
-  if (reads) wait.add(output_fd_);
+  if (reads || output_ == Output::kKept) wait.add(output_fd_);
   wait.add(pid_fd_);
   wait.add(errors_fd_);
   if (writes) wait.fds.push_back({input_fd_, POLLOUT, 0});

@@ -64,7 +64,7 @@ class CommandRunner {
 /// Never blocks, except that destroying a running command kills it and waits for that.
 class Command {
  public:
-  enum class Output : std::uint8_t { kOurs, kFile, kPipe };
+  enum class Output : std::uint8_t { kOurs, kKept, kPipe };
   explicit Command(CommandRunner& runner) : runner_(runner) {}
   ~Command();
   Command(const Command&) = delete;
@@ -81,8 +81,10 @@ class Command {
   void widen_pipes() const;
   /// Appends the next piece of its output, and returns its size: 0 if there is no more for now.
   [[nodiscard]] Result<std::size_t> read(Buffer& into);
-  /// With Output::kFile, makes read() start at the beginning again.
+  /// With Output::kKept, makes read() start at the beginning again.
   void rewind() { read_bytes_ = 0; }
+  /// An error if the output could not be kept. The command is then stopped.
+  [[nodiscard]] const Result<void>& kept_whole() const { return kept_whole_; }
 
   /// SIGTERM to all its processes now, and SIGKILL after a second.
   void stop(bool timed_out);
@@ -91,6 +93,8 @@ class Command {
   void prepare_wait(WaitSet& wait, bool writes, bool reads) const;
 
  private:
+  [[nodiscard]] Result<std::size_t> read_pipe(Buffer& into, std::size_t most);
+  [[nodiscard]] Result<void> keep_output();
   void terminate();
   void relay_errors();
 
@@ -103,7 +107,11 @@ class Command {
   int output_fd_ = -1;
   int errors_fd_ = -1;
   Output output_ = Output::kOurs;
-  std::int64_t read_bytes_ = 0;
+  int spill_fd_ = -1;  ///< the beginning of a long output
+  std::size_t spilled_bytes_ = 0;
+  Buffer kept_;  ///< the rest of it
+  Result<void> kept_whole_;
+  std::size_t read_bytes_ = 0;
   bool terminated_ = false;
   std::optional<std::int64_t> kill_at_ms_;
   std::optional<int> status_;  ///< of the shell

@@ -177,7 +177,7 @@ void ExecSink::find_runnable(ConsumedPartition& p, Lane& lane,
 Result<void> ExecSink::start(Job& job) {
   const bool captured = options_.to || options_.jobs > 1;
   job.command = std::make_unique<Command>(runner_);
-  TRY(job.command->start(captured ? Command::Output::kFile : Command::Output::kOurs,
+  TRY(job.command->start(captured ? Command::Output::kKept : Command::Output::kOurs,
                          job.variables()));
   ++running_;
   schedule(job, Stage::kRunning);
@@ -271,6 +271,10 @@ Result<void> ExecSink::poll_command(int id, Job& job) {
   job.last = *end;
   schedule(job, Stage::kDone);
   if (context_.subscription.find(id) == nullptr) return {};  // its next owner runs it again
+  if (auto kept = command.kept_whole(); !kept) {
+    job.stage = Stage::kFailed;
+    return kept;
+  }
   if (end->status == 0) {
     check_input_was_read(job);
     return {};
@@ -408,7 +412,7 @@ Result<void> ExecSink::finish(bool clean) {
     if (result) result = polled;
   }
   if (auto finished = results_.finish(); result) result = finished;
-  crashes_.finish();
+  if (!results_.in_doubt()) crashes_.finish();
   return result;
 }
 

@@ -45,6 +45,7 @@ bool JobProcesses::signal(int number) {
   std::erase_if(pids, [&](int pid) {
     return parents.empty() ? ::kill(pid, 0) != 0 : !parents.contains(pid);
   });
+  if (shell > 0) pids.insert(shell);
   for (const auto& [pid, parent] : parents)
     if (read_file(posix_fs(), fmt::format("/proc/{}/environ", pid)).value_or("").find(mark) !=
         std::string::npos)
@@ -91,7 +92,7 @@ void run_job_guard() {
     const std::string id(take_field(line));
     int pid = 0;
     if (!number(next_line(line), pid)) continue;
-    jobs[id] = {id, pid > 0 ? std::set{pid} : std::set<int>()};
+    jobs[id] = {id, pid > 0 ? std::set{pid} : std::set<int>(), pid};
     if (pid < 0) jobs.erase(id);
   }
   // Stopped first, so that none takes another step or starts a process that would be missed.

@@ -17,6 +17,7 @@ inline constexpr std::string_view kJobVariable = "SPOOL_JOB";
 struct JobProcesses {
   std::string id;      ///< the value of SPOOL_JOB
   std::set<int> pids;  ///< as last seen
+  int shell = 0;       ///< until it is reaped; no daemon, even if it leaves the session
 
   /// Updates `pids` and sends them the signal, which may be 0. False if there are none.
   bool signal(int number);

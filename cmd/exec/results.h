@@ -26,6 +26,9 @@ class Results {
   /// False after a commit that has to be repeated: nothing may be added until it has been.
   [[nodiscard]] bool accepts() const { return !refused_ && !broken_ && !spoiled_; }
 
+  /// Whether the last commit may have taken effect although it failed.
+  [[nodiscard]] bool in_doubt() const { return in_doubt_; }
+
   /// Splits a command's output as its input is joined. Only with --to.
   [[nodiscard]] Result<Framer> framer() const { return Framer::make(framing_); }
   /// The input that a result comes from.

@@ -126,19 +126,19 @@ Result<void> StreamRun::pump(std::int64_t attempt, const OnAnswer& on_answer) {
 }
 
 bool StreamRun::has_read_all() const {
-  const auto has_read = [](const Worker& w) {
-    return w.input.empty() && (!w.command || w.command->unread() == 0);
-  };
   // The others may be held up by the one whose answer is next.
-  return unanswered() == 0 ? std::ranges::all_of(workers_, has_read)
-                           : has_read(workers_[oldest().worker]);
+  return unanswered() == 0 ? std::ranges::all_of(workers_, &Worker::has_read_all)
+                           : workers_[oldest().worker].has_read_all();
 }
 
 bool StreamRun::reads_ahead() {
-  const Worker& next = workers_[oldest().worker];
-  const bool ahead = next.answered < next.sent_before && next.sent > next.sent_before;
-  for (Worker& worker : workers_)
-    worker.sent_before = worker.sent;
+  bool ahead = false;
+  for (Worker& worker : workers_) {
+    const std::string_view waiting = worker.output.text().substr(worker.used);
+    const std::int64_t printed = worker.answered + std::ranges::count(waiting, delimiter_.back());
+    const std::int64_t before = std::exchange(worker.sent_before, worker.sent);
+    if (printed < before && worker.sent > before && worker.has_read_all()) ahead = true;
+  }
   return ahead;
 }
 

@@ -31,8 +31,9 @@ class StreamRun {
   /// record's text to the buffer, and then calls add().
   [[nodiscard]] std::string& input_for(const RecordView& record);
   void add(int lane, PartitionId partition, const RecordView& record);
-  [[nodiscard]] bool has_room() const { return !backlogged_ && !holds_too_much(); }
-  [[nodiscard]] bool holds_too_much() const { return unanswered_bytes_ > kUnansweredBytesMax; }
+  [[nodiscard]] bool has_room() const {
+    return !backlogged_ && unanswered_bytes_ <= kUnansweredBytesMax;
+  }
   [[nodiscard]] std::size_t unanswered() const { return sent_.size() - answered_; }
   /// The oldest record that has no answer.
   [[nodiscard]] const Sent& oldest() const { return sent_[answered_]; }
@@ -42,8 +43,7 @@ class StreamRun {
   [[nodiscard]] Result<void> pump(std::int64_t attempt, const OnAnswer& on_answer);
   /// Whether the command that owes the next answer has read all that it was sent; else all have.
   [[nodiscard]] bool has_read_all() const;
-  /// Whether the command that owes the oldest answer was sent more since the last call, and owed
-  /// that answer then too.
+  /// Whether a command has read more since the last call, and still owes an answer from before.
   [[nodiscard]] bool reads_ahead();
   void widen_pipes();
   [[nodiscard]] bool printed_too_much() const;
@@ -73,6 +73,10 @@ class StreamRun {
     bool well_fed = false;
     bool input_closed = false;
     bool ended = false;  ///< and all its output is read
+
+    [[nodiscard]] bool has_read_all() const {
+      return input.empty() && (!command || command->unread() == 0);
+    }
   };
   [[nodiscard]] Result<void> pump(Worker& worker, std::int64_t attempt, bool reads);
   [[nodiscard]] bool wants_output(const Worker& worker) const;

@@ -26,8 +26,10 @@ constexpr std::int64_t kStreamCommitMs = 200;
 constexpr std::int64_t kSilenceNoticeMs = 3000;
 /// After so long without an answer, closing the input is the only way to go on.
 constexpr std::int64_t kSilenceCloseMs = 1000;
-/// A follower closes the input when it could not commit for so long.
+/// The input is closed when a follower could not commit, or another got no answer, for so long.
 constexpr std::int64_t kUncommittedCloseMs = 10'000;
+/// A reader of the results that takes nothing for so long is blocked.
+constexpr std::int64_t kReaderBlockedMs = 5000;
 constexpr std::int64_t kFastAnswers = 100'000;
 
 class StreamSink final : public Sink {
@@ -49,7 +51,9 @@ class StreamSink final : public Sink {
     if (only_lane_ && *only_lane_ != p.id) return false;
     return open_ && sent_ < trial_.value_or(pace_.allowed()) && (!run_ || run_->has_room());
   }
-  bool busy(int id) const override { return lanes_.contains(id) || results_.has(id); }
+  bool busy(int id) const override {
+    return (lanes_.contains(id) && !blocked_) || results_.has(id);
+  }
   bool idle() const override {
     return results_.empty() && (!run_ || (sent_ == 0 && !context_.input_ended()));
   }
@@ -67,9 +71,10 @@ class StreamSink final : public Sink {
                           std::string_view text) const;
   Result<void> take_answer(const StreamRun::Sent& sent, std::string_view answer);
   Result<void> print_answer(const StreamRun::Sent& sent, std::string_view answer);
+  Result<bool> reader_has_all();
   Result<void> step();
   Result<bool> admit();
-  Result<void> steer();
+  Result<void> steer(bool delivered);
   Result<void> commit();
   Result<void> on_end();
   Result<void> on_failure(const CommandEnd& end);
@@ -123,11 +128,16 @@ class StreamSink final : public Sink {
   std::optional<Guilty> guilty_;
   std::optional<Guilty> alone_;  ///< the first record of the present trial
   std::int64_t resume_ms_ = 0;
-  std::map<int, Offset> printed_;  ///< by assignment: answers below are on standard output
+  /// By assignment: the offset and hash of the last answer on standard output.
+  std::map<int, std::pair<Offset, std::size_t>> printed_;
+  std::int64_t taken_ = -1;  ///< bytes, by the reader of standard output
+  std::int64_t taken_ms_ = 0;
+  bool blocked_ = false;
 
   bool open_ = true;  ///< for more records
   bool finishing_ = false;
   bool told_silence_ = false;
+  bool told_unread_ = false;
   Result<void> refusal_;
 };
 
@@ -193,9 +203,11 @@ Result<void> StreamSink::settle() {
 }
 
 Result<void> StreamSink::print_answer(const StreamRun::Sent& sent, std::string_view answer) {
-  Offset& printed = printed_[sent.lane];
-  if (sent.record.offset < printed) return {};  // before a failure
-  printed = sent.record.offset + 1;
+  // After a failure, answers come again. But the last line may have been the command's complaint.
+  const std::pair now(sent.record.offset, std::hash<std::string_view>()(answer));
+  const auto [last, first] = printed_.try_emplace(sent.lane, now);
+  if (!first && (now.first < last->second.first || now == last->second)) return {};
+  last->second = now;
   std::string& out = context_.output.text();
   if (!context_.options.json || !answer.starts_with('[')) {
     out.append(answer) += delimiter_;
@@ -341,7 +353,6 @@ Result<void> StreamSink::on_end() {
 
 /// Commits the marks of the CrashCount before the command sees the records. False: not yet.
 Result<bool> StreamSink::admit() {
-  if (admitted_) return true;
   for (const auto& [id, lane] : lanes_) {
     TRY_ASSIGN(const bool entered, crashes_.enter(*context_.subscription.find(id)));
     if (!entered) return false;
@@ -371,7 +382,7 @@ Result<bool> StreamSink::admit() {
 }
 
 /// Decides when to pause the input, when to commit and when to close the input.
-Result<void> StreamSink::steer() {
+Result<void> StreamSink::steer(bool delivered) {
   const std::int64_t now = steady_ms();
   if (!reads()) heard_ms_ = now;
   const std::int64_t silent_ms = now - heard_ms_;
@@ -380,9 +391,14 @@ Result<void> StreamSink::steer() {
   if (options_.exec_timeout_ms && silent_ms >= *options_.exec_timeout_ms &&
       (owes || run_->closing()))
     run_->stop(true);
-  const bool waits = owes && context_.options.follow && !run_->closing() && run_->has_read_all();
-  const bool overdue = waits && now - first_sent_ms_ >= kUncommittedCloseMs;
-  if ((overdue || (waits && silent_ms >= kSilenceNoticeMs)) && !std::exchange(told_silence_, true))
+  const bool follows = context_.options.follow;
+  const bool awaited = owes && reads() && !run_->closing();
+  const bool waits = awaited && run_->has_read_all();
+  const bool overdue = waits && now - (follows ? first_sent_ms_ : heard_ms_) >= kUncommittedCloseMs;
+  if (awaited && !waits && silent_ms >= kUncommittedCloseMs && !std::exchange(told_unread_, true))
+    context_.notice("waiting for the command to read its input");
+  if ((overdue || (waits && follows && silent_ms >= kSilenceNoticeMs)) &&
+      !std::exchange(told_silence_, true))
     say("--stream: the command has read records and has not answered them. If it buffers its "
         "output, use jq --unbuffered, sed -u, awk's fflush(), python3 -u or stdbuf -oL; if it "
         "drops records, print an empty line for them or use --batch");
@@ -390,7 +406,7 @@ Result<void> StreamSink::steer() {
   const bool revoked = std::ranges::any_of(lanes_, [&](const auto& lane) {
     return context_.subscription.find(lane.first)->state == ConsumedPartition::State::kRevoking;
   });
-  const bool stuck = owes && (revoked || run_->holds_too_much()) && silent_ms >= kSilenceCloseMs &&
+  const bool stuck = owes && (revoked || !run_->has_room()) && silent_ms >= kSilenceCloseMs &&
                      run_->has_read_all();
   if (finishing_ || stuck || overdue || context_.input_ended() ||
       (trial_ && (sent_ >= *trial_ || !has_input))) {
@@ -416,9 +432,26 @@ Result<void> StreamSink::steer() {
   pace_.answered(sent_, has_input && sent_ >= pace_.allowed(), heard_ms_);
   if (!wants_commit) pace_.resume(sent_);
   // A command that prints too many lines also passes through this point, but does not stay there.
-  const bool settled =
-      silent_ms >= pace_.quiet_ms() && run_->has_read_all() && context_.output.drained();
+  const bool settled = silent_ms >= pace_.quiet_ms() && run_->has_read_all() && delivered;
   return wants_commit && settled && (revoked || results_.due()) ? commit() : Result<void>();
+}
+
+/// Whether all results on standard output count as delivered. Fails if they never will.
+Result<bool> StreamSink::reader_has_all() {
+  if (options_.to) return true;
+  const bool gone = context_.delivery.reader_gone();
+  const bool drained = context_.output.drained();
+  const std::int64_t taken = context_.delivery.taken();
+  const bool all = drained && taken >= context_.delivery.written();
+  if (std::exchange(taken_, taken) != taken || all) taken_ms_ = steady_ms();
+  blocked_ = steady_ms() - taken_ms_ >= kReaderBlockedMs;
+  if (all) return true;
+  if (gone) return fail(system_error(EPIPE, "cannot write to stdout"));
+  // One that has not begun may be waiting for spool to exit.
+  if (signal_overdue() || (blocked_ && taken <= 0 && run_->ended()))
+    return fail(Errc::kCancelled,
+                "the downstream process does not read the results; " + uncommitted());
+  return false;
 }
 
 Result<void> StreamSink::step() {
@@ -435,8 +468,11 @@ Result<void> StreamSink::step() {
   if (guilty_ && !guilty_->condemned.empty() && steady_ms() >= resume_ms_ && !finishing_)
     TRY(dead_letter());
   if (!run_) return {};
-  TRY_ASSIGN(const bool admitted, admit());
-  if (!admitted) return {};
+  if (!admitted_) {
+    TRY_ASSIGN(const bool admitted, admit());
+    if (!admitted) return {};
+    heard_ms_ = steady_ms();  // the command did not have that time
+  }
   const std::int64_t before = answers_;
   const StreamRun::OnAnswer on_answer = [this](const auto& sent, std::string_view answer) {
     auto taken = take_answer(sent, answer);
@@ -454,8 +490,9 @@ Result<void> StreamSink::step() {
   TRY(pumped);
   if (run_->printed_too_much())
     return fail(miscounted("the command printed more lines than it was given records"));
-  if (run_->ended()) return context_.output.drained() ? on_end() : Result<void>();
-  return run_->failure() ? Result<void>() : steer();
+  TRY_ASSIGN(const bool delivered, reader_has_all());
+  if (run_->ended()) return delivered ? on_end() : Result<void>();
+  return run_->failure() ? Result<void>() : steer(delivered);
 }
 
 Result<void> StreamSink::poll() {
@@ -479,6 +516,7 @@ void StreamSink::prepare_wait(WaitSet& wait) {
   const std::int64_t now = steady_ms();
   if (!open_ && !run_) wait.at_most(results_.accepts() ? resume_ms_ - now : Committer::kPipeTickMs);
   if (!run_ || (sent_ == 0 && open_)) return;
+  if (run_->ended()) wait.at_most(Committer::kPipeTickMs);
   const bool pauses = !run_->closing() && (run_->unanswered() == 0 || sent_ >= pace_.allowed());
   const std::int64_t soon =
       run_->unanswered() == 0 ? heard_ms_ + pace_.quiet_ms() - now : pace_.patience_ms() / 2;
@@ -499,7 +537,7 @@ Result<void> StreamSink::finish(bool /*clean*/) {
   }
   run_.reset();
   if (auto finished = results_.finish(); result) result = finished;
-  crashes_.finish();
+  if (!results_.in_doubt()) crashes_.finish();
   if (!options_.to) (void)context_.output.finish();
   return result ? refusal_ : result;
 }

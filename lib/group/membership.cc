@@ -317,18 +317,27 @@ Result<void> Membership::share(const std::vector<Shared>& all, std::int32_t memb
       continue;
     TRY_ASSIGN(const bool got, claim(topic, s.partition, change));
     if (got) topic.adopted.insert(s.partition);
+    if (got) adopted_ms_ = looked_;
   }
   return {};
 }
 
 Result<void> Membership::share_all(Change& change) {
   std::map<std::pair<std::int32_t, std::int32_t>, std::vector<Shared>> by_members_and_rank;
+  // Its rightful member may only have been slow, so it is offered back, ever more seldom.
+  const bool offers = adopted_ms_ != 0 && looked_ - adopted_ms_ >= kAdoptMs << (adoptions_ + 1);
+  if (offers) {
+    adopted_ms_ = 0;
+    ++adoptions_;
+  }
   for (auto& [name, topic] : topics_) {
     TRY_ASSIGN(auto others, locks_.held_by_others(topic.members, kStaticSlots));
     const auto rank =
         static_cast<std::int32_t>(std::ranges::lower_bound(others, topic.slot) - others.begin());
     auto& all = by_members_and_rank[{static_cast<std::int32_t>(others.size()) + 1, rank}];
-    if (std::exchange(topic.others, others) != others) topic.adopted.clear();
+    const bool changed = std::exchange(topic.others, others) != others;
+    if (changed) adoptions_ = 0;
+    if (changed || offers) topic.adopted.clear();
     TRY_ASSIGN(const std::vector<PartitionId> partitions, shared(topic));
     for (const PartitionId p : topic.held)
       if (!std::ranges::binary_search(partitions, p)) change.give_up.push_back({name, p});

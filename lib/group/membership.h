@@ -145,7 +145,7 @@ class Membership {
     MemberRecord record;
     std::int64_t index = -1;
     std::set<PartitionId> held;
-    std::set<PartitionId> adopted;  ///< held beyond the share, until the members change
+    std::set<PartitionId> adopted;  ///< held beyond the share, for a while
     std::map<PartitionId, std::int64_t> free_since;
     std::vector<std::int32_t> others;  ///< their slots
   };
@@ -182,7 +182,9 @@ class Membership {
   bool wanting_ = true;
   std::vector<std::int64_t> looks_;  ///< times of the next looks, of a clock that never steps
   std::int64_t looked_ = 0;
-  std::int64_t rested_ = 0;  ///< no look is due before
+  std::int64_t adopted_ms_ = 0;  ///< when a partition was last adopted
+  int adoptions_ = 0;            ///< that were offered back since the members changed
+  std::int64_t rested_ = 0;      ///< no look is due before
 };
 
 }  // namespace spool

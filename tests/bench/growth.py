@@ -140,7 +140,8 @@ class Growth(run.Bench):
     def groups(self, name):
         def make(root, n):
             self.command(root, "produce t", "v\n")
-            self.command(root, "reset-offsets --all-groups --from-file - --execute", "".join(f"g{i},t,0,1\n" for i in range(n)))
+            self.command(root, "reset-offsets --all-groups --from-file - --execute",
+                         "".join(f"g{i},t,0,1\n" for i in range(n)))
         yield from self.compare(name, 20 if self.quick else 100, make, [
             ("idle", "consume t -g g1", LOOKUP), ("list", "groups list", FULL_READ)])
 

@@ -74,6 +74,19 @@ kill -9 "$pid"
 eventually 30 gone "$(cat child)"
 running "$(cat daemon)" || fail 'the daemon was killed'
 
+rm child
+start spool consume slow --exec 'echo $$ >child; exec setsid sleep 600'
+eventually 30 test -s child
+kill "$pid"
+finish "$pid" 30
+gone "$(cat child)" || fail 'the job outlived spool'
+
+# Output that cannot be buffered is an error, whatever the command says.
+run sh -c 'trap "" XFSZ; ulimit -f 4000; exec spool consume slow -g full --to full --exec "seq 2000000 || true"'
+expect_status 1
+expect_err_has "cannot buffer the command's output"
+expect_eq 1 "$(spool consume slow -g full -c 1)"
+
 for options in '' --stream; do
 	for _ in $(seq 12); do
 		# shellcheck disable=SC2086

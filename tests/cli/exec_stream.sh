@@ -91,6 +91,25 @@ check() {
 }
 
 check
+
+# The keys are skewed, and the workers buffer.
+{
+	echo a:1
+	seq -f 'e:%01000g' 3000
+} | spool produce skewed -K:
+stream skewed 'sed s/x/y/' skewed -j 2
+expect_ok
+spool consume skewed | cmp - out
+
+# What the reader leaves in the pipe is not committed.
+spool consume in -g unread -c 9 --stream --exec cat | { read -r _ || :; }
+[ "$(spool consume in -g unread -c 1)" -le 2 ] || fail "unread results were committed"
+
+stream complaint 'while read -r n; do [ "$n" = 2 ] && mkdir once 2>/dev/null && echo boom && exit 1; echo "$n"; done' \
+	in -c 3 --retries 1 --retry-delay 1ms
+expect_status 0
+expect_eq '1 2 3' "$(grep -v boom out | paste -s -d ' ')"
+
 for options in '--batch 2' '-D ""' '-n 1' '--linger 1s'; do
 	eval "stream usage cat in $options"
 	expect_status 2

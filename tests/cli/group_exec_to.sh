@@ -74,5 +74,5 @@ expect_out 'c\nd\n'
 
 run spool consume t --exec cat --to out
 expect_status 2
-run spool consume t -g g --to out
+run spool consume t -g g --to out -J
 expect_status 2
