@@ -361,13 +361,16 @@ Result<std::optional<Cursor::Step>> Cursor::at_segment_end(Offset behind) {
 
 /// Whether what stands at next_ was never known to be on disk, and nobody has looked at it since
 /// the machine went down: the next appender will end the log here.
-Result<bool> Cursor::unrecovered() {
+Result<bool> Cursor::unrecovered(std::int64_t position, const Damage& resume) {
   if (!place_.ours || remote_ != nullptr) return false;
   TRY_ASSIGN(const FileStat folder, env_.fs.stat(place_.dir));
   TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
   TRY_ASSIGN(const std::string boot, env_.fs.boot_id());
-  return may_end_at_damage(env_, place_, state, boot, folder) &&
-         (!state || next_ >= state->trusted_point());
+  if (state && (state->same_life(boot, folder) || next_ < state->trusted_point())) return false;
+  if (may_end_at_damage(env_, place_, state, boot, folder)) return true;
+  TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
+  if (!reader_ || files.segments.empty() || files.segments.back() != base_) return false;
+  return has_hole(reader_->file(), position, resume.resume_position);
 }
 
 Result<std::optional<Cursor::Step>> Cursor::damaged(std::int64_t position, Damage resume) {
@@ -385,7 +388,7 @@ Result<std::optional<Cursor::Step>> Cursor::damaged(std::int64_t position, Damag
   }
   // A folder that cannot be renamed goes file by file, see Store::delete_topic().
   if (place_.confirm) TRY(place_.confirm());
-  TRY_ASSIGN(const bool ends_here, unrecovered());
+  TRY_ASSIGN(const bool ends_here, unrecovered(position, resume));
   if (ends_here) {
     if (!told_unrecovered_) env_.notice(unrecovered_end(place_, next_));
     told_unrecovered_ = true;

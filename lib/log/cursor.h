@@ -103,7 +103,7 @@ class Cursor {
   [[nodiscard]] Result<std::optional<Offset>> segment_behind(BatchReader::Item item);
   [[nodiscard]] Result<bool> reread(bool& whole);
   [[nodiscard]] Result<std::optional<Step>> damaged(std::int64_t position, Damage resume);
-  [[nodiscard]] Result<bool> unrecovered();
+  [[nodiscard]] Result<bool> unrecovered(std::int64_t position, const Damage& resume);
   [[nodiscard]] Result<std::optional<Step>> at_stop(BatchReader::Item item);
   [[nodiscard]] Result<std::optional<Step>> at_end();
   [[nodiscard]] Result<std::optional<Step>> at_segment_end(Offset behind);

@@ -249,6 +249,24 @@ Result<std::optional<FoundBatch>> find_behind(File& file, std::int64_t at, const
   return runs.empty() ? first : std::optional(first_in_order(runs, at, sought));
 }
 
+Result<bool> has_hole(File& file, std::int64_t from, std::int64_t to) {
+  constexpr std::int64_t kSectorBytes = 512;
+  constexpr std::int64_t kHoleBytes = 12;
+  std::array<std::byte, 16384> raw{};
+  std::int64_t zeros = 0;
+  for (std::int64_t at = from; at < to;) {
+    const auto wanted = static_cast<std::size_t>(std::min(to - at, std::ssize(raw)));
+    TRY_ASSIGN(const std::size_t got, file.read_at(MutableBytes(raw).first(wanted), at));
+    if (got == 0) break;
+    for (const std::byte byte : Bytes(raw).first(got)) {
+      zeros = byte == std::byte{0} ? zeros + 1 : 0;
+      ++at;
+      if (zeros >= kHoleBytes || (zeros > 1 && at % kSectorBytes <= zeros)) return true;
+    }
+  }
+  return false;
+}
+
 Result<bool> is_incomplete_batch(File& file, std::int64_t at) {
   TRY_ASSIGN(const FileStat st, file.stat());
   if (st.size - at < kHeaderSize) return true;

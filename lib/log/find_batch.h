@@ -38,6 +38,10 @@ struct Sought {
 /// copy taken during a write. False for a batch that is all there and damaged.
 [[nodiscard]] Result<bool> is_incomplete_batch(File& file, std::int64_t at);
 
+/// Whether [from, to) has zeros such as a power cut leaves where a write did not reach the disk:
+/// in place of a batch's offset and length, or next to a sector boundary.
+[[nodiscard]] Result<bool> has_hole(File& file, std::int64_t from, std::int64_t to);
+
 /// A base offset is outside of the batch's CRC, and one that a flipped bit made greater looks as if
 /// there was a gap in front of it. Whether that is so with a whole batch that ends at `end`, where
 /// `due` was due: then the batch behind it has a lesser offset, with room for this one before it.

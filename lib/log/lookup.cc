@@ -39,11 +39,11 @@ namespace {
 
 /// Where the next appender will end a log that nobody has looked at since the machine went down:
 /// at the first batch behind `point`, up to which it was on disk, that is not
-/// whole. nullopt where it ends before.
+/// whole; in a `copy`, at the first hole of the last segment. nullopt where it ends before.
 Result<std::optional<Offset>> end_after_recovery(const LogEnv& env, const PartitionPlace& place,
-                                                 const std::vector<Offset>& segments,
-                                                 Offset point) {
-  auto segment = std::upper_bound(segments.begin(), segments.end(), point);
+                                                 const std::vector<Offset>& segments, Offset point,
+                                                 bool copy) {
+  auto segment = copy ? segments.end() : std::upper_bound(segments.begin(), segments.end(), point);
   if (segment != segments.begin()) --segment;
   for (;; ++segment) {
     TRY_ASSIGN(std::shared_ptr<File> file, open_segment_log(env.fs, place.dir, *segment));
@@ -54,9 +54,10 @@ Result<std::optional<Offset>> end_after_recovery(const LogEnv& env, const Partit
     TRY_ASSIGN(const WalkEnd end,
                walk_segment(reader, from == 0 ? std::optional(*segment) : std::nullopt, *segment,
                             {.dense = place.dense,
-                             .pass_rot = false,
+                             .pass_rot = copy,
                              .rot_below = point,
-                             .still_dense = place.still_dense},
+                             .still_dense = place.still_dense,
+                             .stop_at_holes = true},
                             [&](std::int64_t, const BatchView&) { return env.go_on(); }, {}));
     if (end.next_offset < point) {
       // Damage below the recovery point is kept, and its offsets stay taken.
@@ -70,18 +71,16 @@ Result<std::optional<Offset>> end_after_recovery(const LogEnv& env, const Partit
   }
 }
 
-/// The point to which all was on disk, of a partition of ours that no appender has recovered yet.
-/// In a copy it matters only where the intact batches, which reach `end`, stop before it.
-Result<std::optional<Offset>> unrecovered_from(const LogEnv& env, const PartitionPlace& place,
-                                               Offset end) {
+/// The same for any partition of ours. nullopt also where it needs no recovery.
+Result<std::optional<Offset>> unrecovered_log_end(const LogEnv& env, const PartitionPlace& place,
+                                                  const std::vector<Offset>& segments) {
   if (!place.ours) return std::optional<Offset>();
   TRY_ASSIGN(const FileStat folder, env.fs.stat(place.dir));
   TRY_ASSIGN(const auto state, read_state(env.fs, place.dir));
   TRY_ASSIGN(const std::string boot, env.fs.boot_id());
-  const Offset point = state ? state->trusted_point() : Offset(0);
-  const bool matters = may_end_at_damage(env, place, state, boot, folder) ||
-                       (end < point && !state->same_life(boot, folder));
-  return matters ? std::optional(point) : std::nullopt;
+  if (state && state->same_life(boot, folder)) return std::optional<Offset>();
+  return end_after_recovery(env, place, segments, state ? state->trusted_point() : Offset(0),
+                            !may_end_at_damage(env, place, state, boot, folder));
 }
 
 /// Appends never go before the recovery point, should the log have lost its end.
@@ -146,13 +145,10 @@ Result<PartitionView> view_partition(const LogEnv& env, const PartitionPlace& pl
     auto end = end_of_segment(env, place, view.files.segments.back(), promised);
     if (!end && end.error().code == Errc::kNotFound && attempt < kAttempts) continue;
     if (!end) return fail(end.error());
-    if (const auto point = unrecovered_from(env, place, end->next_offset); point && *point) {
-      const auto recovered = end_after_recovery(env, place, view.files.segments, **point);
-      // Not the lesser of the two: the index that the first was found by may be garbled as well.
-      if (recovered && *recovered) {
-        view.ends_at_damage = **recovered < end->next_offset && **recovered >= view.log_start;
-        end->next_offset = **recovered;
-      }
+    // Not the lesser of the two: the index that the first was found by may be garbled as well.
+    if (const auto cut = unrecovered_log_end(env, place, view.files.segments); cut && *cut) {
+      view.ends_at_damage = **cut < end->next_offset && **cut >= view.log_start;
+      end->next_offset = **cut;
     }
     view.log_end = std::max({end->next_offset, view.log_start, promised});
     if (view.files.segments.back() == Offset(0) && !place.config.tier.enabled) return view;

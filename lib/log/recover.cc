@@ -210,7 +210,8 @@ Result<bool> check_segment(const LogEnv& env, const PartitionPlace& place, Offse
   const WalkRules rules{.dense = place.dense,
                         .pass_rot = from.keep_rot,
                         .rot_below = from.recovery_point,
-                        .still_dense = place.still_dense};
+                        .still_dense = place.still_dense,
+                        .stop_at_holes = true};
   return walk(env, place, rules, expected, *indexes, tail, &meter);
 }
 

@@ -7,8 +7,8 @@
 /// reported, appended behind.
 ///
 /// Otherwise everything from the recovery point is checked. After a power cut, unsynced pages may
-/// have reached the disk in any order, so the first bad batch there ends the log. A copy has no
-/// such excuse: a bad batch with whole ones behind it is rot.
+/// have reached the disk in any order, so the first bad batch there ends the log. In a copy, a
+/// bad batch with whole ones behind it is rot, unless it has the holes of a power cut.
 
 #include <cstdint>
 #include <memory>

@@ -39,6 +39,10 @@ Result<WalkEnd> walk_segment(
       if (found && found->header.base_offset >= rules.rot_below) found.reset();
     }
     if (!found) return end;
+    if (rules.stop_at_holes && end.next_offset >= rules.rot_below) {
+      TRY_ASSIGN(const bool hole, has_hole(reader.file(), end.size, found->position));
+      if (hole) return end;
+    }
     if (on_rot) on_rot({end.size, end.next_offset, *found});
     end = {found->position, found->header.base_offset, false};
     expected = end.next_offset;

@@ -15,6 +15,7 @@ struct WalkRules {
   Offset rot_below{-1};   ///< below it all was on disk: damage is rot, never a torn tail
   /// Asked at the first gap, where `dense`: whether that still holds. May be empty: it does.
   std::function<bool()> still_dense = {};
+  bool stop_at_holes = false;  ///< despite `pass_rot`, unless below `rot_below`
 };
 
 /// Bytes that do not read, and what follows them.

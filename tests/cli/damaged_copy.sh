@@ -22,6 +22,21 @@ for missing in nothing spool.state; do
 	expect_eq '5000 new' "$(tail -n 2 out | xargs)"
 done
 
+# A hole is what a power cut leaves. Among unsynced records it ends the log in a copy too, with a warning.
+rm -rf copy
+seq 5000 | spool produce holed --fsync never --batch-bytes 1k
+cp -r "$D" copy
+dd if=/dev/zero of=copy/holed-0/00000000000000000000.log bs=4096 seek=1 count=1 conv=notrunc 2>/dev/null
+run spool -d copy consume holed
+expect_status 0
+expect_err_has 'after a power failure'
+run spool -d copy produce holed --value new
+expect_status 0
+expect_err_has spool.cut- 'topics repair'
+run spool -d copy consume holed -n 1
+expect_ok
+expect_out 'new\n'
+
 # A copy that merely ends within a batch is whole.
 rm -rf copy
 seq 5000 | spool produce u --fsync never --batch-bytes 1k
