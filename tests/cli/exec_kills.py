@@ -28,8 +28,11 @@ class Pipeline:
         self.broker = self.consumer = None
         self.wanted = {}
         self.count = 0
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.address = f"127.0.0.1:{free.getsockname()[1]}"
+        # Bound but not listening, so that no other test is given the port while the broker is down.
+        self.port = socket.socket()
+        self.port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        self.port.bind(("127.0.0.1", 0))
+        self.address = f"127.0.0.1:{self.port.getsockname()[1]}"
         (root / "log").mkdir()
         (root / "worker").touch()
         self.local("topics", "create", "in", "--partitions", "3")
