@@ -252,6 +252,7 @@ Result<std::optional<FoundBatch>> find_behind(File& file, std::int64_t at, const
 Result<bool> has_hole(File& file, std::int64_t from, std::int64_t to) {
   constexpr std::int64_t kSectorBytes = 512;
   constexpr std::int64_t kHoleBytes = 12;
+  constexpr std::int64_t kOffsetZeros = 5;  // fewer would hardly have changed a base offset
   std::array<std::byte, 16384> raw{};
   std::int64_t zeros = 0;
   for (std::int64_t at = from; at < to;) {
@@ -261,7 +262,9 @@ Result<bool> has_hole(File& file, std::int64_t from, std::int64_t to) {
     for (const std::byte byte : Bytes(raw).first(got)) {
       zeros = byte == std::byte{0} ? zeros + 1 : 0;
       ++at;
-      if (zeros >= kHoleBytes || (zeros > 1 && at % kSectorBytes <= zeros)) return true;
+      const bool head = zeros == at - from && zeros >= kOffsetZeros && at % kSectorBytes == 0;
+      const bool tail = at == to && at % kSectorBytes > 1 && at % kSectorBytes <= zeros;
+      if (zeros >= kHoleBytes || head || tail) return true;
     }
   }
   return false;

@@ -9,12 +9,14 @@ import contextlib
 import os
 import random
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from ports import free_ports  # noqa: E402
 
 SPOOL = os.environ["SPOOL"]
 KILLS = int(os.environ.get("KILLS", "6"))
@@ -28,11 +30,7 @@ class Pipeline:
         self.broker = self.consumer = None
         self.wanted = {}
         self.count = 0
-        # Bound but not listening, so that no other test is given the port while the broker is down.
-        self.port = socket.socket()
-        self.port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        self.port.bind(("127.0.0.1", 0))
-        self.address = f"127.0.0.1:{self.port.getsockname()[1]}"
+        self.address = f"127.0.0.1:{free_ports(1)[0]}"
         (root / "log").mkdir()
         (root / "worker").touch()
         self.local("topics", "create", "in", "--partitions", "3")
