@@ -101,6 +101,12 @@ stream skewed 'sed s/x/y/' skewed -j 2
 expect_ok
 spool consume skewed | cmp - out
 
+# The manual's way to make jq stop at a bad record.
+stream jq-error 'jq -n "inputs | if . == 3 then error(\"bad\") else . end"' in -c 5 --dead-letter jq.dlq
+expect_status 0
+expect_out '1\n2\n4\n5\n'
+expect_eq 3 "$(spool consume jq.dlq)"
+
 # What the reader leaves in the pipe is not committed.
 spool consume in -g unread -c 9 --stream --exec cat | { read -r _ || :; }
 [ "$(spool consume in -g unread -c 1)" -le 2 ] || fail "unread results were committed"
