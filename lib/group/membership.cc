@@ -275,7 +275,7 @@ Result<bool> Membership::claim(Topic& topic, PartitionId p, Change& change) {
   return true;
 }
 
-/// Shares partitions among `members`. `all` are those of the topics that have just these members.
+/// Shares partitions among `members`. `all` are those of the topics that have that many.
 Result<void> Membership::share(const std::vector<Shared>& all, std::int32_t members,
                                std::int32_t rank, Change& change) {
   const auto count = static_cast<std::int32_t>(all.size());
@@ -323,7 +323,13 @@ Result<void> Membership::share(const std::vector<Shared>& all, std::int32_t memb
 }
 
 Result<void> Membership::share_all(Change& change) {
-  std::map<std::pair<std::int32_t, std::int32_t>, std::vector<Shared>> by_members_and_rank;
+  // Members that start together may get different slots, and so ranks, in different topics. They
+  // must all pool the same topics, so the rank in the pool's first topic counts.
+  struct Pool {
+    std::int32_t rank = 0;
+    std::vector<Shared> all;
+  };
+  std::map<std::int32_t, Pool> by_members;
   // Its rightful member may only have been slow, so it is offered back, ever more seldom.
   const bool offers = adopted_ms_ != 0 && looked_ - adopted_ms_ >= kAdoptMs << (adoptions_ + 1);
   if (offers) {
@@ -334,7 +340,8 @@ Result<void> Membership::share_all(Change& change) {
     TRY_ASSIGN(auto others, locks_.held_by_others(topic.members, kStaticSlots));
     const auto rank =
         static_cast<std::int32_t>(std::ranges::lower_bound(others, topic.slot) - others.begin());
-    auto& all = by_members_and_rank[{static_cast<std::int32_t>(others.size()) + 1, rank}];
+    const auto members = static_cast<std::int32_t>(others.size()) + 1;
+    auto& all = by_members.try_emplace(members, Pool{rank, {}}).first->second.all;
     const bool changed = std::exchange(topic.others, others) != others;
     if (changed) adoptions_ = 0;
     if (changed || offers) topic.adopted.clear();
@@ -344,8 +351,8 @@ Result<void> Membership::share_all(Change& change) {
     for (const PartitionId p : partitions)
       all.push_back({&topic, p});
   }
-  for (const auto& [key, all] : by_members_and_rank)
-    TRY(share(all, key.first, key.second, change));
+  for (const auto& [members, pool] : by_members)
+    TRY(share(pool.all, members, pool.rank, change));
   return {};
 }
 

@@ -252,6 +252,19 @@ TEST_F(MembershipTest, FourThatSwapAllTopicsAtOnceComeToRest) {
   }
 }
 
+TEST_F(MembershipTest, SharesAreEvenWhenRanksDifferBetweenTopics) {
+  const auto a = member("t", 1);
+  must(a->membership->join("u", numbers(1)));
+  const auto b = member("t", 1);
+  const auto c = member("u", 1);
+  must(b->membership->join("u", numbers(1)));
+  must(c->membership->join("t", numbers(1)));
+  settle({a.get(), b.get(), c.get()});
+  EXPECT_EQ(a->has(), "t0");
+  EXPECT_EQ(b->has(), "u0");
+  EXPECT_EQ(c->has(), "");
+}
+
 TEST_F(MembershipTest, TheLivingAreKnownByNameAndTheDeadAreNot) {
   const auto a = member();
   auto b = member();
