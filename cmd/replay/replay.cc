@@ -33,7 +33,7 @@ constexpr std::int64_t kRecordsPerLook = 256;
 
 Result<void> Replayer::work() {
   if (options_.resume) {
-    TRY_ASSIGN(book_, target_->open_book(*options_.resume));
+    TRY_ASSIGN(book_, target_->open_book(*options_.resume, ResumeKind::kReplay));
   }
   TRY(add_sources());
   left_ = options_.read.count;

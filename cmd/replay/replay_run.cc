@@ -99,7 +99,7 @@ Result<int> open_and_replay(const Args& args, const Endpoint& from, const Replay
   std::unique_ptr<ReplayTarget> target;
   if (options.to_target()) {
     Backend& to = elsewhere ? *destination : *source;
-    target = to.replay_target();
+    target = to.replay_target({});
     ends.target = target.get();
     ends.store = to.store();
     ends.writer = target->directory();

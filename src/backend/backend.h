@@ -30,7 +30,8 @@ class Backend {
 
   [[nodiscard]] virtual Result<std::unique_ptr<Admin>> admin() = 0;
 
-  [[nodiscard]] virtual std::unique_ptr<ReplayTarget> replay_target() = 0;
+  /// Of the options, only those for batching and compression apply.
+  [[nodiscard]] virtual std::unique_ptr<ReplayTarget> replay_target(const ProducerOptions&) = 0;
 
   /// For the commands that work on segment files; null for a cluster.
   [[nodiscard]] virtual Store* store() = 0;

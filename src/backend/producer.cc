@@ -38,6 +38,18 @@ TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
         std::max(static_cast<std::size_t>(*limit), kRecordOverhead) - kRecordOverhead;
 }
 
+void TopicProducer::reseed(std::uint64_t seed) {
+  partitioner_ = Partitioner(options_.partitioner.value_or(options_.default_partitioner),
+                             static_cast<std::int32_t>(partition_count()), seed);
+}
+
+std::optional<std::int64_t> TopicProducer::retention_ms() const {
+  const TopicConfig& c = info_.config;
+  if (!info_.config_known || !c.deletes() || c.log_append_time() || c.retention_ms() < 0)
+    return std::nullopt;
+  return c.retention_ms();
+}
+
 Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
                                           std::optional<PartitionId> named, const Hints& hints) {
   if (!record.key && needs_key_) return fail(missing_key(info_.name, hints.key));

@@ -114,10 +114,14 @@ class TopicProducer {
   TopicProducer(TopicInfo info, const ProducerOptions& options);
   virtual ~TopicProducer() = default;
 
+  [[nodiscard]] const std::string& name() const { return info_.name; }
   [[nodiscard]] const TopicConfig& config() const { return info_.config; }
   [[nodiscard]] bool needs_key() const { return needs_key_; }
   /// The limit on ProducerRecord::bytes() that follows from max.message.bytes, or SIZE_MAX.
   [[nodiscard]] std::size_t record_bytes_max() const { return record_bytes_max_; }
+
+  /// The age at which retention deletes a record by its own timestamp, if that is known to happen.
+  [[nodiscard]] std::optional<std::int64_t> retention_ms() const;
 
   /// What a command adds to the errors of assign(), to name its own options.
   struct Hints {
@@ -157,6 +161,9 @@ class TopicProducer {
   [[nodiscard]] virtual std::int64_t acknowledged() = 0;
 
  protected:
+  /// Makes the following choices of partition_for() repeatable.
+  void reseed(std::uint64_t seed);
+
   const TopicInfo info_;
   const ProducerOptions& options_;
 

@@ -19,6 +19,11 @@ class ReplayBook {
  public:
   virtual ~ReplayBook() = default;
 
+  /// As the file has it, and as later calls have changed it.
+  [[nodiscard]] virtual const ReplayProgress& progress() const = 0;
+  /// To be saved atomically with the positions of the next saving().
+  virtual void set_notes(std::vector<std::string> notes) = 0;
+
   /// Where to go on with a source that an earlier run knew.
   [[nodiscard]] virtual std::optional<Offset> known(const std::string& topic,
                                                     PartitionId partition) = 0;
@@ -34,6 +39,8 @@ class ReplayBook {
   /// Whether a record is in this partition of the target already.
   [[nodiscard]] virtual bool has(std::size_t source, const std::string& target,
                                  PartitionId partition, Offset offset) const = 0;
+  /// The last offset for which has() is true in any partition.
+  [[nodiscard]] virtual std::optional<Offset> found(std::size_t source) const = 0;
   /// For OutgoingRecord.
   [[nodiscard]] virtual std::int64_t producer_id(std::size_t source) const = 0;
   /// Whether the file must be saved before this record of the source.
@@ -53,6 +60,7 @@ class ReplayBook {
 /// For a target that is a directory; see resume_file.h. Waits while another replay uses the file.
 [[nodiscard]] Result<std::unique_ptr<ReplayBook>> open_directory_book(Store& store,
                                                                       ReplayWriter& writer,
-                                                                      const std::string& path);
+                                                                      const std::string& path,
+                                                                      ResumeKind kind);
 
 }  // namespace spool

@@ -21,16 +21,18 @@ PartitionId PartitionRule::choose(PartitionId source, Offset offset,
   return partitions[static_cast<std::size_t>(at)];
 }
 
-Result<ReplayResume> ReplayResume::open(Fs& fs, const std::string& path) {
+Result<ReplayResume> ReplayResume::open(Fs& fs, const std::string& path, ResumeKind kind) {
   ReplayResume out(fs, path);
-  TRY_ASSIGN(auto progress, load_progress(fs, path));
+  out.progress_.kind = kind;
+  TRY_ASSIGN(auto progress, load_progress(fs, path, kind));
   if (!progress) return out;
   if (!progress->transactional_id.empty())
     return fail(
         Errc::kConflict,
-        fmt::format("'{}' belongs to a replay into a cluster, not a directory: use another file",
-                    path));
+        fmt::format("'{}' belongs to a {} into a cluster, not a directory: use another file", path,
+                    progress->job()));
   out.loaded_ = true;
+  out.unfinished_ = progress->unfinished();
   out.progress_ = std::move(*progress);
   out.count_ = out.progress_.count;
   for (std::size_t i = 0; i < out.progress_.sources.size(); ++i)
@@ -60,8 +62,8 @@ Result<PartitionRule> agree_on_rule(ReplayProgress& progress, bool loaded, const
   auto* target = progress.target(topic.name);
   if (target == nullptr && loaded && !progress.targets.empty())
     return fail(Errc::kConflict,
-                fmt::format("'{}' belongs to a replay into topic '{}', not '{}': use another file",
-                            path, progress.targets.front().topic, topic.name));
+                fmt::format("'{}' belongs to a {} into topic '{}', not '{}': use another file",
+                            path, progress.job(), progress.targets.front().topic, topic.name));
   if (target == nullptr)
     target = &progress.targets.emplace_back(
         ReplayProgress::Target{topic.name, topic.id, wanted.keep, 0});
@@ -122,6 +124,16 @@ Result<PartitionRule> ReplayResume::add_target(Store& store, const TopicInfo& to
 Result<void> ReplayResume::scan(const LogEnv& env, const PartitionPlace& place, Offset from,
                                 Seen& seen) {
   TRY_ASSIGN(const PartitionView view, view_partition(env, place));
+  // Files are loaded for years into topics that others write to and that retention trims.
+  if (progress_.kind == ResumeKind::kProduce && view.log_end > from) {
+    if (view.log_start > from && unfinished_)
+      env.notice(
+          fmt::format("offsets {} to {} of {} were deleted since the interrupted run; any "
+                      "that it stored there will be stored again",
+                      from.value(), view.log_start.value() - 1, place.name()));
+    from = std::max(from, view.log_start);
+    seen.end = view.log_end;
+  }
   if (view.log_end < from || view.log_start > from)
     return fail(Errc::kConflict,
                 fmt::format("cannot resume: {} ended at offset {} when '{}' was written, but now "
@@ -151,7 +163,7 @@ Result<void> ReplayResume::scan(const LogEnv& env, const PartitionPlace& place, 
     const Offset offset = offset_of(last, progress_.sources[source->second].next);
     Offset& found = seen.found.try_emplace(source->second, offset).first->second;
     found = std::max(found, offset);
-    seen.end = h.next_offset();
+    seen.end = std::max(seen.end.value_or(from), h.next_offset());
     seen.records += h.count;
     count_ += h.count;
   }
@@ -173,6 +185,15 @@ bool ReplayResume::has(std::size_t source, const std::string& target, PartitionI
   if (seen == seen_.end()) return false;
   const auto found = seen->second.found.find(source);
   return found != seen->second.found.end() && offset <= found->second;
+}
+
+std::optional<Offset> ReplayResume::found(std::size_t source) const {
+  std::optional<Offset> last;
+  if (found_ == 0) return last;
+  for (const auto& [place, seen] : seen_)
+    if (const auto at = seen.found.find(source); at != seen.found.end())
+      last = std::max(last.value_or(at->second), at->second);
+  return last;
 }
 
 void ReplayResume::note_appended(const std::string& target, PartitionId partition,

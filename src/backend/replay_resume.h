@@ -37,7 +37,11 @@ struct PartitionRule {
 class ReplayResume {
  public:
   /// Reads the file, if it is there. Nobody else may use it meanwhile.
-  [[nodiscard]] static Result<ReplayResume> open(Fs& fs, const std::string& path);
+  [[nodiscard]] static Result<ReplayResume> open(Fs& fs, const std::string& path,
+                                                 ResumeKind kind = ResumeKind::kReplay);
+
+  [[nodiscard]] const ReplayProgress& progress() const { return progress_; }
+  void set_notes(std::vector<std::string> notes) { progress_.notes = std::move(notes); }
 
   /// Whether the file knew a source: then replaying goes on at the offset given.
   [[nodiscard]] std::optional<Offset> known(const std::string& topic, PartitionId partition);
@@ -56,6 +60,8 @@ class ReplayResume {
   /// Whether a record is in this partition of the target already.
   [[nodiscard]] bool has(std::size_t source, const std::string& target, PartitionId partition,
                          Offset offset) const;
+  /// The last offset of a source that the target has although the file does not say so.
+  [[nodiscard]] std::optional<Offset> found(std::size_t source) const;
   [[nodiscard]] std::int64_t producer_id(std::size_t source) const {
     return progress_.sources[source].producer_id;
   }
@@ -99,8 +105,9 @@ class ReplayResume {
   ReplayProgress progress_;
   std::map<std::int64_t, std::size_t> by_producer_;
   std::map<Place, Seen> seen_;
-  bool loaded_ = false;    ///< the file was there
-  std::size_t found_ = 0;  ///< entries in all Seen::found
+  bool unfinished_ = false;  ///< as the file was read
+  bool loaded_ = false;      ///< the file was there
+  std::size_t found_ = 0;    ///< entries in all Seen::found
   std::int64_t count_ = 0;
 };
 

@@ -49,7 +49,8 @@ class ReplayTarget {
                                                        std::int32_t partitions,
                                                        const TopicConfig& config) = 0;
   /// For --resume FILE, before anything else but the two above.
-  [[nodiscard]] virtual Result<std::unique_ptr<ReplayBook>> open_book(const std::string& path) = 0;
+  [[nodiscard]] virtual Result<std::unique_ptr<ReplayBook>> open_book(const std::string& path,
+                                                                      ResumeKind kind) = 0;
 
   /// The number by which the calls below name the topic.
   virtual std::size_t add_topic(TopicInfo topic) = 0;
@@ -58,6 +59,13 @@ class ReplayTarget {
   /// Errc::kTooLarge for a record that the topic's max.message.bytes does not take.
   [[nodiscard]] virtual Result<void> add(std::size_t topic, PartitionId partition,
                                          const OutgoingRecord& record) = 0;
+  /// Adds delimited values from the front of `text`, as TopicProducer::send_delimited() does, and
+  /// may likewise take none. `first` describes the first of them, apart from its value.
+  [[nodiscard]] virtual Result<BatchBuilder::Taken> add_delimited(
+      std::size_t /*topic*/, PartitionId /*partition*/, const OutgoingRecord& /*first*/,
+      std::string_view /*text*/, char /*delimiter*/, std::size_t /*value_max*/) {
+    return BatchBuilder::Taken{};
+  }
   /// Lets go what waits for company: others see it soon.
   [[nodiscard]] virtual Result<void> flush() = 0;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <limits>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -14,9 +15,12 @@ namespace spool {
 
 namespace {
 
-constexpr std::string_view kFirstLine = "spool replay 1";
 constexpr std::uint32_t kResumeMode = 0644;
 constexpr std::int64_t kSequences = std::int64_t{1} << 31;
+
+std::string_view command_of(ResumeKind kind) {
+  return kind == ResumeKind::kReplay ? "replay" : "produce";
+}
 
 std::string id_text(const std::optional<Uuid>& id) {
   return id ? id->text() : "-";
@@ -54,6 +58,7 @@ class ResumeFields {
     if (!parsed) return std::nullopt;
     return *parsed;
   }
+  std::string_view rest() { return std::exchange(rest_, {}); }
   bool keep() {
     const std::string_view field = text();
     good_ = good_ && (field == "keep" || field == "hash");
@@ -89,6 +94,10 @@ bool parse_line(std::string_view line, ReplayProgress& out) {
     e.offset = Offset(f.number());
   } else if (what == "count") {
     out.count = f.number();
+  } else if (what == "note") {
+    out.notes.emplace_back(f.rest());
+  } else if (what == "then-note" && out.open) {
+    out.open->notes.emplace_back(f.rest());
   } else if (what == "transactions") {
     out.transactional_id = f.text();
   } else if (what == "open") {
@@ -130,13 +139,17 @@ ReplayProgress::End* ReplayProgress::end(std::string_view topic, PartitionId par
   return at == ends.end() ? nullptr : &*at;
 }
 
+bool ReplayProgress::unfinished() const {
+  return open || std::ranges::any_of(targets, [](const Target& t) { return t.partitions != 0; });
+}
+
 bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
   if (!noted) noted = id;
   return !id || noted == id;
 }
 
 std::string format_progress(const ReplayProgress& progress) {
-  std::string out = fmt::format("{}\n", kFirstLine);
+  std::string out = fmt::format("spool {} 1\n", command_of(progress.kind));
   for (const auto& s : progress.sources)
     out += fmt::format("source {} {} {} {} {}\n", s.topic, id_text(s.id), s.partition.value(),
                        s.producer_id, s.next.value());
@@ -146,6 +159,8 @@ std::string format_progress(const ReplayProgress& progress) {
   for (const auto& e : progress.ends)
     out += fmt::format("end {} {} {}\n", e.topic, e.partition.value(), e.offset.value());
   out += fmt::format("count {}\n", progress.count);
+  for (const std::string& note : progress.notes)
+    out += fmt::format("note {}\n", note);
   if (!progress.transactional_id.empty())
     out += fmt::format("transactions {}\n", progress.transactional_id);
   if (progress.open) {
@@ -154,32 +169,37 @@ std::string format_progress(const ReplayProgress& progress) {
                        o.record.offset.value(), o.count);
     for (const auto& n : o.next)
       out += fmt::format("then {} {} {}\n", n.topic, n.partition.value(), n.offset.value());
+    for (const std::string& note : o.notes)
+      out += fmt::format("then-note {}\n", note);
   }
   return out;
 }
 
-Result<ReplayProgress> parse_progress(std::string_view text, const std::string& path) {
+Result<ReplayProgress> parse_progress(std::string_view text, const std::string& path,
+                                      ResumeKind kind) {
   const auto bad = [&] {
-    return fail(
-        Errc::kConflict,
-        fmt::format("'{}' is damaged or is not a replay --resume file; remove it to start over",
-                    path));
+    return fail(Errc::kConflict, fmt::format("'{}' is damaged or is not a {} --resume file; check "
+                                             "the name, or remove it to start over",
+                                             path, command_of(kind)));
   };
   const auto body = without_checksum(text, path);
   if (!body) return bad();
   std::string_view rest = *body;
   ReplayProgress out;
+  out.kind = kind;
+  const std::string first_line = fmt::format("spool {} 1", command_of(kind));
   for (bool first = true; !rest.empty(); first = false) {
     const std::size_t end = rest.find('\n');
     if (end == std::string_view::npos) return bad();
     const std::string_view line = rest.substr(0, end);
     rest.remove_prefix(end + 1);
-    if (first ? line != kFirstLine : !parse_line(line, out)) return bad();
+    if (first ? line != first_line : !parse_line(line, out)) return bad();
   }
   return out;
 }
 
-Result<std::optional<ReplayProgress>> load_progress(Fs& fs, const std::string& path) {
+Result<std::optional<ReplayProgress>> load_progress(Fs& fs, const std::string& path,
+                                                    ResumeKind kind) {
   TRY(check_replaceable(path));
   const auto text = read_file(fs, path);
   if (!text && text.error().code == Errc::kNotFound) return std::optional<ReplayProgress>();
@@ -188,7 +208,7 @@ Result<std::optional<ReplayProgress>> load_progress(Fs& fs, const std::string& p
   std::string decoded = decode_text(*text, path).value_or(*text);
   if (decoded.empty()) return std::optional<ReplayProgress>();  // as mktemp(1) leaves it
   decoded.erase(decoded.find_last_not_of('\n') + 1);  // editors add and drop final newlines
-  TRY_ASSIGN(ReplayProgress progress, parse_progress(decoded + '\n', path));
+  TRY_ASSIGN(ReplayProgress progress, parse_progress(decoded + '\n', path, kind));
   return std::optional(std::move(progress));
 }
 

@@ -25,6 +25,9 @@ class DirectoryBook final : public ReplayBook {
   DirectoryBook(const DirectoryBook&) = delete;
   DirectoryBook& operator=(const DirectoryBook&) = delete;
 
+  const ReplayProgress& progress() const override { return resume_.progress(); }
+  void set_notes(std::vector<std::string> notes) override { resume_.set_notes(std::move(notes)); }
+  std::optional<Offset> found(std::size_t source) const override { return resume_.found(source); }
   std::optional<Offset> known(const std::string& topic, PartitionId partition) override {
     return resume_.known(topic, partition);
   }
@@ -74,11 +77,13 @@ class DirectoryBook final : public ReplayBook {
 }  // namespace
 
 Result<std::unique_ptr<ReplayBook>> open_directory_book(Store& store, ReplayWriter& writer,
-                                                        const std::string& path) {
+                                                        const std::string& path, ResumeKind kind) {
   Fs& fs = posix_fs();
   TRY_ASSIGN(const std::string file, name_of_file(fs, path));
-  TRY_ASSIGN(auto lock, store.env().locks.lock_byte("replay " + file));
-  TRY_ASSIGN(auto resume, ReplayResume::open(fs, path));
+  TRY_ASSIGN(auto lock,
+             store.env().locks.lock_byte(
+                 (kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file));
+  TRY_ASSIGN(auto resume, ReplayResume::open(fs, path, kind));
   return std::make_unique<DirectoryBook>(store, writer, std::move(lock), std::move(resume));
 }
 

@@ -23,11 +23,12 @@ constexpr std::int64_t kReplayUnsyncedMax = std::int64_t{64} << 20;
 
 }  // namespace
 
-std::unique_ptr<ReplayTarget> DirectoryBackend::replay_target() {
-  return std::make_unique<ReplayWriter>(*store_);
+std::unique_ptr<ReplayTarget> DirectoryBackend::replay_target(const ProducerOptions& options) {
+  return std::make_unique<ReplayWriter>(*store_, options);
 }
 
-ReplayWriter::ReplayWriter(Store& store) : store_(store), appenders_(store) {
+ReplayWriter::ReplayWriter(Store& store, ProducerOptions options)
+    : store_(store), options_(std::move(options)), appenders_(store) {
   AppenderCache::use_half_of_the_files();  // the rest is for the sources
 }
 ReplayWriter::~ReplayWriter() = default;
@@ -47,8 +48,9 @@ std::size_t ReplayWriter::add_topic(TopicInfo info) {
     t.batch_bytes_max = static_cast<std::size_t>(*limit);
   const auto segment =
       static_cast<std::size_t>(std::max(segment_bytes_of(info), kReplaySegmentMin));
-  t.batch_bytes = std::min({Batcher::kBatchBytesDefault, t.batch_bytes_max / 2 + 1, segment / 2});
-  t.codec = info.config.compression_type();
+  t.batch_bytes = std::min({options_.batch_bytes.value_or(Batcher::kBatchBytesDefault),
+                            t.batch_bytes_max / 2 + 1, segment / 2});
+  t.codec = options_.codec ? options_.codec : info.config.compression_type();
   t.info = std::move(info);
   return topics_.size() - 1;
 }
@@ -60,10 +62,11 @@ std::unique_ptr<BatchBuilder> ReplayWriter::spare_builder() {
   return builder;
 }
 
-Result<void> ReplayWriter::add(std::size_t number, PartitionId partition,
-                               const OutgoingRecord& record) {
+/// The partition's slot, with an open batch that can take the record.
+Result<ReplayWriter::Slot*> ReplayWriter::slot_for(std::size_t number, PartitionId partition,
+                                                   const OutgoingRecord& record,
+                                                   std::size_t bytes) {
   Topic& topic = topics_[number];
-  const std::size_t bytes = record.contents().bytes() + kRecordOverhead;
   if (bytes > topic.batch_bytes_max) return fail(record_too_large(record, topic.info.name));
   Slot& slot = topic.slots[partition];
   const std::size_t most = std::min(topic.batch_bytes_max, 2 * topic.batch_bytes);
@@ -76,13 +79,44 @@ Result<void> ReplayWriter::add(std::size_t number, PartitionId partition,
     slot.producer_id = record.producer_id;
     slot.codec = codec;
   }
-  const std::size_t before = slot.builder->size();
-  slot.builder->add(record.timestamp, record.key, record.value, record.headers);
-  slot.last_source = record.source_offset;
+  return &slot;
+}
+
+/// After the slot's batch has grown from `before` bytes.
+Result<void> ReplayWriter::grown(std::size_t number, PartitionId partition, Slot& slot,
+                                 std::size_t before) {
   open_bytes_ += slot.builder->size() - before;
-  if (slot.builder->size() >= topic.batch_bytes) return append(number, partition, slot);
+  if (slot.builder->size() >= topics_[number].batch_bytes) return append(number, partition, slot);
   if (open_bytes_ > kReplayOpenMax) return flush();
   return {};
+}
+
+Result<void> ReplayWriter::add(std::size_t number, PartitionId partition,
+                               const OutgoingRecord& record) {
+  TRY_ASSIGN(Slot* const slot,
+             slot_for(number, partition, record, record.contents().bytes() + kRecordOverhead));
+  const std::size_t before = slot->builder->size();
+  slot->builder->add(record.timestamp, record.key, record.value, record.headers);
+  slot->last_source = record.source_offset;
+  return grown(number, partition, *slot, before);
+}
+
+Result<BatchBuilder::Taken> ReplayWriter::add_delimited(std::size_t number, PartitionId partition,
+                                                        const OutgoingRecord& first,
+                                                        std::string_view text, char delimiter,
+                                                        std::size_t value_max) {
+  // The last value may exceed the batch size, but must not take the batch past the topic's limit.
+  const std::size_t batch_bytes = topics_[number].batch_bytes;
+  value_max = std::min(value_max, batch_bytes / 2);
+  if (batch_bytes < 4 * kRecordOverhead || text.find(delimiter) > value_max)
+    return BatchBuilder::Taken{};
+  TRY_ASSIGN(Slot* const slot, slot_for(number, partition, first, 0));
+  const std::size_t before = slot->builder->size();
+  const auto taken =
+      slot->builder->add_delimited(first.timestamp, text, delimiter, value_max, batch_bytes);
+  slot->last_source = first.source_offset + (taken.records - 1);
+  TRY(grown(number, partition, *slot, before));
+  return taken;
 }
 
 Result<void> ReplayWriter::flush() {
@@ -97,7 +131,7 @@ Result<void> ReplayWriter::flush() {
 
 Result<Compressor*> ReplayWriter::compressor(const Topic& topic, Codec codec) {
   if (codec == Codec::kNone) return static_cast<Compressor*>(nullptr);
-  const int level = topic.info.config.compression_level(codec);
+  const int level = options_.level.value_or(topic.info.config.compression_level(codec));
   const auto key = std::pair(codec, level);
   const auto found = compressors_.find(key);
   if (found != compressors_.end()) return &found->second;

@@ -24,7 +24,7 @@ namespace spool {
 /// All calls are for one thread, but for what sync_beside() runs.
 class ReplayWriter final : public ReplayTarget {
  public:
-  explicit ReplayWriter(Store& store);
+  explicit ReplayWriter(Store& store, ProducerOptions options = {});
   ~ReplayWriter() override;
   ReplayWriter(const ReplayWriter&) = delete;
   ReplayWriter& operator=(const ReplayWriter&) = delete;
@@ -34,8 +34,9 @@ class ReplayWriter final : public ReplayTarget {
   [[nodiscard]] Result<TopicInfo> find_topic(const std::string& name) override;
   [[nodiscard]] Result<TopicInfo> create_topic(const std::string& name, std::int32_t partitions,
                                                const TopicConfig& config) override;
-  [[nodiscard]] Result<std::unique_ptr<ReplayBook>> open_book(const std::string& path) override {
-    return open_directory_book(store_, *this, path);
+  [[nodiscard]] Result<std::unique_ptr<ReplayBook>> open_book(const std::string& path,
+                                                              ResumeKind kind) override {
+    return open_directory_book(store_, *this, path, kind);
   }
   std::size_t add_topic(TopicInfo topic) override;
   [[nodiscard]] const TopicInfo& topic(std::size_t number) const override {
@@ -43,6 +44,10 @@ class ReplayWriter final : public ReplayTarget {
   }
   [[nodiscard]] Result<void> add(std::size_t topic, PartitionId partition,
                                  const OutgoingRecord& record) override;
+  [[nodiscard]] Result<BatchBuilder::Taken> add_delimited(std::size_t topic, PartitionId partition,
+                                                          const OutgoingRecord& first,
+                                                          std::string_view text, char delimiter,
+                                                          std::size_t value_max) override;
   /// Appends what is open. Written on return, not synced.
   [[nodiscard]] Result<void> flush() override;
   /// Whether records are in batches that are not appended yet.
@@ -82,6 +87,10 @@ class ReplayWriter final : public ReplayTarget {
     std::map<PartitionId, Slot> slots;
   };
 
+  [[nodiscard]] Result<Slot*> slot_for(std::size_t topic, PartitionId partition,
+                                       const OutgoingRecord& record, std::size_t bytes);
+  [[nodiscard]] Result<void> grown(std::size_t topic, PartitionId partition, Slot& slot,
+                                   std::size_t before);
   [[nodiscard]] Result<void> append(std::size_t topic, PartitionId partition, Slot& slot);
   [[nodiscard]] Result<void> append_open(std::size_t topic, PartitionId partition, Slot& slot);
   [[nodiscard]] Result<Compressor*> compressor(const Topic& topic, Codec codec);
@@ -90,6 +99,7 @@ class ReplayWriter final : public ReplayTarget {
   void begin_sync(Then then);
 
   Store& store_;
+  const ProducerOptions options_;
   AppenderCache appenders_;
   std::vector<Topic> topics_;
   std::vector<std::unique_ptr<BatchBuilder>> spare_;

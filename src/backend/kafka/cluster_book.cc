@@ -26,18 +26,22 @@ Result<void> ClusterBook::lock() {
 }
 
 Result<std::unique_ptr<ClusterBook>> ClusterBook::open(Fs& fs, const std::string& path,
+                                                       ResumeKind kind,
                                                        TransactionalTarget& target) {
   std::unique_ptr<ClusterBook> book(new ClusterBook(fs, path, target));
   TRY(book->lock());
-  TRY_ASSIGN(auto progress, load_progress(fs, path));
+  TRY_ASSIGN(auto progress, load_progress(fs, path, kind));
+  book->progress_.kind = kind;
   book->loaded_ = progress.has_value();
   if (progress) book->progress_ = std::move(*progress);
   if (book->loaded_ && book->transactional_id().empty())
     return fail(
         Errc::kConflict,
-        fmt::format("'{}' belongs to a replay into a directory, not a cluster: use another file",
-                    path));
-  if (!book->loaded_) book->progress_.transactional_id = "spool-replay-" + Uuid::random().text();
+        fmt::format("'{}' belongs to a {} into a directory, not a cluster: use another file", path,
+                    book->progress_.job()));
+  if (!book->loaded_)
+    book->progress_.transactional_id =
+        (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") + Uuid::random().text();
   return book;
 }
 
@@ -47,13 +51,15 @@ void ClusterBook::settle(bool committed) {
   for (const ReplayProgress::End& n : open->next)
     if (auto* const source = progress_.source(n.topic, n.partition)) source->next = n.offset;
   progress_.count = open->count;
+  progress_.notes = open->notes;
 }
 
 Result<void> ClusterBook::save() {
   TRY(save_progress(fs_, path_, progress_));
   TRY_ASSIGN(auto file, fs_.open(path_, OpenMode::kReadWrite, kFileMode));
   TRY_ASSIGN(const bool ours, file->try_lock(LockKind::kExclusive, 0, 0));
-  if (!ours) return fail(Errc::kConflict, fmt::format("another replay uses '{}'", path_));
+  if (!ours)
+    return fail(Errc::kConflict, fmt::format("another {} uses '{}'", progress_.job(), path_));
   file_ = std::move(file);
   return {};
 }
@@ -89,10 +95,12 @@ Result<void> ClusterBook::note(const Positions& next, bool ended) {
     auto& open = progress_.open.emplace(ReplayProgress::Open{});
     open.record = std::move(*record);
     open.count = count;
+    open.notes = notes_;
     for (const auto& [source, offset] : next)
       open.next.push_back(
           {progress_.sources[source].topic, progress_.sources[source].partition, offset});
   } else {
+    progress_.notes = notes_;
     for (const auto& [source, offset] : next)
       progress_.sources[source].next = std::max(progress_.sources[source].next, offset);
   }

@@ -26,6 +26,7 @@ class ClusterBook final : public ReplayBook {
  public:
   /// Makes the file when it is missing. Waits while another replay uses it.
   [[nodiscard]] static Result<std::unique_ptr<ClusterBook>> open(Fs& fs, const std::string& path,
+                                                                 ResumeKind kind,
                                                                  TransactionalTarget& target);
 
   [[nodiscard]] const std::string& transactional_id() const { return progress_.transactional_id; }
@@ -40,6 +41,9 @@ class ClusterBook final : public ReplayBook {
   /// After the last transaction.
   [[nodiscard]] Result<void> save();
 
+  const ReplayProgress& progress() const override { return progress_; }
+  void set_notes(std::vector<std::string> notes) override { notes_ = std::move(notes); }
+  std::optional<Offset> found(std::size_t) const override { return std::nullopt; }
   std::optional<Offset> known(const std::string& topic, PartitionId partition) override;
   Result<std::size_t> add_source(const TopicInfo& topic, PartitionId partition,
                                  Offset start) override;
@@ -63,7 +67,8 @@ class ClusterBook final : public ReplayBook {
   TransactionalTarget& target_;
   std::unique_ptr<File> file_;  ///< locked; the one that the path names
   ReplayProgress progress_;
-  std::int64_t count_before_ = 0;  ///< this run
+  std::vector<std::string> notes_;  ///< for the next save
+  std::int64_t count_before_ = 0;   ///< this run
   bool loaded_ = false;
 };
 

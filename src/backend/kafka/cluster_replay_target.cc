@@ -20,7 +20,8 @@ constexpr std::string_view kReplayLingerMs = "5";
 
 class ClusterTarget final : public ReplayTarget, private TransactionalTarget {
  public:
-  explicit ClusterTarget(KafkaBackend& backend) : backend_(backend), producer_(backend, {}) {
+  ClusterTarget(KafkaBackend& backend, const ProducerOptions& options)
+      : backend_(backend), producer_(backend, options) {
     producer_.config().client.presets.emplace_back("linger.ms", kReplayLingerMs);
   }
 
@@ -31,7 +32,7 @@ class ClusterTarget final : public ReplayTarget, private TransactionalTarget {
                                  const TopicConfig& config) override {
     return producer_.create(name, partitions, config);
   }
-  Result<std::unique_ptr<ReplayBook>> open_book(const std::string& path) override;
+  Result<std::unique_ptr<ReplayBook>> open_book(const std::string& path, ResumeKind kind) override;
   std::size_t add_topic(TopicInfo info) override {
     topics_.push_back(std::move(info));
     return topics_.size() - 1;
@@ -102,6 +103,8 @@ Result<void> ClusterTarget::add(std::size_t number, PartitionId partition,
 Result<void> ClusterTarget::flush() {
   if (failed_) return fail(*failed_);
   if (writers_.empty()) return {};
+  // Retention may delete the record by which a later run would learn the last outcome.
+  if (!open_) TRY(close());
   producer_.poll();
   producer_.flush_native();
   return producer_.failed() ? producer_.finish() : Result<void>();
@@ -205,8 +208,9 @@ Result<bool> ClusterTarget::was_committed(const ReplayProgress::End& record) {
   }
 }
 
-Result<std::unique_ptr<ReplayBook>> ClusterTarget::open_book(const std::string& path) {
-  TRY_ASSIGN(auto book, ClusterBook::open(posix_fs(), path, *this));
+Result<std::unique_ptr<ReplayBook>> ClusterTarget::open_book(const std::string& path,
+                                                             ResumeKind kind) {
+  TRY_ASSIGN(auto book, ClusterBook::open(posix_fs(), path, kind, *this));
   remote::Producer::Options& config = producer_.config();
   config.transactional_id = book->transactional_id();
   if (book->loaded()) {  // fences the previous run and ends its transaction
@@ -228,8 +232,8 @@ Result<std::unique_ptr<ReplayBook>> ClusterTarget::open_book(const std::string& 
 
 }  // namespace
 
-std::unique_ptr<ReplayTarget> KafkaBackend::replay_target() {
-  return std::make_unique<ClusterTarget>(*this);
+std::unique_ptr<ReplayTarget> KafkaBackend::replay_target(const ProducerOptions& options) {
+  return std::make_unique<ClusterTarget>(*this, options);
 }
 
 }  // namespace spool
