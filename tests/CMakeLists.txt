@@ -142,10 +142,10 @@ spool_test(sim.cluster COMMAND $<TARGET_FILE:spool_sim> 1 ${spool_schedules}
 # `spool_fuzz --seconds 1200 batch tests/fuzz/corpus/batch`, best in the asan build.
 if(NOT SPOOL_SANITIZE STREQUAL "thread")
   add_executable(spool_fuzz fuzz/main.cc fuzz/targets.cc fault/mem_disk.cc fault/mem_disk_crash.cc)
-  target_sources(spool_fuzz PRIVATE fuzz/json_stream.cc fuzz/sasl.cc)
+  target_sources(spool_fuzz PRIVATE fuzz/framing.cc fuzz/json_stream.cc fuzz/sasl.cc)
   target_link_libraries(spool_fuzz PRIVATE spool_cmd spool_wire_cases spool_flags fmt::fmt)
-  foreach(name batch catalogue checkpoint format frame index json json_stream offsets peer
-      properties sasl values)
+  foreach(name batch catalogue checkpoint csv_input format frame framing index json json_input
+      json_stream offsets peer properties sasl values)
     spool_test(fuzz.${name} LABELS fuzz COST 5 TIMEOUT 120
       COMMAND $<TARGET_FILE:spool_fuzz> --runs 5000 ${name} ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${name})
   endforeach()

@@ -63,7 +63,7 @@ struct HelpSection {
 constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"produce", "input options",
      "value delimiter null whole lines key-delimiter format json null-marker on-bad count "
-     "max-record-bytes"},
+     "max-record-bytes input separator skip-lines record-start"},
     {"produce", "record options",
      "key key-from header tombstone timestamp timestamp-from partition partitioner"},
     {"produce", "delivery options", "compression acks fsync linger batch-bytes transaction rate"},

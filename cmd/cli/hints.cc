@@ -59,7 +59,6 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"groups", "--execute", "'spool reset-offsets -g GROUP'"},
     {"groups", "seek", "'spool reset-offsets -g GROUP'"},
     {"produce", "-P", "'spool produce' without it"},
-    {"produce", "-f", "-F FMT, or -J for JSON"},
     {"produce", "--line-reader", "-F FMT, or -J for JSON"},
     {"produce", "--reader-property", "-K S for keys, -F FMT for more"},
     {"produce", "--batch-size", "--batch-bytes N"},

@@ -5,6 +5,10 @@
 
 #include <fmt/format.h>
 
+#include "cli/context.h"
+#include "format/joined_lines.h"
+#include "format/json_input.h"
+
 namespace spool {
 
 namespace {
@@ -24,9 +28,14 @@ Result<Framer> Framer::make(FramingOptions options) {
     TRY_ASSIGN(f.parser_, InputParser::compile(f.options_.format, f.options_.null_marker));
     f.extra_max_ = f.parser_->text_max(most) - most;
   }
-  if (f.options_.mode == FramingOptions::Mode::kJson) {
-    f.json_.emplace(f.options_.schemas);
+  if (f.options_.skip_lines > 0 && f.parser_ && !f.parser_->reads_lines())
+    return fail(Errc::kUsage, "--skip-lines requires a format that reads one line per record");
+  if (f.options_.mode == FramingOptions::Mode::kJson) f.json_.emplace(f.options_.schemas);
+  if (f.json_ || f.options_.mode == FramingOptions::Mode::kJsonValues)
     f.extra_max_ = most * (kJsonGrowth - 1) + kJsonFrame;
+  if (f.options_.record_start) {
+    TRY_ASSIGN(Regex start, Regex::compile(*f.options_.record_start, "--record-start"));
+    f.record_start_ = std::make_shared<const Regex>(std::move(start));
   }
   f.begin_file({});
   return f;
@@ -34,19 +43,40 @@ Result<Framer> Framer::make(FramingOptions options) {
 
 void Framer::begin_file(const std::string& name) {
   file_ = name;
-  number_ = 0;
+  resume({}, {});
+}
+
+Framer::Mark Framer::mark() const {
+  if (reader_) return reader_->mark();
+  if (!json_) return {number_, whole_done_ ? 1 : 0};
+  const JsonSplitter::State state = splitter_.state();
+  return {state.lines, state.flags};
+}
+
+void Framer::resume(Mark mark, std::string_view dialect) {
+  using Mode = FramingOptions::Mode;
+  const std::size_t input_max = options_.record_bytes_max + extra_max_;
+  number_ = mark.number;
   searched_ = 0;
-  whole_done_ = false;
-  splitter_ = JsonSplitter(options_.record_bytes_max + extra_max_);
+  discarding_ = false;
+  whole_done_ = options_.mode == Mode::kWhole && mark.context != 0;
+  if (parser_) parser_->forget();
+  splitter_ = JsonSplitter(input_max);
+  if (json_) splitter_.restore({mark.number, mark.context});
+  if (record_start_) reader_ = read_joined_lines(record_start_, input_max, mark);
+  if (options_.mode == Mode::kCsv) reader_ = read_csv_objects(options_.csv, mark, dialect);
+  if (options_.mode == Mode::kJsonValues)
+    reader_ = read_json_values(options_.record_bytes_max, input_max, mark);
 }
 
 std::string Framer::place() const {
   const bool lines =
       parser_ ? parser_->reads_lines()
               : options_.mode != FramingOptions::Mode::kWhole && options_.delimiter == "\n";
-  std::string at =
-      fmt::format("{} {}", lines ? "line" : "record", json_ ? splitter_.line() : number_);
-  if (splitter_.element() > 0) at += fmt::format(", array element {}", splitter_.element());
+  const std::int64_t number = reader_ ? reader_->line : json_ ? splitter_.line() : number_;
+  std::string at = fmt::format("{} {}", lines ? "line" : "record", number);
+  if (const std::int64_t element = reader_ ? reader_->element : splitter_.element(); element > 0)
+    at += fmt::format(", array element {}", element);
   return file_.empty() ? at : fmt::format("'{}' {}", file_, at);
 }
 
@@ -86,6 +116,8 @@ Result<void> Framer::take_line(std::string_view line, ParsedRecord& out) {
 Result<Framer::Step> Framer::next(std::string_view buffer, bool eof, ParsedRecord& out) {
   out.clear();
   if (discarding_) return discard(buffer, eof);
+  if (number_ < options_.skip_lines) return skip_line(buffer, eof);
+  if (reader_) return next_piece(buffer, eof, out);
   switch (options_.mode) {
     case FramingOptions::Mode::kWhole:
       return next_whole(buffer, eof, out);
@@ -96,6 +128,34 @@ Result<Framer::Step> Framer::next(std::string_view buffer, bool eof, ParsedRecor
     default:
       return next_delimited(buffer, eof, out);
   }
+}
+
+/// Consumes a line of --skip-lines, or as much of it as the buffer holds.
+Framer::Step Framer::skip_line(std::string_view buffer, bool eof) {
+  if (buffer.empty()) return {eof ? Got::kEnd : Got::kNeedMore, 0};
+  const std::size_t end = buffer.find_first_of(transcodes() ? "\r\n" : "\n");
+  const bool found = end != std::string_view::npos;
+  const bool rest_of_crlf = buffer.front() == '\n' && mark().context == 1;
+  resume({number_ + (found && !rest_of_crlf ? 1 : 0), found && buffer[end] == '\r' ? 1 : 0}, {});
+  return {Got::kSkipped, found ? end + 1 : buffer.size()};
+}
+
+Result<Framer::Step> Framer::next_piece(std::string_view buffer, bool eof, ParsedRecord& out) {
+  using Kind = RecordReader::Kind;
+  const RecordReader::Piece piece = reader_->next(buffer, eof);
+  if (!reader_->warning.empty()) {
+    if (options_.warns) say(fmt::format("warning: {}: {}", place(), reader_->warning));
+    reader_->warning.clear();
+  }
+  if (piece.kind == Kind::kRecord) return shape(piece.text, piece.consumed, out);
+  if (piece.kind == Kind::kNeedMore) return Step{Got::kNeedMore, 0};
+  if (piece.kind == Kind::kEnd) return Step{Got::kEnd, 0};
+  if (piece.kind == Kind::kFatal)
+    return fail(Errc::kInvalid, fmt::format("{}: {}", place(), piece.text));
+  if (piece.kind == Kind::kBad) TRY(bad(Errc::kInvalid, std::string(piece.text)));
+  if (piece.kind == Kind::kTooLarge)
+    TRY(bad(Errc::kTooLarge, too_long(options_.record_bytes_max + 1)));
+  return Step{Got::kSkipped, piece.consumed};
 }
 
 Result<Framer::Step> Framer::next_delimited(std::string_view buffer, bool eof, ParsedRecord& out) {
@@ -190,6 +250,14 @@ void Framer::apply_nulls(ParsedRecord& out) const {
 
 /// Makes a record of a delimited piece.
 Result<Framer::Step> Framer::shape(std::string_view text, std::size_t consumed, ParsedRecord& out) {
+  if (options_.json_lines) {
+    if (text.starts_with(kUtf8Bom)) text.remove_prefix(kUtf8Bom.size());
+    if (text.ends_with('\r')) text.remove_suffix(1);
+    const bool null = (options_.tombstones && text.empty()) || options_.null_marker == text;
+    if (!null && text.find_first_not_of(" \t\r\n") == std::string_view::npos &&
+        !(options_.key_delimiter && text.find(*options_.key_delimiter) != std::string_view::npos))
+      return Step{Got::kSkipped, consumed};
+  }
   out.value = text;
   out.value_given = true;
   if (options_.key_delimiter) {

@@ -1,29 +1,39 @@
 #pragma once
 /// Cuts the input of produce into records: by delimiter, as a whole, by a format string, or as JSON
-/// objects.
+/// or CSV.
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/json_splitter.h"
 #include "base/result.h"
+#include "format/csv_input.h"
 #include "format/format_in.h"
 #include "format/json_record.h"
 #include "format/parsed_record.h"
+#include "format/record_reader.h"
 
 namespace spool {
 
+class Regex;
+
 struct FramingOptions {
-  enum class Mode : std::uint8_t { kDelimiter, kWhole, kFormat, kJson };
+  enum class Mode : std::uint8_t { kDelimiter, kWhole, kFormat, kJson, kJsonValues, kCsv };
   enum class OnBad : std::uint8_t { kStop, kSkip, kKeyless };
   Mode mode = Mode::kDelimiter;
   std::string delimiter = "\n";
   std::optional<std::string> key_delimiter;
   std::string format;
   std::optional<std::string> null_marker;
+  std::optional<std::string> record_start;  ///< a regular expression; requires kDelimiter
+  std::int64_t skip_lines = 0;              ///< at the start of each file
+  CsvOptions csv;
+  bool json_lines = false;  ///< drop blank lines, and a line's byte order mark and final CR
+  bool warns = false;       ///< print the guesses made about a file's form on stderr
   SchemaParts schemas;
   bool tombstones = false;  ///< an empty value becomes null
   OnBad on_bad = OnBad::kStop;
@@ -62,6 +72,18 @@ class Framer {
   /// Null unless the input is JSON.
   [[nodiscard]] const JsonRecordParser* json() const { return json_ ? &*json_ : nullptr; }
 
+  using Mark = InputMark;
+  /// The position after all that next() has consumed. Valid while at_record().
+  [[nodiscard]] Mark mark() const;
+  /// What the start of the file said about its form; empty until that part is consumed.
+  [[nodiscard]] std::string dialect() const { return reader_ ? reader_->dialect() : std::string(); }
+  /// After begin_file(): the next buffer starts at `mark`.
+  void resume(Mark mark, std::string_view dialect);
+  /// Whether the input is text that JsonTranscoder must convert first.
+  [[nodiscard]] bool transcodes() const { return options_.mode >= FramingOptions::Mode::kJson; }
+  /// Whether a record may be complete although next() waits for the line that follows it.
+  [[nodiscard]] bool joins_lines() const { return record_start_ != nullptr; }
+
   /// Tells that another file begins: numbers in messages start again.
   void begin_file(const std::string& name);
   [[nodiscard]] std::int64_t skipped() const { return skipped_; }
@@ -74,7 +96,9 @@ class Framer {
   [[nodiscard]] Result<void> bad(Errc code, const std::string& what);
   /// Whether the buffer begins with a record, which the caller may cut out itself; else with what
   /// is left of one that is passed over.
-  [[nodiscard]] bool at_record() const { return !discarding_; }
+  [[nodiscard]] bool at_record() const {
+    return !discarding_ && !splitter_.discarding() && !(reader_ && reader_->discarding);
+  }
   /// Lines that the caller has cut out of the buffer itself.
   void count_lines(std::int64_t n) {
     number_ += n;
@@ -84,6 +108,8 @@ class Framer {
  private:
   explicit Framer(FramingOptions options) : options_(std::move(options)) {}
   [[nodiscard]] Result<Step> next_delimited(std::string_view buffer, bool eof, ParsedRecord& out);
+  [[nodiscard]] Step skip_line(std::string_view buffer, bool eof);
+  [[nodiscard]] Result<Step> next_piece(std::string_view buffer, bool eof, ParsedRecord& out);
   [[nodiscard]] Result<Step> next_json(std::string_view buffer, bool eof, ParsedRecord& out);
   [[nodiscard]] Result<Step> next_whole(std::string_view buffer, bool eof, ParsedRecord& out);
   [[nodiscard]] Result<Step> next_formatted(std::string_view buffer, bool eof, ParsedRecord& out);
@@ -103,6 +129,8 @@ class Framer {
   std::optional<InputParser> parser_;
   std::optional<JsonRecordParser> json_;
   JsonSplitter splitter_;
+  std::shared_ptr<const Regex> record_start_;
+  std::unique_ptr<RecordReader> reader_;  ///< for --input and --record-start
   std::size_t extra_max_ = 0;  ///< bytes of input that a record takes beside its own, at most
   std::string file_;
   std::int64_t number_ = 0;  ///< records met in this file

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <limits>
+#include <new>
 #include <utility>
 
 #include <fmt/format.h>
@@ -51,6 +52,20 @@ JsonField json_field(std::string_view name) {
   return JsonField::kUnknown;
 }
 
+/// Metadata that kcat, rpk or kaf print, and that a stored record has no place for.
+bool is_dump_metadata(std::string_view name) {
+  static constexpr auto kNames = std::to_array<std::string_view>(
+      {"key_error", "payload_error", "key_schema_id", "value_schema_id", "key_size", "value_size"});
+  return std::ranges::find(kNames, name) != kNames.end();
+}
+
+/// Scales 16 digits from microseconds and 19 from nanoseconds.
+TimestampMs json_epoch_ms(TimestampMs time) {
+  const std::int64_t n = time.value();
+  if (n >= kJsonMicrosMin * 1000) return TimestampMs(n / 1'000'000);
+  return n >= kJsonMicrosMin && n < kJsonMicrosMin * 10 ? TimestampMs(n / 1000) : time;
+}
+
 }  // namespace
 
 struct JsonRecordParser::Impl {
@@ -60,8 +75,16 @@ struct JsonRecordParser::Impl {
   std::deque<std::string> decoded;  ///< a deque: growing moves no string that is lent out
   std::size_t decoded_used = 0;
   std::string_view unknown;  ///< the first unrecognized field of the record
+  std::string_view dropped;  ///< the first one that no dump has
   std::string warning;
-  enum Warning : std::uint8_t { kLetterCase, kNoValue, kRpkTombstone, kReplaced, kWarnings };
+  enum Warning : std::uint8_t {
+    kLetterCase,
+    kNoValue,
+    kDropped,
+    kRpkTombstone,
+    kReplaced,
+    kWarnings
+  };
   std::array<bool, kWarnings> warned{};
 
   bool should_warn(Warning kind) { return warning.empty() && !std::exchange(warned[kind], true); }
@@ -168,9 +191,12 @@ Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool 
   const simdjson::error_code code =
       impl_->parser.parse(line.data(), line.size(), !padded).get(root);
   if (direct && code == simdjson::SUCCESS && impl_->record(root, line, out)) return {};
-  if (impl_->parser.parse(normalize_json_record(line, impl_->embedded)).get(root) !=
-      simdjson::SUCCESS)
-    return not_json(line, code);
+  const simdjson::error_code second =
+      impl_->parser.parse(normalize_json_record(line, impl_->embedded)).get(root);
+  // --on-bad skip would drop a valid record that was reported as invalid.
+  if (second == simdjson::MEMALLOC) throw std::bad_alloc();
+  if (second != simdjson::SUCCESS)
+    return not_json(line, code == simdjson::MEMALLOC ? second : code);
   return impl_->record(root, line, out);
 }
 
@@ -202,10 +228,12 @@ Result<> JsonRecordParser::Impl::other_field(dom::key_value_pair member, dom::ob
         fmt::format("JSON field '{}' shows that the dump omits this record's data; dump the "
                     "topic again without {}",
                     name, name == "value_size" ? "rpk's --meta-only" : "kcat's -s"));
-  if (name.empty() || name[0] < 'A' || name[0] > 'Z') return {};
-  std::string lower(name);
-  for (char& c : lower)
-    c = static_cast<char>(c | 0x20);
+  std::string lower;
+  if (!name.empty() && name[0] >= 'A' && name[0] <= 'Z')
+    for (const char c : name)
+      lower += static_cast<char>(c | 0x20);
+  if (dropped.empty() && json_field(lower) >= JsonField::kOffset && !is_dump_metadata(name))
+    dropped = name;
   if (json_field(lower) == JsonField::kValue && object["value"].error() &&
       object["payload"].error())
     return bad_field(name, fmt::format("spelled '{}': field names are case-sensitive", lower));
@@ -217,7 +245,7 @@ Result<> JsonRecordParser::Impl::other_field(dom::key_value_pair member, dom::ob
 Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line,
                                         ParsedRecord& out) {
   out.clear();
-  unknown = {};
+  unknown = dropped = {};
   // simdjson takes some halves of surrogate pairs, which no UTF-8 can hold.
   if (const std::optional<std::size_t> at = lone_surrogate_position(line))
     return lone_surrogate(*at);
@@ -249,6 +277,13 @@ Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line
   if (!out.value_given && !unknown.empty() && should_warn(kNoValue))
     warning =
         fmt::format("JSON field {} is ignored, and the record is a tombstone", in_quotes(unknown));
+  if (out.value_given && !dropped.empty() && should_warn(kDropped))
+    warning = fmt::format(
+        "JSON field {} is not stored, because -J reads dumps of records; use "
+        "--input json to store whole objects",
+        in_quotes(dropped));
+  // A dump has the timestamp that Kafka stored, however implausible.
+  if (out.timestamp && !has_offset && !spool_or_kcat) out.timestamp = json_epoch_ms(*out.timestamp);
   if (!has_offset || spool_or_kcat) return {};
   if (!out.value_given && unknown.empty() && out.topic && out.partition && out.timestamp) {
     out.value_given = true;

@@ -16,11 +16,19 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number) {
     return std::min(text.find_first_not_of("0123456789", from), text.size());
   };
   const std::size_t digits = digits_end(0);
+  // As seconds, a number such as 20260131 would be in August 1970.
+  if (number && digits == 8 && text.size() == 8 && text >= "1970" && text < "2100")
+    if (const auto date = parse_field_time(text, false)) return date;
   // A shorter string of digits is more likely a year or a date than a time before March 1973.
   if (number || digits > 8) {
     const bool fraction = text[digits] == '.' && digits_end(digits + 1) == text.size();
-    if (digits > 13 || (digits < text.size() && !fraction)) return std::nullopt;
-    if (digits > 10) return TimestampMs(std::strtoll(text.c_str(), nullptr, 10));
+    // 14 and 17 digits are more likely a date and time, 20260131120000, than a time before 1973.
+    if (digits > 19 || digits == 14 || digits == 17 || (digits < text.size() && !fraction))
+      return std::nullopt;
+    if (digits > 10) {
+      text.resize(digits - (digits > 16 ? 6 : digits > 13 ? 3 : 0));
+      return TimestampMs(std::strtoll(text.c_str(), nullptr, 10));
+    }
   } else if (digits == 8) {
     // The basic format, 20260131T120000Z.
     const std::size_t clock_end = digits_end(9);
@@ -32,6 +40,17 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number) {
   }
   const auto time = parse_time(text, TimestampMs(0));
   return time ? std::optional(*time) : std::nullopt;
+}
+
+std::string field_time_warning(std::string_view text, TimestampMs time) {
+  constexpr std::int64_t kYear1980 = 315'532'800'000;
+  if (time.value() >= kYear1980 || text.find_first_not_of("0123456789.eE+") != text.npos ||
+      (text.size() == 8 && text.starts_with("197")))
+    return {};
+  return fmt::format(
+      "--timestamp-from reads {} as an epoch time before 1980, so retention may "
+      "delete the record at once; write a date as 2026-01-31T12:00",
+      text);
 }
 
 }  // namespace spool

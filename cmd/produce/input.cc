@@ -13,7 +13,8 @@
 
 namespace spool {
 
-Input::Input(std::vector<std::string> paths) : paths_(std::move(paths)) {
+Input::Input(std::vector<std::string> paths, bool unpack)
+    : paths_(std::move(paths)), unpack_(unpack) {
   if (paths_.empty()) paths_.emplace_back("-");
 }
 
@@ -24,6 +25,7 @@ Input::~Input() {
 void Input::close_current() {
   if (fd_ > STDIN_FILENO) ::close(fd_);
   fd_ = -1;
+  begun_ = false;
 }
 
 namespace {
@@ -96,7 +98,7 @@ std::int64_t Input::total_bytes() const {
 }
 
 bool Input::readable_now() {
-  if (fd_ < 0 || regular_) return true;
+  if (fd_ < 0 || regular_ || (unpacker_ && !unpacker_->hungry())) return true;
   pollfd p{fd_, POLLIN, 0};
   return ::poll(&p, 1, 0) > 0;
 }
@@ -120,7 +122,7 @@ Input::Event Input::wait(std::int64_t timeout_ms, const std::vector<int>& wake_f
 }
 
 std::int64_t Input::left_of_file() const {
-  if (fd_ < 0 || !regular_) return 0;
+  if (fd_ < 0 || !regular_ || !begun_ || unpacker_) return 0;
   const off_t at = ::lseek(fd_, 0, SEEK_CUR);
   struct stat st{};
   return at < 0 || ::fstat(fd_, &st) != 0 ? 0 : std::max<std::int64_t>(st.st_size - at, 0);
@@ -151,6 +153,28 @@ tl::unexpected<Error> Input::read_error() const {
 }
 
 Result<Input::Got> Input::read(Buffer& buffer, std::size_t bytes) {
+  if (!unpacker_) {
+    const std::size_t before = buffer.size();
+    TRY_ASSIGN(const Got got, read_raw(buffer, bytes));
+    if (buffer.size() == before || std::exchange(begun_, true) || !unpack_ || name_.empty())
+      return got;
+    unpacker_ = Unpacker::open(buffer.text().substr(before), name_);
+    if (!unpacker_) return got;
+    unpacker_->input().append(buffer.bytes().subspan(before));
+    buffer.resize(before);
+  }
+  if (unpacker_->hungry()) {
+    TRY_ASSIGN(const Got got, read_raw(unpacker_->input(), kReadBytes));
+    if (got != Got::kData) {
+      TRY(std::exchange(unpacker_, nullptr)->end());
+      return got;
+    }
+  }
+  TRY(unpacker_->drain(buffer, bytes));
+  return Got::kData;
+}
+
+Result<Input::Got> Input::read_raw(Buffer& buffer, std::size_t bytes) {
   TRY(open_next());
   if (fd_ < 0) return Got::kEnd;
   buffer.make_room(bytes);

@@ -9,6 +9,7 @@
 
 #include "base/buffer.h"
 #include "base/result.h"
+#include "produce/unpacker.h"
 
 namespace spool {
 
@@ -16,7 +17,8 @@ namespace spool {
 class Input {
  public:
   /// `paths`: "-" is standard input; none at all means standard input. Opened one after the other.
-  explicit Input(std::vector<std::string> paths);
+  /// With `unpack`, named gzip and zstd files are decompressed.
+  Input(std::vector<std::string> paths, bool unpack);
   ~Input();
   Input(const Input&) = delete;
   Input& operator=(const Input&) = delete;
@@ -34,6 +36,8 @@ class Input {
 
   enum class Got { kData, kFileEnd, kEnd };
   static constexpr std::size_t kReadBytes = std::size_t{256} << 10;
+  /// With --rate little is read ahead: after a signal it is stored at once.
+  static constexpr std::size_t kRatedReadBytes = std::size_t{4} << 10;
   /// Appends what one read gives to `buffer`, which may be nothing. kFileEnd: this file is done,
   /// call again for the next. Room of kReadBytes and more is read into as a whole; less is a limit.
   [[nodiscard]] Result<Got> read(Buffer& buffer, std::size_t bytes);
@@ -44,7 +48,7 @@ class Input {
   void give_back(std::size_t bytes);
   /// Whether that does anything.
   [[nodiscard]] bool gives_back() const;
-  /// What the open file still has, 0 where that is not known.
+  /// What the open file still has, 0 where that is not known or before its first read().
   [[nodiscard]] std::int64_t left_of_file() const;
   /// Opens what is to be read next, so that a missing file is said before anything is stored.
   [[nodiscard]] Result<void> open_next();
@@ -61,9 +65,13 @@ class Input {
 
  private:
   void close_current();
+  [[nodiscard]] Result<Got> read_raw(Buffer& buffer, std::size_t bytes);
   [[nodiscard]] tl::unexpected<Error> read_error() const;
 
   std::vector<std::string> paths_;
+  const bool unpack_;
+  std::unique_ptr<Unpacker> unpacker_;
+  bool begun_ = false;  ///< something was read from the open file
   std::size_t next_ = 0;
   int fd_ = -1;
   bool regular_ = false;

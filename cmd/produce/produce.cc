@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <poll.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -17,6 +18,7 @@
 #include "format/escapes.h"
 #include "produce/feed_run.h"
 #include "produce/field_time.h"
+#include "produce/file_loader.h"
 #include "produce/input.h"
 #include "produce/produce_hints.h"
 #include "produce/produce_options.h"
@@ -27,15 +29,32 @@
 namespace spool {
 namespace {
 
-/// With --rate little is read ahead: after a signal it is stored at once.
-constexpr std::size_t kRatedReadBytes = std::size_t{4} << 10;
 constexpr int kFeedPause = 16;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
 constexpr TopicProducer::Hints kProduceHints{
     " (-K DELIM or -k KEY gives keys)",
     ", as --partitions N does for a new topic; --partitioner repartitions the records"};
 
-class ProduceLoop {
+/// Whether named files are decompressed. Other framings take bytes as they are.
+bool unpacks(const Args& args) {
+  return !args.has("whole") && !args.has("format") && !args.has("delimiter") && !args.has("null");
+}
+
+FileLoader::Settings record_settings(const Args& args) {
+  const auto text = [&](std::initializer_list<std::string_view> names) {
+    std::string out;
+    for (const std::string_view name : names)
+      if (args.has(name)) out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
+    return out;
+  };
+  return {text({"delimiter", "null", "whole", "json", "format", "input"}),
+          text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
+                "key-schema", "null-marker", "on-bad", "partition", "partitioner"}),
+          text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
+                "source-header"})};
+}
+
+class ProduceLoop final : private TextTaker {
  public:
   /// `reporter` is null without --report.
   ProduceLoop(Producer& producer, const ProduceOptions& options, const Common& common,
@@ -44,14 +63,15 @@ class ProduceLoop {
         options_(options),
         common_(common),
         reporter_(reporter),
-        input_(options.files),
+        args_(args),
+        input_(options.files, unpacks(args)),
         input_bytes_(options.command.empty() ? input_.total_bytes() : 0),
-        progress_(args, options.command.empty() && input_.reads_file()),
+        progress_(args, options.command.empty() && !options.follow && input_.reads_file()),
         framer_(std::move(framer)),
         encoder_(std::move(serdes), framer_.json() != nullptr) {}
 
-  /// The exit status.
-  int run();
+  /// The exit status. `resuming` is the producer with --resume, and otherwise null.
+  int run(ResumingProducer* resuming);
 
  private:
   enum class Flow { kOn, kStop };
@@ -79,17 +99,29 @@ class ProduceLoop {
   }
 
   [[nodiscard]] bool any_failed();
-  [[nodiscard]] Flow wait_for_input();
+  [[nodiscard]] Flow wait_for_input(std::int64_t until_ms, int watch_fd);
+  void begin_file(const std::string& path, const std::string& name) override;
+  void inspect(const std::string& path, std::string_view start) override;
+  Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
+  bool pause(std::int64_t until_ms, int fd) override {
+    return wait_for_input(until_ms, fd) == Flow::kOn;
+  }
+  void show_progress(std::int64_t done, std::int64_t total) override {
+    progress_.update(done, taken_, {done, total});
+  }
+  void warn_if_expired(TimestampMs timestamp);
   [[nodiscard]] Flow pace();
   void tee(std::string_view text);
   void warn_about(const ParsedRecord& parsed);
-  [[nodiscard]] Result<TimestampMs> field_timestamp(std::string_view json) const;
+  [[nodiscard]] Result<TimestampMs> field_timestamp(std::string_view json);
   [[nodiscard]] Result<void> take_fields(std::string_view json, ProducerRecord& record);
   [[nodiscard]] Result<void> encode(std::string_view topic, ProducerRecord& record);
   [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
-  [[nodiscard]] Flow take_plain_lines();
+  [[nodiscard]] Flow take_plain_lines(std::string_view text, Taken& taken);
   [[nodiscard]] bool feed();
-  [[nodiscard]] Result<Flow> take_records(bool eof);
+  [[nodiscard]] Result<Flow> take_records(std::string_view text, bool eof, Taken& taken);
+  [[nodiscard]] Result<Flow> take_buffer(std::size_t bytes, bool eof);
+  [[nodiscard]] Result<Flow> wait_for_text();
   [[nodiscard]] Result<void> send_given();
   [[nodiscard]] Result<void> pump();
   [[nodiscard]] std::int64_t count_rest();
@@ -103,18 +135,20 @@ class ProduceLoop {
   const ProduceOptions& options_;
   const Common& common_;
   const Reporter* const reporter_;
+  const Args& args_;
   InputCommand command_;
   Input input_;
   const std::int64_t input_bytes_;
   Progress progress_;
   Framer framer_;
+  std::unique_ptr<FileLoader> loader_;  ///< with --resume or -f, instead of input_
   RecordEncoder encoder_;
   JsonTranscoder transcoder_;
   Buffer buffer_;
-  std::size_t used_ = 0;            ///< of buffer_: records already taken
   TopicProducer* topic_ = nullptr;  ///< of the last record
   std::vector<HeaderView> headers_;
   std::string field_key_;
+  std::string source_name_;
   std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
   SystemClock clock_;
   TimestampMs now_;
@@ -125,6 +159,9 @@ class ProduceLoop {
   std::int64_t rate_start_ms_ = 0;
   std::size_t tee_lost_ = 0;  ///< bytes of the failed write to stdout
   bool warned_of_seconds_ = false;
+  bool warned_of_retention_ = false;
+  std::optional<std::int64_t> retention_ms_;
+  const TopicProducer* retention_of_ = nullptr;
   bool timed_out_ = false;
   bool interrupted_ = false;  ///< exit by the pending signal, even after an error
   int output_problem_ = 0;
@@ -138,8 +175,9 @@ bool ProduceLoop::any_failed() {
   return output_problem_ != 0 || producer_.failed();
 }
 
-/// Waits for input, and flushes the producer once --linger has passed.
-ProduceLoop::Flow ProduceLoop::wait_for_input() {
+/// Waits for input, and flushes the producer once --linger has passed. Also returns at `until_ms`,
+/// unless that is 0. With tracked files, `watch_fd` stands for the input.
+ProduceLoop::Flow ProduceLoop::wait_for_input(std::int64_t until_ms, int watch_fd) {
   for (;;) {
     producer_.poll();
     const std::int64_t now = steady_ms();
@@ -152,8 +190,14 @@ ProduceLoop::Flow ProduceLoop::wait_for_input() {
       if (timed_out_) return Flow::kStop;
       timeout = timeout < 0 ? left : std::min(timeout, left);
     }
-    const Input::Event event = input_.wait(timeout, {producer_.wake_fd()}, true);
-    if (event == Input::Event::kReadable || input_.readable_now()) return Flow::kOn;
+    if (until_ms != 0 && now >= until_ms) return Flow::kOn;
+    if (until_ms != 0) timeout = timeout < 0 ? until_ms - now : std::min(timeout, until_ms - now);
+    const bool tracked = options_.tracks_files();
+    const Input::Event event = input_.wait(timeout, {producer_.wake_fd(), watch_fd}, !tracked);
+    pollfd watch{watch_fd, POLLIN, 0};
+    if (tracked ? ::poll(&watch, 1, 0) > 0
+                : event == Input::Event::kReadable || input_.readable_now())
+      return Flow::kOn;
   }
 }
 
@@ -197,14 +241,33 @@ void ProduceLoop::warn_about(const ParsedRecord& parsed) {
                     ms));
 }
 
-Result<TimestampMs> ProduceLoop::field_timestamp(std::string_view json) const {
+void ProduceLoop::warn_if_expired(TimestampMs timestamp) {
+  if (std::exchange(retention_of_, topic_) != topic_) retention_ms_ = topic_->retention_ms();
+  if (!retention_ms_ || now_.value() - timestamp.value() <= *retention_ms_ || common_.quiet ||
+      std::exchange(warned_of_retention_, true))
+    return;
+  progress_.clear();
+  say(
+      fmt::format("warning: a record is {0} old, but topic '{1}' has a retention of {2} and may "
+                  "delete it at once; to keep it: spool topics alter {1} -c retention.ms=-1",
+                  human_seconds((now_.value() - timestamp.value()) / 1000), topic_->name(),
+                  human_seconds(*retention_ms_ / 1000)));
+}
+
+Result<TimestampMs> ProduceLoop::field_timestamp(std::string_view json) {
   std::string text;
   TRY_ASSIGN(const bool number, options_.timestamp_from->extract(json, text));
-  if (const auto time = parse_field_time(text, number)) return *time;
-  return fail(Errc::kInvalid,
-              fmt::format("--timestamp-from: {} is not a time from 1970 on in ISO 8601, epoch "
-                          "seconds or epoch milliseconds",
-                          in_quotes(text)));
+  const auto time = parse_field_time(text, number);
+  if (!time)
+    return fail(Errc::kInvalid,
+                fmt::format("--timestamp-from: {} is not a time from 1970 on in ISO 8601, or in "
+                            "epoch seconds, milliseconds, microseconds or nanoseconds",
+                            in_quotes(text)));
+  if (warned_of_seconds_ || common_.quiet) return *time;
+  const std::string doubt = field_time_warning(text, *time);
+  warned_of_seconds_ = !doubt.empty();
+  if (warned_of_seconds_) say(fmt::format("warning: {}: {}", framer_.place(), doubt));
+  return *time;
 }
 
 /// Applies --key-from and --timestamp-from. An error makes the record a bad one.
@@ -273,29 +336,32 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
     if (const auto taken = take_fields(record.value.value_or(""), record); !taken)
       return reject(taken.error().code, taken.error().context);
   }
-  if (!options_.headers.empty()) {
+  if (!options_.headers.empty() || options_.source_header) {
     headers_.assign(parsed.headers.begin(), parsed.headers.end());
     for (const HeaderArgument& h : options_.headers)
       headers_.push_back({h.name, h.value});
+    if (options_.source_header) headers_.push_back({*options_.source_header, source_name_});
     record.headers = headers_;
   }
   const auto partition = topic_->assign(record, parsed.partition, kProduceHints);
   if (!partition) return reject(partition.error().code, partition.error().context);
   if (parsed.timestamp || framer_.json() != nullptr) warn_about(parsed);
+  if (record.timestamp < now_) warn_if_expired(record.timestamp);
   note_taken(1);
   return topic_->send(*partition, record) && !count_reached() ? Flow::kOn : Flow::kStop;
 }
 
 /// Sends lines a batch at a time. The framer handles whatever this leaves in the buffer.
-ProduceLoop::Flow ProduceLoop::take_plain_lines() {
+ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& taken) {
   for (;;) {
-    const auto taken = topic_->send_delimited(options_.timestamp, buffer_.text().substr(used_),
-                                              options_.framing.delimiter.front(), line_bytes_max());
-    if (!taken) return Flow::kStop;
-    if (taken->records == 0) return Flow::kOn;
-    used_ += taken->bytes;
-    note_taken(taken->records);
-    framer_.count_lines(taken->records);
+    const auto sent = topic_->send_delimited(options_.timestamp, text.substr(taken.used),
+                                             options_.framing.delimiter.front(), line_bytes_max());
+    if (!sent) return Flow::kStop;
+    if (sent->records == 0) return Flow::kOn;
+    if (options_.timestamp) warn_if_expired(*options_.timestamp);
+    note_taken(sent->records);
+    framer_.count_lines(sent->records);
+    taken = {taken.used + sent->bytes, taken.used + sent->bytes, false, framer_.mark()};
   }
 }
 
@@ -308,7 +374,6 @@ bool ProduceLoop::feed() {
   }
   if (input_.left_of_file() < kFeedBytesMin) return false;
   const FeedRules rules{options_.framing.delimiter.front(), line_bytes_max(), options_.timestamp};
-  buffer_.consume_front(std::exchange(used_, 0));
   const std::int64_t records = feed_run(input_, *topic_, rules, buffer_);
   taken_ += records;
   framer_.count_lines(records);
@@ -318,29 +383,66 @@ bool ProduceLoop::feed() {
   return records > 0;
 }
 
-/// Takes the records that the buffer holds.
-Result<ProduceLoop::Flow> ProduceLoop::take_records(bool eof) {
-  if (at_plain_lines() && take_plain_lines() == Flow::kStop) return Flow::kStop;
+/// Takes the records that `text` holds. JsonRecordParser::kPadding bytes behind it must be
+/// readable.
+Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool eof, Taken& taken) {
   now_ = clock_.now();
-  buffer_.make_room(JsonRecordParser::kPadding);
+  if (at_plain_lines() && take_plain_lines(text, taken) == Flow::kStop) return Flow::kStop;
   ParsedRecord record;
   for (;;) {
-    TRY_ASSIGN(const Framer::Step step, framer_.next(buffer_.text().substr(used_), eof, record));
-    if (step.got == Framer::Got::kEnd) break;
+    TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, record));
+    if (step.got == Framer::Got::kEnd) return Flow::kOn;
+    Flow flow = Flow::kOn;
     if (step.got == Framer::Got::kRecord) {
-      TRY_ASSIGN(const Flow flow, accept(record));
-      if (flow == Flow::kStop) {
-        used_ += step.consumed;
-        return flow;
-      }
+      TRY_ASSIGN(flow, accept(record));
     }
-    used_ += step.consumed;
-    if (step.got == Framer::Got::kNeedMore) break;
+    taken.used += step.consumed;
+    if (step.consumed > 0 && framer_.at_record())
+      taken = {taken.used, taken.used, false, framer_.mark()};
+    taken.partial = options_.rate && options_.resume && step.got == Framer::Got::kRecord;
+    if (flow == Flow::kStop || taken.partial || step.got == Framer::Got::kNeedMore) return flow;
   }
-  buffer_.consume_front(used_);
-  used_ = 0;
+}
+
+/// Takes the records in the first `bytes` of the buffer.
+Result<ProduceLoop::Flow> ProduceLoop::take_buffer(std::size_t bytes, bool eof) {
+  buffer_.make_room(JsonRecordParser::kPadding);
+  Taken taken;
+  auto flow = take_records(buffer_.text().substr(0, bytes), eof, taken);
+  buffer_.consume_front(taken.used);
   if (buffer_.empty()) buffer_.shrink(kBufferKeep);
-  return Flow::kOn;
+  return flow;
+}
+
+Result<bool> ProduceLoop::take(std::string_view text, bool eof, Taken& taken) {
+  TRY_ASSIGN(const Flow flow, take_records(text, eof, taken));
+  if (taken.used > 0) last_input_ms_ = steady_ms();
+  producer_.poll();
+  return flow == Flow::kOn && pending_signal() == 0 && !any_failed();
+}
+
+void ProduceLoop::begin_file(const std::string& path, const std::string& name) {
+  framer_.begin_file(path);
+  transcoder_ = {};
+  source_name_ = name;
+}
+
+void ProduceLoop::inspect(const std::string& path, std::string_view start) {
+  progress_.clear();
+  if (unpacks(args_)) hint_if_packed(common_, path, start);
+  hint_at_start(options_, common_, path, start);
+}
+
+/// As wait_for_input(), but with -f and --record-start a pause completes the lines that wait.
+Result<ProduceLoop::Flow> ProduceLoop::wait_for_text() {
+  if (const std::size_t lines = options_.live_pipe ? buffer_.text().rfind('\n') + 1 : 0;
+      lines > 0) {
+    if (wait_for_input(steady_ms() + kRecordIdleMs, -1) == Flow::kStop) return Flow::kStop;
+    if (input_.readable_now()) return Flow::kOn;
+    TRY_ASSIGN(const Flow flow, take_buffer(lines, true));
+    if (flow == Flow::kStop) return flow;
+  }
+  return wait_for_input(0, -1);
 }
 
 /// Records that stand on the command line.
@@ -363,22 +465,27 @@ Result<void> ProduceLoop::pump() {
   if (!options_.read_input) return send_given();
   last_input_ms_ = steady_ms();
   if (options_.count == 0) return {};
+  if (loader_) return loader_->run(record_settings(args_));
   TRY(input_.open_next());
-  framer_.begin_file(input_.name());
+  begin_file(input_.name(), input_.name());
   if (options_.framing.mode == FramingOptions::Mode::kWhole && input_.size_hint() > 0)
     buffer_.reserve(
         std::min(static_cast<std::size_t>(input_.size_hint()), options_.framing.record_bytes_max) +
         (std::size_t{1} << 19));
-  for (;;) {
-    if (!input_.readable_now() && wait_for_input() == Flow::kStop) return {};
+  for (bool inspected = false;;) {
+    if (!input_.readable_now()) {
+      TRY_ASSIGN(const Flow waited, wait_for_text());
+      if (waited == Flow::kStop) return {};
+    }
     if (pending_signal() != 0 || any_failed()) return {};
     if (feed()) continue;
     const std::size_t before = buffer_.size();
     TRY_ASSIGN(const Input::Got got,
-               input_.read(buffer_, options_.rate ? kRatedReadBytes : Input::kReadBytes));
+               input_.read(buffer_, options_.rate ? Input::kRatedReadBytes : Input::kReadBytes));
     if (got == Input::Got::kEnd) return {};
     if (common_.timeout_ms) last_input_ms_ = steady_ms();
     const std::string_view fresh = buffer_.text().substr(before);
+    if (!fresh.empty() && !std::exchange(inspected, true)) inspect(input_.name(), fresh);
     // Whoever reads what is given back may copy it too.
     std::string held;
     if (options_.tee && options_.count && input_.gives_back()) {
@@ -386,11 +493,10 @@ Result<void> ProduceLoop::pump() {
     } else {
       tee(fresh);
     }
-    if (framer_.json() != nullptr)
-      transcoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
-    const auto flow = take_records(got == Input::Got::kFileEnd);
+    if (framer_.transcodes()) transcoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
+    const auto flow = take_buffer(buffer_.size(), got == Input::Got::kFileEnd);
     if (flow && *flow == Flow::kStop && count_reached()) {
-      const std::size_t rest = transcoder_.input_bytes(buffer_.text().substr(used_));
+      const std::size_t rest = transcoder_.input_bytes(buffer_.text());
       input_.give_back(rest);
       held.resize(held.size() - std::min(held.size(), rest));
     }
@@ -404,29 +510,35 @@ Result<void> ProduceLoop::pump() {
         if (pending_signal() != 0) return {};
         return fail(opened.error());
       }
-      framer_.begin_file(input_.name());
-      transcoder_ = {};
+      begin_file(input_.name(), input_.name());
+      inspected = false;
     }
   }
 }
 
 /// Records that were read whole and not taken out of the buffer, because nothing could be stored.
 std::int64_t ProduceLoop::count_rest() {
-  if (!options_.read_input || count_reached()) return 0;
+  if (!options_.read_input || loader_ || count_reached()) return 0;
   std::int64_t rest = 0;
   ParsedRecord record;
+  std::size_t used = 0;
   for (;;) {
-    const auto step = framer_.next(buffer_.text().substr(used_), false, record);
+    const auto step = framer_.next(buffer_.text().substr(used), false, record);
     if (!step || step->got == Framer::Got::kNeedMore || step->got == Framer::Got::kEnd) break;
-    used_ += step->consumed;
+    used += step->consumed;
     if (step->got == Framer::Got::kRecord) ++rest;
   }
+  buffer_.consume_front(used);
   return rest;
 }
 
 /// After a failure: how many of the records are stored, and in which topics.
 /// `rest`: what was read and not looked at.
 void ProduceLoop::say_counts(std::int64_t rest, bool closing_failed) {
+  if (options_.resume) {
+    if (!producer_.doubt().empty()) say(std::string(producer_.doubt()));
+    return;
+  }
   const std::int64_t read = taken_ + rest;
   std::int64_t stored = 0;
   for (const auto& [name, topic] : producer_.topics())
@@ -486,10 +598,12 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   say_counts(pumped ? count_rest() : 0, closing_failed);
   if (skipped > 0 && !common_.quiet)
     say(fmt::format("{} bad {} skipped", skipped, skipped == 1 ? "record was" : "records were"));
+  if (skipped > 0 && taken_ == 0 && options_.resume && !common_.quiet)
+    say("warning: every new record was bad, and a rerun will not read them again");
   const bool good = status_ == status::kOk && !interrupted_;
   if (good) hint_after_input(options_, common_, framer_, taken_);
   if (pending_signal() != 0) say_lost_output();
-  const std::size_t unended = buffer_.size() - used_;
+  const std::size_t unended = buffer_.size();
   if ((pending_signal() != 0 || timed_out_) && good && unended > 0 && !common_.quiet)
     say(fmt::format("the last {} byte{} of the input had no final delimiter and {} not stored",
                     unended, unended == 1 ? "" : "s", unended == 1 ? "is" : "are"));
@@ -518,18 +632,34 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
   interrupted_ = pending_signal() != 0;
 }
 
-int ProduceLoop::run() {
+int ProduceLoop::run(ResumingProducer* resuming) {
+  const auto open_input = [&]() -> Result<void> {
+    if (!options_.read_input || !options_.command.empty()) return {};
+    if (!options_.tracks_files()) return input_.open_next();
+    FileTracker::Options tracking{options_.files,
+                                  options_.resume.value_or(""),
+                                  {unpacks(args_), framer_.transcodes()},
+                                  options_.framing.mode == FramingOptions::Mode::kWhole,
+                                  options_.follow,
+                                  common_.quiet};
+    TRY_ASSIGN(loader_, FileLoader::open(options_, std::move(tracking), framer_, *this, resuming));
+    return {};
+  };
   // Do not create a topic for an input that cannot be read.
-  if (options_.read_input && options_.command.empty())
-    if (const auto opened = input_.open_next(); !opened) {
-      if (pending_signal() != 0) die_of(pending_signal());
-      return report_error(opened.error());
-    }
+  if (const auto opened = open_input(); !opened) {
+    if (pending_signal() != 0) die_of(pending_signal());
+    return report_failure("produce", opened.error());
+  }
   const auto start = [&]() -> Result<void> {
     if (options_.topic) {
       TRY(encoder_.prepare(*options_.topic));
       TRY_ASSIGN(topic_, producer_.open_topic(*options_.topic));
     }
+    if (resuming != nullptr && resuming->interrupted() && topic_->needs_key() && !common_.quiet)
+      say(
+          fmt::format("warning: the last run was interrupted; if topic '{}' was compacted since, "
+                      "its last records may be stored again",
+                      topic_->name()));
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
   };
   if (check(start())) options_.producer.transactional ? finish_transaction(pump()) : finish(pump());
@@ -576,11 +706,18 @@ int run_produce(const Args& args) {
   std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
   const auto backend = endpoint->open(options->producer.create ? Intent::kCreate : Intent::kWrite);
   if (!backend) return report_failure("produce", backend.error());
-  const auto producer = (*backend)->producer(options->producer);
+  ResumingProducer* resuming = nullptr;
+  const auto producer = [&]() -> Result<std::unique_ptr<Producer>> {
+    if (!options->resume) return (*backend)->producer(options->producer);
+    TRY_ASSIGN(auto opened, ResumingProducer::open(**backend, options->producer, *options->resume));
+    resuming = opened.get();
+    return opened;
+  }();
+  if (!producer && pending_signal() != 0) die_of(pending_signal());
   if (!producer) return report_failure("produce", producer.error());
   return ProduceLoop(**producer, *options, endpoint->common, args, std::move(*framer),
                      std::move(*serdes), reporter.get())
-      .run();
+      .run(resuming);
 }
 
 }  // namespace spool

@@ -1,9 +1,13 @@
 #include "produce/produce_hints.h"
 
+#include <algorithm>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
+
+#include "format/json_check.h"
+#include "produce/unpacker.h"
 
 namespace spool {
 
@@ -23,11 +27,46 @@ void say_topic_first(const std::string& topic, std::string_view what) {
                   topic, what));
 }
 
+/// Whether the first line opens a JSON object or array, and the second line continues it.
+bool is_indented_json(std::string_view text) {
+  text = text.substr(0, std::size_t{64} << 10);
+  if (text.starts_with(kUtf8Bom)) text.remove_prefix(kUtf8Bom.size());
+  text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
+  const std::size_t first = text.find('\n');
+  if (text.find_first_of("{[") != 0 || first >= text.size() - 1) return false;
+  const std::string_view two = text.substr(0, text.find('\n', first + 1));
+  return json_error_position(text.substr(0, first)) == first &&
+         json_error_position(two).value_or(two.size()) == two.size();
+}
+
 }  // namespace
 
 void hint_before_input(const ProduceOptions& options, const Common& common) {
   if (!common.quiet && ::isatty(STDIN_FILENO) == 1 && topic_may_be_file(options))
     say_topic_first(*options.topic, "records are read from the terminal");
+}
+
+void hint_at_start(const ProduceOptions& options, const Common& common, std::string_view name,
+                   std::string_view first_bytes) {
+  const FramingOptions& framing = options.framing;
+  if (common.quiet || framing.mode != FramingOptions::Mode::kDelimiter ||
+      framing.delimiter != "\n" || framing.record_start || framing.skip_lines > 0 ||
+      !is_indented_json(first_bytes))
+    return;
+  say(
+      fmt::format("{} looks like indented JSON, but each line becomes a record; use --input json "
+                  "for one record per value",
+                  name.empty() ? "the input" : fmt::format("'{}'", name)));
+}
+
+void hint_if_packed(const Common& common, std::string_view name, std::string_view first_bytes) {
+  const std::string_view packing = packing_of(first_bytes);
+  if (common.quiet || packing.empty()) return;
+  const bool known = name.empty() && (packing == "gzip" || packing == "zstd");
+  say(fmt::format(
+      "warning: {} looks like {} data, and is read as it is; {}",
+      name.empty() ? "standard input" : fmt::format("'{}'", name), packing,
+      known ? "name the file to have it unpacked" : "unpack it first, or store it whole with -w"));
 }
 
 void hint_after_input(const ProduceOptions& options, const Common& common, const Framer& framer,

@@ -2,6 +2,7 @@
 /// What produce says about an input that was probably not meant so; never an error.
 
 #include <cstdint>
+#include <string_view>
 
 #include "cli/context.h"
 #include "format/framing.h"
@@ -12,6 +13,14 @@ namespace spool {
 /// Before anything is read: that input is expected from the terminal, where the topic is called
 /// like a file.
 void hint_before_input(const ProduceOptions& options, const Common& common);
+
+/// With the first buffer of each input: that it is indented JSON, which is being read as lines.
+/// `name` is empty for standard input.
+void hint_at_start(const ProduceOptions& options, const Common& common, std::string_view name,
+                   std::string_view first_bytes);
+
+/// Likewise: that it is compressed, and was not unpacked.
+void hint_if_packed(const Common& common, std::string_view name, std::string_view first_bytes);
 
 /// When all is stored: that many lines became one record, or that there was no input where the
 /// topic is called like a file. `taken`: records.

@@ -1,5 +1,6 @@
 #include "produce/produce_options.h"
 
+#include <algorithm>
 #include <charconv>
 #include <filesystem>
 #include <limits>
@@ -10,6 +11,7 @@
 #include "cli/config_values.h"
 #include "cli/offset_spec.h"
 #include "format/escapes.h"
+#include "format/utf8.h"
 #include "log/lookup.h"
 #include "store/store.h"
 
@@ -42,6 +44,38 @@ Result<void> read_codec(const std::string& text, ProduceOptions& out) {
                     : fmt::format("levels of {} are {} to {}, not '{}'", codec_name(*codec),
                                   levels.min, levels.max, digits));
   out.producer.level = level;
+  return {};
+}
+
+/// --input, --record-start and the options that go with them.
+Result<void> read_shape(const Args& args, FramingOptions& out) {
+  for (const std::string_view name : {"delimiter", "null", "whole", "lines", "json", "format"})
+    TRY(exclusive(args, {"input", "record-start", name}));
+  for (const std::string_view name : {"key-delimiter", "null-marker", "tombstone"})
+    TRY(exclusive(args, {"input", name}));
+  for (const std::string_view name : {"delimiter", "null", "whole"})
+    TRY(exclusive(args, {"skip-lines", name}));
+  const auto input = args.value("input");
+  if (input)
+    out.mode = input == "json" ? FramingOptions::Mode::kJsonValues : FramingOptions::Mode::kCsv;
+  if (input == "tsv") out.csv.separator = '\t';
+  if (const auto text = args.value("separator")) {
+    if (input != "csv") return fail(Errc::kUsage, "--separator requires --input csv");
+    TRY_ASSIGN(const std::string c, parse_delimiter(*text));
+    if (c.size() != 1 || c[0] == '\0' || !is_ascii(c) || c.find_first_of("\"\r\n") == 0)
+      return fail(Errc::kUsage, fmt::format("--separator takes one ASCII character other than a "
+                                            "quote or line end, such as ';' or '\\t', not {}",
+                                            in_quotes(*text)));
+    out.csv.separator = c[0];
+  }
+  if (const auto n = args.value("skip-lines")) {
+    TRY_ASSIGN(out.skip_lines, read_number("skip-lines", *n, 0, kInt32Max));
+    out.csv.titles = false;
+  }
+  out.record_start = args.value("record-start");
+  out.json_lines = out.mode == FramingOptions::Mode::kDelimiter && out.delimiter == "\n" &&
+                   (args.has("key-from") || args.has("timestamp-from") || args.has("value-schema"));
+  out.warns = !args.has("quiet");
   return {};
 }
 
@@ -82,6 +116,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
       return fail(Errc::kUsage, fmt::format("--max-record-bytes takes 1 to {}", kRecordBytesMax));
     out.record_bytes_max = static_cast<std::size_t>(bytes);
   }
+  TRY(read_shape(args, out));
   TRY(Framer::make(out));  // what is wrong with a format
   return {};
 }
@@ -117,6 +152,10 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
   out.values = args.list("value");
   out.one_tombstone = out.framing.tombstones && out.key && out.values.empty() && out.files.empty();
   out.read_input = out.values.empty() && !out.one_tombstone;
+  for (const std::string_view name : {"input", "record-start", "skip-lines"})
+    if (!out.read_input && args.has(name))
+      return fail(Errc::kUsage,
+                  fmt::format("--{} cannot be used with --value, or with -Z and -k", name));
   if (!out.values.empty()) {
     if (!out.files.empty()) return fail(Errc::kUsage, "--value cannot be used with input files");
     for (const std::string_view name :
@@ -209,6 +248,42 @@ Result<void> read_creation(const Args& args, bool validate_config, ProduceOption
   return {};
 }
 
+Result<void> read_tracking(const Args& args, ProduceOptions& out) {
+  out.resume = args.value("resume");
+  out.live_pipe = args.has("follow") && out.files.empty() && out.framing.record_start;
+  out.follow = args.has("follow") && !out.live_pipe;
+  if (args.has("source-header"))
+    out.source_header = args.value("source-header").value_or("spool.source");
+  // In rpk, -f gives the format.
+  for (const std::string& file : out.files)
+    if (std::error_code ignored; out.follow &&
+                                 (file.find('%') != std::string::npos || file == "json") &&
+                                 !std::filesystem::exists(file, ignored))
+      return fail(Errc::kUsage, fmt::format("-f means --follow, and there is no file {} (for a "
+                                            "format, use -F FMT, or -J for JSON)",
+                                            in_quotes(file)));
+  const bool named = !out.files.empty() && std::ranges::count(out.files, "-") == 0;
+  for (const std::string_view name : {"resume", "follow", "source-header"})
+    if (args.has(name) && !named && !(name == "follow" && out.live_pipe))
+      return fail(Errc::kUsage,
+                  fmt::format("--{} requires named files, not standard input: spool produce TOPIC "
+                              "FILE...",
+                              name));
+  for (const std::string_view name : {"transaction", "tee", "whole", "complete"})
+    TRY(exclusive(args, {"follow", name}));
+  out.complete = args.has("complete");
+  if (out.complete && !out.resume) return fail(Errc::kUsage, "--complete requires --resume");
+  if (!out.resume) return {};
+  for (const std::string_view name : {"transaction", "tee", "report"})
+    TRY(exclusive(args, {"resume", name}));
+  if (out.resume->empty()) return fail(Errc::kUsage, "--resume requires a file name");
+  if (out.producer.fsync.value_or(Fsync::kBatch) != Fsync::kBatch)
+    return fail(Errc::kUsage, "--resume syncs at each checkpoint, and requires --fsync batch");
+  if (const std::string acks = out.producer.acks.value_or("all"); acks != "all" && acks != "-1")
+    return fail(Errc::kUsage, "--resume requires --acks all");
+  return {};
+}
+
 }  // namespace
 
 Result<std::int64_t> read_number(std::string_view option, std::string_view text, std::int64_t min,
@@ -254,6 +329,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_json_fields(args, out));
   TRY(read_flow(args, out));
   TRY(read_creation(args, validate_config, out));
+  TRY(read_tracking(args, out));
   TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");
   if (!out.command.empty() && !out.read_input)

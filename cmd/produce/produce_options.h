@@ -21,6 +21,11 @@ namespace spool {
 struct ProduceOptions {
   std::optional<std::string> topic;
   std::vector<std::string> files;
+  std::optional<std::string> resume;  ///< the state file
+  bool complete = false;              ///< the files are not being written
+  bool follow = false;
+  bool live_pipe = false;  ///< -f on standard input: a pause ends a record of --record-start
+  std::optional<std::string> source_header;  ///< the name of the header
   FramingOptions framing;
   std::optional<std::string> key;
   std::optional<JsonQuery> key_from;
@@ -38,12 +43,13 @@ struct ProduceOptions {
   ProducerOptions producer;
   std::vector<std::string> command;  ///< with a transaction: whose output is the input
 
+  [[nodiscard]] bool tracks_files() const { return resume || follow; }
   /// Whether each line is a value and nothing else is to be looked at.
   [[nodiscard]] bool plain_lines() const {
     return framing.mode == FramingOptions::Mode::kDelimiter && framing.delimiter.size() == 1 &&
            !framing.key_delimiter && !framing.null_marker && !framing.tombstones && !key &&
-           headers.empty() && !count && !rate && !key_from && !timestamp_from &&
-           !framing.schemas.any() &&
+           headers.empty() && !source_header && !count && !rate && !key_from && !timestamp_from &&
+           !framing.schemas.any() && !framing.record_start && framing.skip_lines == 0 &&
            producer.partitioner.value_or(producer.default_partitioner) !=
                PartitionerKind::kRoundRobin &&
            producer.partitioner.value_or(producer.default_partitioner) != PartitionerKind::kRandom;

@@ -18,37 +18,79 @@ bool is_csv_formula(std::string_view text) {
 
 }  // namespace
 
-Result<CsvRow> read_csv_row(std::string_view text, char separator) {
-  text = text.substr(0, kCsvRowBytesMax + 1);
-  CsvRow row;
-  std::size_t& at = row.bytes;
-  const auto at_end = [&] { return at == text.size() || text[at] == '\n' || text[at] == '\r'; };
-  const auto at_blank = [&] { return text[at] == ' ' || (text[at] == '\t' && separator != '\t'); };
-  const auto skip_blanks = [&] {
-    while (!at_end() && at_blank())
-      ++at;
+std::string_view CsvCell::value(std::string& scratch) const {
+  if (!doubled_quotes) return text;
+  scratch.clear();
+  for (std::size_t at = 0; at < text.size(); at += text[at] == '"' ? 2U : 1U)
+    scratch += text[at];
+  return scratch;
+}
+
+CsvScanner::CsvScanner(std::string_view separators, std::size_t cells_max, bool trim)
+    : cells_max_(cells_max) {
+  if (trim) blanks_ = separators == "\t" ? " " : " \t";
+  ends_cell_['\r'] = ends_cell_['\n'] = true;
+  for (const char c : trim&& separators == " " ? blanks_ : separators)
+    ends_cell_[static_cast<unsigned char>(c)] = true;
+}
+
+std::size_t CsvScanner::scan(std::string_view text) {
+  cells_.clear();
+  problem_.clear();
+  std::size_t at = 0;
+  const auto note = [&](std::string_view what) {
+    if (problem_.empty()) problem_ = what;
   };
-  while (row.cells.size() < kCsvColumnsMax) {
-    std::string& cell = row.cells.emplace_back();
+  const auto skip_blanks = [&] {
+    if (!blanks_.empty()) at = std::min(text.find_first_not_of(blanks_, at), text.size());
+  };
+  const auto take_unquoted = [&] {
+    const std::size_t start = at;
+    while (at < text.size() && !ends_cell_[static_cast<unsigned char>(text[at])])
+      ++at;
+    return text.substr(start, at - start);
+  };
+  const bool blanks_separate = !blanks_.empty() && ends_cell_[' '];
+  for (;;) {
+    CsvCell cell;
     skip_blanks();
-    if (!at_end() && text[at] == '"') {
-      for (++at;; cell += text[at++]) {
-        if (at == text.size()) return fail(Errc::kInvalid, "a quote is not closed");
-        if (text[at] == '"' && (++at == text.size() || text[at] != '"')) break;
-      }
+    if (at < text.size() && text[at] == '"') {
+      std::size_t end = text.find('"', ++at);
+      for (; end < text.size() - 1 && text[end + 1] == '"'; end = text.find('"', end + 2))
+        cell.doubled_quotes = true;
+      if (end == text.npos) note("a quote is not closed");
+      cell.text = text.substr(at, end - at);
+      at = end == text.npos ? text.size() : end + 1;
+      skip_blanks();
+      if (!blanks_separate && !take_unquoted().empty())
+        note("text follows a closing quote; write \"\" for a literal quote");
     } else {
-      while (!at_end() && !(separator == ' ' ? at_blank() : text[at] == separator))
-        cell += text[at++];
-      cell.erase(cell.find_last_not_of(" \t") + 1);
+      cell.text = take_unquoted();
+      if (!blanks_.empty()) cell.text = cell.text.substr(0, cell.text.find_last_not_of(" \t") + 1);
+      skip_blanks();
     }
-    skip_blanks();
-    if (at > kCsvRowBytesMax) break;
-    if (at_end()) return row;
-    if (separator != ' ' && text[at++] != separator)
-      return fail(Errc::kInvalid, "text follows a closing quote; write \"\" for a literal quote");
+    const bool last = at == text.size() || text[at] == '\n' || text[at] == '\r';
+    if (!last) cell.separator = blanks_separate ? ' ' : text[at++];
+    if (cells_.size() < cells_max_)
+      cells_.push_back(cell);
+    else if (problem_.empty())
+      problem_ = fmt::format("the row exceeds the limit of {} columns", cells_max_);
+    if (last) return at;
   }
-  return fail(Errc::kInvalid, fmt::format("the row exceeds the limit of {} bytes or {} columns",
-                                          kCsvRowBytesMax, kCsvColumnsMax));
+}
+
+Result<CsvRow> read_csv_row(std::string_view text, char separator) {
+  CsvScanner scanner({&separator, 1}, kCsvColumnsMax, true);
+  CsvRow row;
+  row.bytes = scanner.scan(text.substr(0, kCsvRowBytesMax + 1));
+  if (scanner.malformed()) return fail(Errc::kInvalid, scanner.problem());
+  if (row.bytes > kCsvRowBytesMax)
+    return fail(Errc::kInvalid,
+                fmt::format("the row exceeds the limit of {} bytes", kCsvRowBytesMax));
+  std::string scratch;
+  for (const CsvCell& cell : scanner.cells())
+    row.cells.emplace_back(cell.value(scratch));
+  return row;
 }
 
 std::string csv_field(const std::string& text) {

@@ -1,6 +1,7 @@
 #pragma once
 /// Reads and writes the cells of delimited text, with the quoting of RFC 4180.
 
+#include <array>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,38 @@ namespace spool {
 
 inline constexpr std::size_t kCsvRowBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kCsvColumnsMax = 1024;
+
+struct CsvCell {
+  std::string_view text;  ///< without the outer quotes
+  bool doubled_quotes = false;
+  char separator = '\0';  ///< the one after the cell; NUL after the last
+
+  /// The text with doubled quotes undone; may borrow from `scratch`.
+  [[nodiscard]] std::string_view value(std::string& scratch) const;
+};
+
+/// Splits rows into cells without copying them.
+class CsvScanner {
+ public:
+  /// Each of `separators` ends a cell. With `trim`, blanks around cells are dropped, and a
+  /// separator of ' ' means any run of blanks.
+  CsvScanner(std::string_view separators, std::size_t cells_max, bool trim = false);
+
+  /// Returns the position of the first CR or LF outside quotes, or the size of `text`.
+  [[nodiscard]] std::size_t scan(std::string_view text);
+  /// These borrow from the text of the last scan().
+  [[nodiscard]] const std::vector<CsvCell>& cells() const { return cells_; }
+  [[nodiscard]] bool malformed() const { return !problem_.empty(); }
+  /// The first misplaced quote or exceeded limit of the row.
+  [[nodiscard]] const std::string& problem() const { return problem_; }
+
+ private:
+  std::array<bool, 256> ends_cell_{};
+  std::size_t cells_max_;
+  std::string_view blanks_;  ///< to drop around cells
+  std::vector<CsvCell> cells_;
+  std::string problem_;
+};
 
 struct CsvRow {
   std::vector<std::string> cells;

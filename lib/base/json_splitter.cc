@@ -25,7 +25,7 @@ void JsonSplitter::track(char c) {
   } else if (!is_json_space(c)) {
     if (line_start_) member_line_ = c == '"';
     line_start_ = false;
-  } else if (line_start_) {
+  } else if (line_start_ && indent_ < kIndentMax) {
     ++indent_;
   }
   after_cr_ = c == '\r';
@@ -62,12 +62,13 @@ std::optional<JsonSplitter::Step> JsonSplitter::skip_separators(std::string_view
     in_array_ = true;
     one_per_line_ = false;
     element_ = 0;
-    if (first == 1) ++indent_;  // later elements may line up with the first
+    if (first == 1 && indent_ < kIndentMax) ++indent_;  // later elements may line up with the first
   }
   if (at > 0) return Step{Kind::kSkipped, at, {}};
   if (!buffer.empty()) return std::nullopt;
   if (!in_array_) return Step{Kind::kEnd, 0, {}};
   in_array_ = false;
+  piece_line_ = line_;
   return Step{Kind::kUnclosed, 0, {}};
 }
 
@@ -135,6 +136,7 @@ JsonSplitter::Step JsonSplitter::next(std::string_view buffer, bool eof) {
         return {Kind::kPiece, end + 1, buffer.substr(0, end)};
       }
     }
+    scan_start_ = state();
     guessed_ = one_per_line_ = false;
     multiline_ = stray_member;
     scan_.active = true;
@@ -156,6 +158,28 @@ JsonSplitter::Step JsonSplitter::next(std::string_view buffer, bool eof) {
     if (buffer.substr(step.consumed).starts_with(c)) track(buffer[step.consumed++]);
   scan_ = {};
   return step;
+}
+
+JsonSplitter::State JsonSplitter::state() const {
+  if (scan_.active) return scan_start_;
+  std::int64_t flags = element() << 20 | static_cast<std::int64_t>(piece_indent_ << 10 | indent_);
+  for (const bool flag :
+       {recovering_, one_per_line_, in_array_, member_line_, after_lf_, !line_start_, after_cr_})
+    flags = flags << 1 | (flag ? 1 : 0);
+  return {line_ - 1, flags};
+}
+
+void JsonSplitter::restore(State state) {
+  piece_line_ = line_ = state.lines + 1;
+  for (bool* const flag : {&after_cr_, &line_start_, &after_lf_, &member_line_, &in_array_,
+                           &one_per_line_, &recovering_}) {
+    *flag = (state.flags & 1) != 0;
+    state.flags >>= 1;
+  }
+  line_start_ = !line_start_;
+  indent_ = static_cast<std::size_t>(state.flags) & kIndentMax;
+  piece_indent_ = static_cast<std::size_t>(state.flags >> 10) & kIndentMax;
+  element_ = state.flags >> 20;
 }
 
 bool JsonSplitter::retry() {

@@ -40,7 +40,21 @@ class JsonSplitter {
   /// The position of the last piece in its array, from 1; 0 outside arrays.
   [[nodiscard]] std::int64_t element() const { return in_array_ ? element_ : 0; }
 
+  /// The state at the first unconsumed byte. `flags` is not negative; it is 0 at the start of a
+  /// line outside any value, or 1 if that line follows a CR.
+  struct State {
+    std::int64_t lines = 0;
+    std::int64_t flags = 0;
+  };
+  /// Not valid while discarding().
+  [[nodiscard]] State state() const;
+  /// Makes a new splitter continue from `state`.
+  void restore(State state);
+  [[nodiscard]] bool discarding() const { return scan_.oversized; }
+
  private:
+  static constexpr std::size_t kIndentMax = 1023;  ///< deeper lines count as this deep
+
   /// Progress within one piece.
   struct Scan {
     std::size_t at = 0;
@@ -61,6 +75,7 @@ class JsonSplitter {
 
   std::size_t bytes_max_;
   Scan scan_;
+  State scan_start_;
   std::size_t searched_ = 0;  ///< bytes already searched for a line end or a first element
   std::int64_t line_ = 1;
   std::int64_t piece_line_ = 1;

@@ -17,7 +17,7 @@ printf '%s\n' 1769860800.123 1769860800123 1769860800123.9 1.769860800123e9 '"17
 	'"2026-01-31T13:00:00.123999+01:00"' '"20260131T120000.123Z"' |
 	spool produce times --timestamp-from .
 expect_eq 1769860800123 "$(spool consume times -F '%d\n' | uniq)"
-printf '%s\n' -1 1769860800123456 1e999 '"now"' '"5m"' '"12:00"' '"2026"' '""' '"2026-02-30"' \
+printf '%s\n' -1 17698608001234 1e999 '"now"' '"5m"' '"12:00"' '"2026"' '""' '"2026-02-30"' \
 	'"1969-12-31T00:00:00Z"' true null '[1]' 0 999999999999 >in
 run spool produce odd --timestamp-from . --on-bad skip in
 expect_err_has '13 bad records'

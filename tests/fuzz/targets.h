@@ -13,6 +13,9 @@ struct FuzzTarget {
 };
 [[nodiscard]] std::span<const FuzzTarget> fuzz_targets();
 
+void fuzz_csv_input(std::string_view input);
+void fuzz_framing(std::string_view input);
+void fuzz_json_input(std::string_view input);
 void fuzz_json_stream(std::string_view input);
 void fuzz_sasl(std::string_view input);
 

@@ -1,0 +1,19 @@
+#pragma once
+/// --record-start: a record is a line that matches a pattern, and the lines up to the next match.
+
+#include <memory>
+
+#include "format/pattern.h"
+#include "format/record_reader.h"
+
+namespace spool {
+
+/// The pattern is matched against at most this many bytes of a line.
+inline constexpr std::size_t kRecordStartBytesMax = std::size_t{64} << 10;
+
+/// More input may follow `eof`; it starts a new record.
+[[nodiscard]] std::unique_ptr<RecordReader> read_joined_lines(std::shared_ptr<const Regex> start,
+                                                              std::size_t bytes_max,
+                                                              InputMark from);
+
+}  // namespace spool

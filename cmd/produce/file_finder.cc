@@ -1,0 +1,113 @@
+#include "produce/file_finder.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <fnmatch.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "cli/context.h"
+#include "io/owner.h"
+#include "produce/file_names.h"
+
+namespace spool {
+
+FileFinder::FileFinder(const std::vector<std::string>& arguments, const std::string& state,
+                       bool follow, bool quiet)
+    : state_(state.empty() ? state : real_name(state)), follow_(follow), quiet_(quiet) {
+  for (const std::string& text : arguments) {
+    arguments_.push_back({text, absolute_name(text), is_file_glob(text)});
+    if (!arguments_.back().glob) literals_.insert(arguments_.back().absolute);
+  }
+}
+
+bool FileFinder::covers(const std::string& origin) const {
+  return literals_.contains(origin) || std::ranges::any_of(arguments_, [&](const Argument& a) {
+           return a.glob && ::fnmatch(a.absolute.c_str(), origin.c_str(), FNM_PATHNAME) == 0;
+         });
+}
+
+void FileFinder::warn_once(const std::string& text) {
+  if (!quiet_ && warned_.insert(text).second) say(text);
+}
+
+/// Null for the state file.
+Result<FoundFile*> FileFinder::add(const std::string& path, FoundFiles& out) const {
+  if (const auto known = out.find(path); known != out.end()) return &known->second;
+  if (path == state_ || path == state_ + ".tmp") return static_cast<FoundFile*>(nullptr);
+  TRY_ASSIGN(const FileVersion version, version_of(path));
+  if (::access(path.c_str(), R_OK) != 0)
+    return fail(Error{errno == ENOENT ? Errc::kNotFound : Errc::kIo, errno,
+                      fmt::format("cannot open '{}'{}", path, owner_note(path))});
+  FoundFile& found = out[path];
+  found.path = path;
+  found.version = version;
+  return &found;
+}
+
+/// `homes` gets each name that the arguments give, even if there is no such file.
+Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, FoundFiles& homes,
+                                   FoundFiles& out) {
+  for (const Argument& a : arguments_) {
+    folders_.insert(folder_name(a.absolute));
+    const auto names = a.glob ? expand_file_glob(a.text) : std::vector{a.text};
+    if (names.empty() && warned_.insert(a.text).second && !quiet_)
+      say(fmt::format("no file matches '{}'{}", a.text, follow_ ? " yet" : ""));
+    if (a.glob) warned_.insert(a.text);
+    for (const std::string& name : names) {
+      const std::string path = real_name(name);
+      const auto found = add(path, out);
+      const bool missing = !found && found.error().code == Errc::kNotFound;
+      const bool special = !found && found.error().code == Errc::kUnsupported;
+      if (a.glob && (missing || special)) continue;
+      folders_.insert(folder_name(path));
+      homes.try_emplace(path, FoundFile{path, {}, name, path, homes.size()});
+      const auto is_its = [&](const TrackedFile& f) { return f.origin == a.absolute; };
+      // A file that was loaded before may have been rotated or compressed.
+      if (found || (missing && std::ranges::any_of(tracked, is_its))) continue;
+      Error error = found.error();
+      error.code = special ? Errc::kUsage : Errc::kIo;
+      if (special || !follow_) return fail(error);
+      warn_once(fmt::format("warning: {}; waiting for it", error.message()));
+    }
+  }
+  return {};
+}
+
+Result<FoundFiles> FileFinder::find(const std::vector<TrackedFile>& tracked, bool all) {
+  FoundFiles out;
+  FoundFiles homes;
+  folders_.clear();
+  TRY(add_named(tracked, homes, out));
+  for (auto& [path, file] : out) {
+    const FoundFile* home = &homes.at(path);
+    for (const std::string& base : rotation_bases(path))
+      if (const auto named = homes.find(base); named != homes.end()) home = &named->second;
+    file.name = home->name;
+    file.home = home->home;
+    file.rank = home->rank;
+  }
+  std::map<std::string, std::set<std::string>> changed;  // homes by folder
+  std::set<std::uint64_t> moved;
+  for (const TrackedFile& f : tracked) {
+    if (f.gone ? !homes.contains(f.home) : !f.wanted && !all) continue;
+    const FoundFile* const now = f.gone ? nullptr : add(f.path, out).value_or(nullptr);
+    if (now == nullptr || now->version.id != f.version.id) moved.insert(f.version.id.inode);
+    if (f.wanted && (now == nullptr || now->version != f.version || f.rotated()))
+      changed[folder_name(f.home)].insert(f.home);
+  }
+  for (const auto& [folder, its_homes] : changed) {
+    folders_.insert(folder);
+    for (const auto& [path, inode] : list_folder(folder)) {
+      if (out.contains(path)) continue;
+      const auto is_like = [&path = path](const std::string& home) {
+        return is_named_like(path, home);
+      };
+      if (moved.contains(inode) || std::ranges::any_of(its_homes, is_like)) (void)add(path, out);
+    }
+  }
+  return out;
+}
+
+}  // namespace spool

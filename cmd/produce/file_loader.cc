@@ -1,0 +1,360 @@
+#include "produce/file_loader.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "cli/context.h"
+#include "produce/input.h"
+
+namespace spool {
+namespace {
+
+using Save = ResumingProducer::Save;
+
+constexpr std::int64_t kCheckpointMs = 500;
+/// Between looks: at least, while a record waits for a timeout, and at most with inotify.
+constexpr std::int64_t kLookRestMs = 10;
+constexpr std::int64_t kLookTimedMs = 200;
+constexpr std::int64_t kLookIdleMs = 1000;
+constexpr std::int64_t kLookIdleMaxMs = 60'000;
+/// With many files, looks may take this fraction of the time: while they change, and while idle.
+constexpr std::int64_t kBusyLookShare = 4;
+constexpr std::int64_t kIdleLookShare = 500;
+constexpr std::int64_t kOpenFilesMax = 128;
+constexpr std::string_view kSettingsNote = "options ";
+
+/// Makes the next look check the file's content, even if its size and time are the same.
+tl::unexpected<Error> changed_since_look(TrackedFile& file) {
+  file.version.modified_ns = 0;
+  return fail(Errc::kDeleted, "changed since the look");
+}
+
+std::string_view last_bytes(std::string_view text) {
+  return text.substr(text.size() - std::min(text.size(), FileText::kTailBytes));
+}
+
+}  // namespace
+
+FileLoader::FileLoader(const ProduceOptions& options, FileTracker::Options tracking,
+                       std::vector<TrackedFile> files, Framer& framer, TextTaker& taker,
+                       ResumingProducer* resuming)
+    : options_(options),
+      quiet_(tracking.quiet),
+      tracker_(std::move(tracking), std::move(files)),
+      framer_(framer),
+      taker_(taker),
+      resuming_(resuming),
+      watcher_(options.follow) {}
+
+Result<std::unique_ptr<FileLoader>> FileLoader::open(const ProduceOptions& options,
+                                                     FileTracker::Options tracking, Framer& framer,
+                                                     TextTaker& taker, ResumingProducer* resuming) {
+  const auto notes = resuming != nullptr ? resuming->notes() : std::vector<std::string>();
+  std::vector<TrackedFile> files;
+  for (const std::string& note : notes) {
+    if (note.starts_with(kSettingsNote)) continue;
+    auto file = TrackedFile::from_note(note);
+    if (!file)
+      return fail(Errc::kConflict,
+                  fmt::format("'{}' was written by a newer spool, or is damaged", tracking.state));
+    files.push_back(std::move(*file));
+  }
+  std::unique_ptr<FileLoader> out(
+      new FileLoader(options, std::move(tracking), std::move(files), framer, taker, resuming));
+  out->saved_ = notes;
+  TRY(out->tracker_.check());
+  return out;
+}
+
+void FileLoader::notice(TrackedFile& file, const std::string& text) const {
+  if (!std::exchange(file.noticed, true) && !quiet_) say(text);
+}
+
+Result<void> FileLoader::checkpoint(Save save) {
+  if (resuming_ == nullptr) return {};
+  std::vector<std::string> notes{settings_note_};
+  for (const TrackedFile& f : tracker_.files())
+    notes.push_back(f.note());
+  dirty_ = false;
+  checkpoint_ms_ = steady_ms() + kCheckpointMs;
+  if (save == Save::kBeside && notes == saved_) return {};
+  saved_ = notes;
+  return resuming_->checkpoint(std::move(notes), save);
+}
+
+Result<void> FileLoader::checkpoint_if_due() {
+  if (resuming_ == nullptr || !dirty_) return {};
+  if (steady_ms() < checkpoint_ms_ && !resuming_->wants_checkpoint()) return {};
+  return checkpoint(Save::kBeside);
+}
+
+Result<std::shared_ptr<OpenFile>> FileLoader::open_file(TrackedFile& file) {
+  if (file.open) return file.open;
+  TRY_ASSIGN(auto open, OpenFile::open(file.path, file.version.id));
+  const auto is_open = [](const TrackedFile& f) { return f.open != nullptr; };
+  if (options_.follow && !file.rotated() &&
+      std::ranges::count_if(tracker_.files(), is_open) < kOpenFilesMax)
+    file.open = open;
+  return open;
+}
+
+/// Notes how a file begins that has nothing stored yet. True if that must be saved.
+Result<bool> FileLoader::fingerprint(TrackedFile& file) {
+  if (file.stored.bytes > 0 || file.stalled) return false;
+  TRY_ASSIGN(const auto open, open_file(file));
+  TRY_ASSIGN(FileText text,
+             FileText::open(*open, tracker_.decoding(file.path, file.path == file.home),
+                            file.version.size));
+  TRY_ASSIGN(const std::string start, text.start(TrackedFile::kHeadBytes));
+  if (!file.head.begins(start)) return changed_since_look(file);
+  if (const auto packing = packing_of(start);
+      !packing.empty() && tracker_.decoding({}, true).unpack) {
+    notice(file, fmt::format("warning: skipping '{}', because {} files cannot be unpacked",
+                             file.path, packing));
+    file.done = true;
+    return dirty_ = true;
+  }
+  if (!start.empty() && !std::exchange(file.inspected, true)) taker_.inspect(file.path, start);
+  const std::size_t line = std::min(start.find('\n'), TrackedFile::kLeadBytes - 1) + 1;
+  file.lead = Sample::of(std::string_view(start).substr(0, line));
+  file.head = Sample::of(start);
+  return true;
+}
+
+/// Moves the file's position behind what was taken.
+void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
+  const auto pass = [&](std::string_view text) {
+    r.used.extend(text);
+    r.recent = last_bytes(r.recent + std::string(last_bytes(text)));
+  };
+  pass(buffer_.text().substr(0, taken.settled));
+  if (taken.settled > 0) {
+    TrackedFile& f = r.file;
+    f.stored = r.used;
+    f.tail = Sample::of(r.recent);
+    f.mark = taken.mark;
+    f.dialect = framer_.dialect();
+    if (f.stored.bytes <= std::int64_t{TrackedFile::kHeadBytes} && f.stored.bytes > f.head.bytes)
+      f.head = f.stored;
+    dirty_ = true;
+  }
+  pass(buffer_.text().substr(taken.settled, taken.used - taken.settled));
+  buffer_.consume_front(taken.used);
+}
+
+/// Makes records of the first `bytes` of the buffer. False to stop.
+Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
+  buffer_.make_room(JsonRecordParser::kPadding);
+  for (;;) {
+    TextTaker::Taken taken;
+    auto more = taker_.take(buffer_.text().substr(0, bytes), eof, taken);
+    advance(r, taken);
+    if (!more || !*more) return more;
+    TRY(checkpoint_if_due());
+    if (!taken.partial) return true;
+    bytes -= taken.used;
+  }
+}
+
+/// Errc::kDeleted if the file was truncated, so that what was read may belong to its new content.
+Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
+  std::size_t bytes =
+      options_.rate ? Input::kRatedReadBytes : std::max(Input::kReadBytes, buffer_.size() / 2);
+  if (r.file.cut > r.file.stored.bytes)
+    bytes = std::min(bytes, static_cast<std::size_t>(r.file.cut - r.text.position()));
+  const std::int64_t before = r.text.file_position();
+  TRY_ASSIGN(got, r.text.read(buffer_, bytes));
+  bytes_done_ += r.text.file_position() - before;
+  if (!r.text.plain()) return {};
+  Buffer again;
+  TRY(r.open.read(r.guard_at, static_cast<std::size_t>(r.guard.bytes), again));
+  if (Sample::of(again.text()) != r.guard ||
+      (got == 0 && bytes > 0 && r.text.position() < r.file.version.size))
+    return fail(Errc::kDeleted, "truncated");
+  if (got == 0) return {};
+  r.guard = Sample::of(last_bytes(buffer_.text()));
+  r.guard_at = r.text.position() - r.guard.bytes;
+  return {};
+}
+
+/// Decides about the rest of the buffer, which is not a record unless the text ends here.
+Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
+  TrackedFile& f = r.file;
+  if (const auto whole = r.text.end(); !whole) {
+    if (!options_.follow) return fail(whole.error());
+    notice(f, fmt::format("warning: {}; waiting for the rest", whole.error().message()));
+    f.stalled = true;
+    return Next::kOn;
+  }
+  const bool complete = r.text.packed() || options_.framing.mode == FramingOptions::Mode::kWhole;
+  const bool resumed = f.cut > f.stored.bytes && f.cut == r.text.position();
+  const bool closed =
+      complete || (!resumed && (options_.complete || tracker_.is_closed(f, r.open)));
+  const std::size_t lines = framer_.joins_lines() ? buffer_.text().rfind('\n') + 1 : 0;
+  const bool idle = f.idle_for(kRecordIdleMs);
+  if (closed || resumed || (idle && lines > 0)) {
+    const std::size_t bytes = closed || resumed ? buffer_.size() : lines;
+    if (!complete && !resumed && bytes > 0) {
+      f.cut = r.used.bytes + static_cast<std::int64_t>(bytes);
+      TRY(checkpoint(Save::kNow));
+    }
+    const auto more = take(r, bytes, true);
+    if (!more) f.cut = 0;
+    TRY(more);
+    if (!*more) return Next::kStop;
+    if (resumed) return Next::kLookAgain;
+  }
+  if (resuming_ != nullptr) resuming_->abandon(f.source);
+  if (closed) f.open.reset();
+  f.done = buffer_.empty() && framer_.at_record();
+  const bool timed = !f.done && (f.rotated() || (!idle && (lines > 0 || options_.follow)));
+  timed_ = timed_ || timed;
+  f.stalled = !f.done && !timed;
+  dirty_ = true;
+  if (!f.done && (last_pass_ || !timed))
+    notice(f, fmt::format("'{}': the last {} bytes are an unfinished record, which is held back "
+                          "until it is complete or the file is rotated{}",
+                          f.path, r.text.position() - f.stored.bytes,
+                          options_.follow ? "" : "; use --complete if the file is finished"));
+  return Next::kOn;
+}
+
+Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
+  TRY_ASSIGN(const auto open, open_file(f));
+  TRY_ASSIGN(FileText text,
+             FileText::open(*open, tracker_.decoding(f.path, f.path == f.home), f.version.size));
+  TRY_ASSIGN(std::string recent, text.skip_to(f.stored.bytes));
+  bytes_done_ += text.file_position();
+  if (Sample::of(recent) != f.tail) {
+    if (!f.gone) return changed_since_look(f);
+    f.open.reset();
+    return Next::kOn;
+  }
+  const Sample guard = f.stored.bytes > 0 ? f.tail : f.head;
+  Reading r{
+      f, *open, std::move(text), f.stored, std::move(recent), f.stored.bytes - f.tail.bytes, guard};
+  buffer_.clear();
+  taker_.begin_file(f.path, f.name);
+  if (f.stored.bytes > 0) framer_.resume(f.mark, f.dialect);
+  if (resuming_ != nullptr) resuming_->select(f.source);
+  for (;;) {
+    std::size_t got = 0;
+    TRY(read_more(r, got));
+    if (got == 0) return finish_text(r);
+    if (f.cut == f.stored.bytes && f.cut > 0 && !r.recent.ends_with('\n') && !framer_.transcodes())
+      notice(f, fmt::format("warning: '{}' grew after its unfinished last record was stored; the "
+                            "rest becomes another record",
+                            f.path));
+    TRY_ASSIGN(const bool more, take(r, buffer_.size(), false));
+    if (!more) return Next::kStop;
+    taker_.show_progress(bytes_done_, bytes_total_);
+  }
+}
+
+/// Errc::kDeleted if a file changed since the look.
+Result<FileLoader::Next> FileLoader::read_all() {
+  const std::int64_t began = steady_ms();
+  TRY_ASSIGN(const std::vector<TrackedFile*> files, tracker_.look());
+  look_ms_ = steady_ms() - began;
+  timed_ = false;
+  for (TrackedFile& f : tracker_.files()) {
+    if (f.rotated() && f.open && f.done && tracker_.is_closed(f, *f.open) && !f.gone)
+      f.open.reset();
+    if (resuming_ == nullptr) continue;
+    TRY(resuming_->add_source(f.source));
+    if (std::exchange(f.fresh, false) || (f.gone && !f.open)) resuming_->abandon(f.source);
+  }
+  bytes_total_ = bytes_done_;
+  for (TrackedFile* f : files) {
+    TRY_ASSIGN(const bool changed, fingerprint(*f));
+    unsaved_start_ = unsaved_start_ || changed;
+    bytes_total_ += f->version.size;
+  }
+  if (std::exchange(unsaved_start_, false)) TRY(checkpoint(Save::kNow));
+  for (TrackedFile* f : files) {
+    if ((f->stalled && !f->rotated()) || (f->done && !f->gone)) continue;
+    auto next = read(*f);
+    // Text that is not stored may still be corrected.
+    const bool ahead = resuming_ != nullptr && resuming_->is_ahead(f->source);
+    if (!ahead && f->stored.bytes < f->head.bytes && (next || next.error().code != Errc::kDeleted))
+      f->head = f->stored;
+    if (!next || *next != Next::kOn) return next;
+  }
+  return Next::kOn;
+}
+
+/// Until a file may have changed. False to stop.
+bool FileLoader::wait() {
+  bool watched = true;
+  for (const std::string& folder : tracker_.folders())
+    watched = watcher_.add(folder, 0) && watched;
+  // What happened before a folder was watched is found by the next look.
+  const bool covered = watched && std::exchange(watched_, tracker_.folders()) == tracker_.folders();
+  const std::int64_t now = steady_ms();
+  const std::int64_t rest = std::max(kLookRestMs, look_ms_ * kBusyLookShare);
+  std::int64_t until =
+      now + (covered && !timed_ ? std::clamp(look_ms_ * kIdleLookShare, kLookIdleMs, kLookIdleMaxMs)
+                                : kLookTimedMs);
+  if (dirty_ && resuming_ != nullptr) until = std::min(until, checkpoint_ms_);
+  if (!taker_.pause(now + rest, -1) || !taker_.pause(until, watcher_.fd())) return false;
+  bool overflow = false;
+  if (watcher_.fd() >= 0) (void)watcher_.drain(overflow);
+  return true;
+}
+
+Result<void> FileLoader::load() {
+  for (;;) {
+    const auto next = read_all();
+    if (!next &&
+        (next.error().code != Errc::kDeleted || (resuming_ != nullptr && resuming_->failed())))
+      return fail(next.error());
+    if (next == Next::kStop) return {};
+    TRY(checkpoint_if_due());
+    if (next != Next::kOn) {
+      if (!taker_.pause(steady_ms() + 1, -1)) return {};
+    } else if (options_.follow) {
+      if (!wait()) return {};
+    } else if (!timed_ || std::exchange(last_pass_, true) ||
+               !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
+      return {};
+    }
+  }
+}
+
+Result<void> FileLoader::run(const Settings& settings) {
+  if (resuming_ == nullptr) return load();
+  const std::string framing =
+      fmt::format("{}{:08x} ", kSettingsNote, Sample::of(settings.framing).crc);
+  const std::string contents = fmt::format(" {:08x}", Sample::of(settings.contents).crc);
+  const std::string records = fmt::format("{}{:08x}", framing, Sample::of(settings.records).crc);
+  settings_note_ = records + contents;
+  for (const TrackedFile& f : tracker_.files()) {
+    TRY(resuming_->add_source(f.source));
+    if (f.stored.bytes > 0 && !saved_.front().starts_with(framing))
+      return fail(Errc::kConflict,
+                  fmt::format("'{}' belongs to a load with other framing options, such as --input: "
+                              "use the same options, or another file to load everything again",
+                              *options_.resume));
+    if (resuming_->is_ahead(f.source) && !saved_.front().starts_with(records))
+      return fail(Errc::kConflict,
+                  fmt::format("the load of '{}' was interrupted, and had other options for "
+                              "parsing, keys or partitions; finish it with the same options",
+                              f.path));
+  }
+  const auto begun = [](const TrackedFile& f) { return f.stored.bytes > 0; };
+  if (!quiet_ && std::ranges::any_of(tracker_.files(), begun) &&
+      !saved_.front().ends_with(contents))
+    say(
+        fmt::format("warning: the last run with '{}' had other options for keys, schemas, "
+                    "timestamps or --source-header; the new ones apply only to new records",
+                    *options_.resume));
+  // Marks the run as unfinished before its first record.
+  unsaved_start_ = true;
+  auto loaded = load();
+  if (!resuming_->failed()) (void)checkpoint(Save::kLast);  // finish() has its error
+  return resuming_->failed() ? Result<void>() : loaded;
+}
+
+}  // namespace spool

@@ -1,0 +1,108 @@
+#pragma once
+/// The input of produce with --resume or -f: reads what the tracked files have gained, and saves
+/// checkpoints.
+
+#include <memory>
+#include <string>
+
+#include "backend/resuming_producer.h"
+#include "io/watch.h"
+#include "produce/file_tracker.h"
+#include "produce/produce_options.h"
+
+namespace spool {
+
+/// With --record-start, a record is complete after so long without another line.
+inline constexpr std::int64_t kRecordIdleMs = 1000;
+
+/// What makes records of the text, and stores them.
+class TextTaker {
+ public:
+  struct Taken {
+    std::size_t used = 0;
+    std::size_t settled = 0;  ///< the part of that which ends between records
+    bool partial = false;     ///< more records may follow `used`; a checkpoint may be due first
+    Framer::Mark mark;        ///< at `settled`, unless that is 0
+  };
+  virtual ~TextTaker() = default;
+
+  /// `path` is for messages, and `name` for --source-header.
+  virtual void begin_file(const std::string& path, const std::string& name) = 0;
+  /// Looks for mistakes in the first bytes of a file.
+  virtual void inspect(const std::string& path, std::string_view start) = 0;
+  /// False to stop. `taken` is valid even after an error.
+  [[nodiscard]] virtual Result<bool> take(std::string_view text, bool eof, Taken& taken) = 0;
+  /// Waits until that time of the steady clock, or until `fd` is readable. False to stop.
+  [[nodiscard]] virtual bool pause(std::int64_t until_ms, int fd) = 0;
+  virtual void show_progress(std::int64_t done, std::int64_t total) = 0;
+};
+
+class FileLoader {
+ public:
+  /// `resuming` is null without --resume. Fails if a named file cannot be read.
+  [[nodiscard]] static Result<std::unique_ptr<FileLoader>> open(const ProduceOptions& options,
+                                                                FileTracker::Options tracking,
+                                                                Framer& framer, TextTaker& taker,
+                                                                ResumingProducer* resuming);
+
+  /// Options in any spelling that is the same for each run.
+  struct Settings {
+    std::string framing;   ///< must never change, because positions depend on them
+    std::string records;   ///< must not change after a kill: which records, and their partitions
+    std::string contents;  ///< a change is probably a mistake
+  };
+  /// Requires that the topic is open.
+  [[nodiscard]] Result<void> run(const Settings& settings);
+
+ private:
+  /// One pass over the new text of a file.
+  struct Reading {
+    TrackedFile& file;
+    const OpenFile& open;
+    FileText text;
+    Sample used;         ///< all that the framer has consumed
+    std::string recent;  ///< the end of that
+    std::int64_t guard_at = 0;
+    Sample guard;  ///< of the bytes read last, which change if the file is truncated and refilled
+  };
+  enum class Next : std::uint8_t { kOn, kLookAgain, kStop };
+
+  FileLoader(const ProduceOptions& options, FileTracker::Options tracking,
+             std::vector<TrackedFile> files, Framer& framer, TextTaker& taker,
+             ResumingProducer* resuming);
+  [[nodiscard]] Result<void> checkpoint(ResumingProducer::Save save);
+  [[nodiscard]] Result<void> checkpoint_if_due();
+  [[nodiscard]] Result<std::shared_ptr<OpenFile>> open_file(TrackedFile& file);
+  [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
+  void advance(Reading& r, const TextTaker::Taken& taken);
+  [[nodiscard]] Result<bool> take(Reading& r, std::size_t bytes, bool eof);
+  [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
+  [[nodiscard]] Result<Next> finish_text(Reading& r);
+  [[nodiscard]] Result<Next> read(TrackedFile& file);
+  [[nodiscard]] Result<Next> read_all();
+  [[nodiscard]] bool wait();
+  [[nodiscard]] Result<void> load();
+  void notice(TrackedFile& file, const std::string& text) const;
+
+  const ProduceOptions& options_;
+  const bool quiet_;
+  FileTracker tracker_;
+  Framer& framer_;
+  TextTaker& taker_;
+  ResumingProducer* const resuming_;
+  Watcher watcher_;
+  Buffer buffer_;
+  std::string settings_note_;
+  std::vector<std::string> saved_;
+  std::set<std::string> watched_;
+  bool dirty_ = false;
+  bool unsaved_start_ = false;  ///< a checkpoint must precede the next record
+  bool timed_ = false;  ///< a record will be complete after a while, without any change to a file
+  bool last_pass_ = false;
+  std::int64_t checkpoint_ms_ = 0;
+  std::int64_t look_ms_ = 0;  ///< how long the last look took
+  std::int64_t bytes_done_ = 0;
+  std::int64_t bytes_total_ = 0;
+};
+
+}  // namespace spool

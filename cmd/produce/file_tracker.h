@@ -1,0 +1,86 @@
+#pragma once
+/// Decides which of the files on disk are the ones already read, and which are new.
+///
+/// A file with a known identity (FileId) is the same file if it still has the text that was stored.
+/// A tracked file that has lost its identity, by compression or by logrotate's `copytruncate`,
+/// continues in an unknown file that begins with that text. While the original exists, a copy is
+/// a new file, unless it is named as a rotation or compression of it: those take a while to make.
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "produce/file_finder.h"
+
+namespace spool {
+
+class FileTracker {
+ public:
+  struct Options {
+    std::vector<std::string> arguments;
+    std::string state;
+    FileText::Decoding decoding;
+    bool whole = false;  ///< each file is one record, so a grown file is a new one
+    bool follow = false;
+    bool quiet = false;
+  };
+  FileTracker(Options options, std::vector<TrackedFile> files);
+
+  /// Fails if a named file cannot be read.
+  [[nodiscard]] Result<void> check();
+  /// Updates files(), and returns those that may have new text, in the order to read them.
+  [[nodiscard]] Result<std::vector<TrackedFile*>> look();
+  /// In the order in which they were first seen.
+  [[nodiscard]] std::vector<TrackedFile>& files() { return files_; }
+  [[nodiscard]] const std::set<std::string>& folders() const { return finder_.folders(); }
+
+  [[nodiscard]] FileText::Decoding decoding(const std::string& path, bool at_home) const;
+  /// Whether the file was rotated and its writer has moved on, as far as can be told.
+  [[nodiscard]] bool is_closed(const TrackedFile& file, const OpenFile& open) const;
+
+ private:
+  /// What a look has found out about a tracked file.
+  struct Match {
+    const FoundFile* at = nullptr;
+    bool lost = false;  ///< its identity leads to no file, or to other content
+    bool overwritten = false;
+    std::optional<Sample> shorter;  ///< all of a copy that ends before the stored text does
+    std::string shorter_tail;
+  };
+  struct Look {
+    FoundFiles found;
+    std::vector<Match> matches;
+    std::vector<const FoundFile*> unknown;  ///< oldest first
+    std::vector<std::pair<const FoundFile*, TrackedFile>> fresh;
+    std::vector<std::pair<const FoundFile*, const FoundFile*>> twins;  ///< copy and original
+  };
+  struct Opened {
+    std::shared_ptr<OpenFile> file;
+    FileText text;
+  };
+
+  [[nodiscard]] Result<Opened> open(const FoundFile& found) const;
+  [[nodiscard]] Result<std::string> start_of(const FoundFile& found, std::size_t bytes) const;
+  [[nodiscard]] Result<bool> holds(const FoundFile& found, const TrackedFile& file,
+                                   bool exactly) const;
+  [[nodiscard]] Result<void> match_identities(Look& look);
+  [[nodiscard]] Result<bool> match_content(Look& look, const FoundFile& found) const;
+  [[nodiscard]] Result<bool> match_short_copy(Look& look, const FoundFile& found) const;
+  [[nodiscard]] Result<const FoundFile*> original_of(const Look& look,
+                                                     const FoundFile& found) const;
+  [[nodiscard]] std::optional<TrackedFile> as_new(const Look& look, const FoundFile& found) const;
+  [[nodiscard]] Result<void> match(Look& look);
+  [[nodiscard]] bool still_valid(const FoundFiles& first, const FoundFiles& later) const;
+  void report(const Look& look, const TrackedFile& file, const Match& match) const;
+  void apply(Look& look, const FoundFiles& later);
+  void forget_oldest();
+
+  const Options options_;
+  FileFinder finder_;
+  std::vector<TrackedFile> files_;
+  std::set<FileVersion> passed_;  ///< unknown files that are neither new nor tracked
+  std::set<FileId> reported_;     ///< copies that were skipped with a notice
+  bool looked_ = false;
+};
+
+}  // namespace spool
