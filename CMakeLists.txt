@@ -271,7 +271,7 @@ target_include_directories(spool_cmd PUBLIC cmd)
 target_compile_definitions(spool_cmd PRIVATE SPOOL_VERSION="${PROJECT_VERSION}")
 target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_backend spool_registry
   PRIVATE spool_flags fmt::fmt CLI11::CLI11 simdjson::simdjson date::date Threads::Threads
-          ZLIB::ZLIB PkgConfig::ZSTD)
+          ZLIB::ZLIB PkgConfig::ZSTD PkgConfig::XXHASH)
 target_link_libraries(spool_cmd PRIVATE spool_protobuf_image ${CMAKE_DL_LIBS})
 spool_precompile(spool_cmd <algorithm> <functional> <map> <optional> <string> <vector>
   <fmt/format.h> <tl/expected.hpp>)

@@ -87,9 +87,13 @@ void say(std::string_view text) {
   say_in(Tone::kNote, text);
 }
 
+bool wants_color(std::string_view when, int fd) {
+  return when == "always" || (when == "auto" && ::isatty(fd) == 1 &&
+                              environment("TERM") != "dumb" && !environment("NO_COLOR"));
+}
+
 void set_color(std::string_view when) {
-  const bool terminal = ::isatty(STDERR_FILENO) == 1 && environment("TERM") != "dumb";
-  colored = when == "always" || (when == "auto" && terminal && !environment("NO_COLOR"));
+  colored = wants_color(when, STDERR_FILENO);
 }
 
 void show_status(std::string_view text) {
@@ -288,9 +292,14 @@ int report_unwritten(int problem) {
   return report_error(system_error(problem, "cannot write to stdout"));
 }
 
+bool write_shown(std::string_view text) {
+  static const bool terminal = ::isatty(STDOUT_FILENO) == 1;
+  return terminal ? write_all(STDOUT_FILENO, escape_for_terminal(text))
+                  : write_all(STDOUT_FILENO, text);
+}
+
 int print_out(const std::string& text) {
-  const std::string shown = ::isatty(STDOUT_FILENO) == 1 ? escape_for_terminal(text) : text;
-  return write_all(STDOUT_FILENO, shown) ? status::kOk : report_unwritten(errno);
+  return write_shown(text) ? status::kOk : report_unwritten(errno);
 }
 
 }  // namespace spool

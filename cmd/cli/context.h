@@ -26,6 +26,8 @@ inline constexpr int kOk = 0, kFailure = 1, kUsage = 2, kNotFound = 3, kConflict
 /// Thread-safe.
 void say(std::string_view text);
 /// What --color says: "auto" (on a terminal, unless NO_COLOR is set), "always" or "never".
+[[nodiscard]] bool wants_color(std::string_view when, int fd);
+/// For the messages.
 void set_color(std::string_view when);
 /// A line on stderr that the next message, the next such line or an empty one replaces.
 /// Thread-safe.
@@ -60,7 +62,9 @@ struct Common {
 /// For a write to stdout that failed with errno `problem`; dies of SIGPIPE where its reader has
 /// left, also where a caller had that ignored.
 [[nodiscard]] int report_unwritten(int problem);
-/// Writes data to stdout; the exit status.
+/// As write_all() to stdout, but a terminal gets control characters escaped.
+[[nodiscard]] bool write_shown(std::string_view text);
+/// The same; the exit status.
 [[nodiscard]] int print_out(const std::string& text);
 /// Writes all of `text` to a descriptor; false when it cannot (errno says why). A signal that came
 /// ends it early with EINTR: when nothing is taken any more, and within a second.

@@ -13,6 +13,7 @@
 #include "cli/endpoint.h"
 #include "cli/progress.h"
 #include "commands.h"
+#include "consume/last_per_key.h"
 #include "consume/read_end.h"
 #include "consume/read_range.h"
 #include "consume/sink.h"
@@ -46,7 +47,7 @@ class ConsumeLoop {
         options_(options),
         group_(options.group),
         decoder_(std::move(serdes), printer, options.skip_undecodable),
-        output_(::isatty(STDOUT_FILENO) == 1 && !options.raw),
+        output_(::isatty(STDOUT_FILENO) == 1 && !options.raw && !options.pretty),
         delivery_(output_),
         progress_(args, !options.follow && !group_.exec && !group_.to && stdout_is_file()),
         committer_(group_.rule(), delivery_,
@@ -108,6 +109,7 @@ class ConsumeLoop {
   std::unique_ptr<Sink> sink_;
   std::optional<ProcessWatch> process_;  ///< of --pid, until it has ended
   std::map<std::string, Skip> skips_;
+  LastPerKey last_per_key_;
   bool stop_ = false;
   bool timed_out_ = false;
   bool stdout_closed_ = false;
@@ -152,6 +154,7 @@ Result<void> ConsumeLoop::apply_tail(const std::string& topic) {
 }
 
 bool ConsumeLoop::skips(const ConsumedPartition& p) {
+  if (options_.last_per_key) return !last_per_key_.selects(p, p.original);
   const auto found = skips_.find(p.at().topic);
   if (found == skips_.end()) return false;
   Skip& skip = found->second;
@@ -173,7 +176,7 @@ void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk) {
 }
 
 Result<void> ConsumeLoop::read_turn(ConsumedPartition& p) {
-  const bool bulk = !options_.count && skips_.empty();
+  const bool bulk = !options_.count && skips_.empty() && !options_.last_per_key;
   bool active = bulk && sink_->deliver_segments(p);
   const std::int64_t turn_end = p.bytes() + (group_.commits() ? kGroupTurnBytes : kTurnBytes);
   for (bool more = !active; more;) {
@@ -275,15 +278,30 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   }
   TRY(subscription_.discover());
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
-  if (options_.tail || options_.from_nth)
-    for (const std::string& topic : subscription_.topic_names())
-      if (!stopping()) TRY(apply_tail(topic));
+  output_.text() += context_.printer.heading();
+  if (options_.scans_first())
+    for (const std::string& topic : subscription_.topic_names()) {
+      if (stopping()) break;
+      TRY(options_.last_per_key ? last_per_key_.scan(subscription_.readers(topic), context_.printer,
+                                                     !options_.schemas.key)
+                                : apply_tail(topic));
+    }
   // Even with -c 0, so that an offsets file records the start.
   if (!group_.name && (group_.commits() || !stopping())) TRY(start_assigned());
   context_.activity_ms = steady_ms();
   committer_.start();
   while (!stopping())
     TRY(step());
+  if (const std::int64_t n = last_per_key_.keyless(); n > 0)
+    context_.notice(
+        fmt::format("--last-per-key skipped {} record{} without a key", n, n == 1 ? "" : "s"));
+  const bool complete = subscription_.all_finished() && !context_.counted() && !options_.follow;
+  if (const std::int64_t n = last_per_key_.missed();
+      n > 0 && complete && !output_.failed() && !decode_error_)
+    return fail(Errc::kOutOfRange,
+                fmt::format("compaction or retention removed the records of {} keys while they "
+                            "were being read; run the command again",
+                            n));
   return {};
 }
 

@@ -4,9 +4,11 @@
 #include <limits>
 #include <set>
 #include <string>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
+#include "cli/context.h"
 #include "cli/values.h"
 #include "format/pattern.h"
 #include "produce/produce_options.h"
@@ -76,12 +78,47 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
   return {};
 }
 
+/// Turns the time bounds into filters. The start stays, because no earlier record is late enough.
+Result<void> read_exact_times(const Args& args, ConsumeOptions& out) {
+  if (!args.has("exact-times")) return {};
+  TRY(exclusive(args, {"exact-times", "verbatim"}));
+  const auto time_of = [](const std::optional<Bound>& bound) {
+    return bound && bound->kind == Bound::Kind::kTime ? std::optional(TimestampMs(bound->value))
+                                                      : std::nullopt;
+  };
+  out.not_before = time_of(out.from);
+  out.before = time_of(out.until);
+  if ((!out.not_before && !out.before) || !out.for_partition.empty())
+    return fail(Errc::kUsage,
+                "--exact-times requires a time in --from or --until, for all partitions");
+  if (!out.before) return {};
+  out.until.reset();
+  if (args.has("follow"))
+    return fail(Errc::kUsage,
+                "--exact-times with --until cannot follow, because a late record may always come");
+  for (const std::string_view name : {"group", "offsets-file", "resume"})
+    if (args.has(name))
+      return fail(Errc::kUsage, fmt::format("--exact-times with --until reads past later records, "
+                                            "so --{} would skip them for good",
+                                            name));
+  return {};
+}
+
 Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   TRY(exclusive(args, {"format", "json", "delimiter", "null"}));
   TRY(exclusive(args, {"format", "json", "key-delimiter"}));
   TRY(exclusive(args, {"json", "null-marker"}));
   out.format = args.value("format");
   out.json = args.has("json");
+  out.embed_json = args.has("embed-json");
+  if (out.embed_json && !out.json) return fail(Errc::kUsage, "--embed-json requires -J");
+  for (const std::string_view name :
+       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "exec", "to"})
+    TRY(exclusive(args, {"pretty", "csv", name}));
+  TRY(exclusive(args, {"pretty", "raw"}));
+  out.pretty = args.has("pretty");
+  out.color = wants_color(args.value("color").value_or("auto"), STDOUT_FILENO);
+  out.csv = args.value("csv");
   if (args.has("null")) out.delimiter = std::string(1, '\0');
   if (const auto d = args.value("delimiter")) {
     TRY_ASSIGN(out.delimiter, parse_delimiter(*d));
@@ -94,14 +131,22 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
 }
 
 Result<void> read_filters(const Args& args, ConsumeOptions& out) {
-  out.key_glob = args.value("key");
+  out.key_globs = args.list("key");
   for (const std::string& h : args.list("header")) {
     const std::size_t equals = h.find('=');
     if (equals == std::string::npos || equals == 0)
       return fail(Errc::kUsage, fmt::format("--header takes NAME=GLOB, not '{}'", h));
     out.headers.push_back({h.substr(0, equals), h.substr(equals + 1)});
   }
-  out.grep = args.value("grep");
+  out.greps = args.list("grep");
+  for (const std::string_view name : {"ignore-case", "invert-match"})
+    if (args.has(name) && out.greps.empty())
+      return fail(Errc::kUsage, fmt::format("--{} requires --grep", name));
+  out.ignore_case = args.has("ignore-case");
+  out.invert_match = args.has("invert-match");
+  for (const std::string_view name : {"tail", "group", "offsets-file", "control"})
+    TRY(exclusive(args, {"last-per-key", name}));
+  out.last_per_key = args.has("last-per-key");
   out.where = args.list("where");
   out.read_committed = args.value("isolation-level") != "read_uncommitted";
   out.control = args.has("control");
@@ -158,6 +203,7 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
     TRY_ASSIGN(out.count, read_number("count", *c, 0, kInt64Max));
   }
   TRY(read_span(args, now, out));
+  TRY(read_exact_times(args, out));
   TRY(read_shape(args, out));
   TRY(read_filters(args, out));
   out.unbuffered = args.has("unbuffered");

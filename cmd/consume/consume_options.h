@@ -34,12 +34,22 @@ struct ConsumeOptions {
   std::optional<std::vector<PartitionId>> partitions;
   std::optional<std::string> format;
   bool json = false;
+  bool embed_json = false;
+  bool pretty = false;
+  bool color = false;  ///< of standard output
+  std::optional<std::string> csv;
   std::string delimiter = "\n";
   std::optional<std::string> key_delimiter;
   std::string null_marker;
-  std::optional<std::string> key_glob;
+  std::vector<std::string> key_globs;  ///< any of them
   std::vector<HeaderFilter> headers;
-  std::optional<std::string> grep;
+  std::vector<std::string> greps;  ///< any of them
+  bool ignore_case = false;
+  bool invert_match = false;
+  /// With --exact-times; `until` is then unset.
+  std::optional<TimestampMs> not_before;
+  std::optional<TimestampMs> before;
+  bool last_per_key = false;
   std::vector<std::string> where;
   bool read_committed = true;
   bool control = false;
@@ -50,6 +60,9 @@ struct ConsumeOptions {
   bool skip_undecodable = false;
   bool raw = false;
   GroupOptions group;
+
+  /// Whether a pass over each topic decides where it starts.
+  [[nodiscard]] bool scans_first() const { return tail || from_nth || last_per_key; }
 };
 
 /// Whether -o says where to begin in this partition.

@@ -206,17 +206,17 @@ class PrintHand {
 
 PrintRun::PrintRun(const ConsumeOptions& options, const Printer& printer, Output& output,
                    std::function<void(Offset, std::size_t)> before_write)
-    : values_only_(!options.format && !options.json && !options.key_delimiter &&
-                   !options.key_glob && options.headers.empty()),
+    : required_(printer.required()),
+      values_only_(printer.value_as_it_stands() && !options.key_delimiter &&
+                   options.key_globs.empty() && options.headers.empty() && !options.not_before &&
+                   !options.before),
       output_(output),
       before_write_(std::move(before_write)) {
   if (printer.prints_reader_state() || printer.prints_batch_header() || options.unbuffered ||
-      options.group.ack_fd || options.schemas.any())
+      options.group.ack_fd || options.schemas.any() || options.pretty)
     return;
   for (int i = 0; i < 2; ++i)
     if (auto own = Printer::make(options)) printers_.push_back(std::move(*own));
-  if (options.grep)
-    if (const auto regex = Regex::compile(*options.grep, "--grep")) required_ = regex->required();
 }
 
 std::optional<std::int64_t> PrintRun::print(RecordStream& stream, const TopicPartition& at,

@@ -116,7 +116,7 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
                             const std::vector<PartitionReader*>& readers, RangeQuery query) {
   if (readers.empty()) return {};
   // Only a reader that begins at the log start and has no end meets open transactions by itself.
-  if (options.tail || options.until || !options.for_partition.empty() ||
+  if (options.tail || options.last_per_key || options.until || !options.for_partition.empty() ||
       (options.from && options.from->kind != Bound::Kind::kStart))
     query.offsets.last_stable = true;
   TRY(consumer.load_offsets(fetchers_of(readers), query.offsets));

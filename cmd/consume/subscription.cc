@@ -203,9 +203,10 @@ Result<void> Subscription::add_partitions(const TopicInfo& topic) {
     ConsumedPartition*& p = index_[{topic.name, partition}];
     if (p != nullptr) continue;
     added.push_back(p = &partitions_.emplace_back(consumer_, topic, partition));
+    p->original = !discovered_;
     p->appeared = discovered_ && options_.include;
     p->explicit_start =
-        !discovered_ && (start_is_given(options_, partition) || options_.tail || options_.from_nth);
+        !discovered_ && (start_is_given(options_, partition) || options_.scans_first());
     if (!group_.name) p->state = State::kAssigned;
   }
   TRY(resolve(added));
@@ -215,9 +216,9 @@ Result<void> Subscription::add_partitions(const TopicInfo& topic) {
   return {};
 }
 
-/// -n needs all partitions at once.
+/// -n and --last-per-key need all partitions at once.
 bool Subscription::may_defer() const {
-  return options_.follow && !draining_ && (discovered_ || !(options_.tail || options_.from_nth));
+  return options_.follow && !draining_ && (discovered_ || !options_.scans_first());
 }
 
 void Subscription::note_unavailable(ConsumedPartition& p) {

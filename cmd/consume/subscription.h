@@ -40,6 +40,7 @@ struct ConsumedPartition : PartitionReader {
 
   bool resolved = false;        ///< its range is known
   bool deferred = false;        ///< it had no leader when the command began
+  bool original = false;        ///< it existed when the command began
   bool appeared = false;        ///< --include found it after the command began
   bool explicit_start = false;  ///< the options give its start, and that has not been used yet
   Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time

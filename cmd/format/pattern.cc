@@ -188,9 +188,10 @@ std::pair<std::string, bool> longest_literal(std::string_view text) {
 
 /// `shown`: as the user wrote it.
 Result<Regex::Compiled> Regex::compile_now(const std::string& text, std::string_view option,
-                                           const std::string& shown) {
+                                           const std::string& shown, bool ignore_case) {
   auto regex = std::make_unique<regex_t>();
-  const int problem = ::regcomp(regex.get(), text.c_str(), REG_EXTENDED | REG_NOSUB);
+  const int problem = ::regcomp(regex.get(), text.c_str(),
+                                REG_EXTENDED | REG_NOSUB | (ignore_case ? REG_ICASE : 0));
   if (problem == 0) return Compiled(regex.release());
   std::array<char, 256> why{};
   ::regerror(problem, regex.get(), why.data(), why.size());
@@ -198,19 +199,20 @@ Result<Regex::Compiled> Regex::compile_now(const std::string& text, std::string_
 }
 
 Result<Regex> Regex::compile_both(const std::string& text, std::string_view option,
-                                  const std::string& shown) {
+                                  const std::string& shown, bool ignore_case) {
   const UserLocale& locale = user_locale();
   Regex out;
   out.ascii_ = is_ascii(text);
   out.nul_ = stand_in_for_nul(text);
   // In other multibyte encodings, the bytes of one character can occur inside another.
-  if (locale.characters == nullptr || locale.utf8)
+  if (!ignore_case && (locale.characters == nullptr || locale.utf8))
     std::tie(out.required_, out.literal_) = longest_literal(text);
-  if (locale.characters != nullptr && !(locale.utf8 && (same_by_bytes(text) || !is_utf8(text)))) {
+  const bool bytewise = same_by_bytes(text) && (out.ascii_ || !ignore_case);
+  if (locale.characters != nullptr && !(locale.utf8 && (bytewise || !is_utf8(text)))) {
     const WithCharacters with;
-    TRY_ASSIGN(out.chars_, compile_now(text, option, shown));
+    TRY_ASSIGN(out.chars_, compile_now(text, option, shown, ignore_case));
   }
-  auto bytes = compile_now(text, option, shown);
+  auto bytes = compile_now(text, option, shown, ignore_case);
   if (bytes) {
     out.bytes_ = std::move(*bytes);
   } else if (!out.chars_) {
@@ -219,14 +221,14 @@ Result<Regex> Regex::compile_both(const std::string& text, std::string_view opti
   return out;
 }
 
-Result<Regex> Regex::compile(const std::string& text, std::string_view option) {
+Result<Regex> Regex::compile(const std::string& text, std::string_view option, bool ignore_case) {
   TRY(check_escapes(text, option));
-  return compile_both(text, option, text);
+  return compile_both(text, option, text, ignore_case);
 }
 
 Result<Regex> Regex::compile_whole(const std::string& text, std::string_view option) {
   TRY(compile(text, option));  // alone first: "a)(b" is none
-  return compile_both("^(" + text + ")$", option, text);
+  return compile_both("^(" + text + ")$", option, text, false);
 }
 
 bool Regex::matches(std::string_view text) const {

@@ -24,7 +24,8 @@ class Regex {
  public:
   /// May find a part. `option` is what the message names, such as "--grep". Errc::kUsage says what
   /// is wrong.
-  [[nodiscard]] static Result<Regex> compile(const std::string& text, std::string_view option);
+  [[nodiscard]] static Result<Regex> compile(const std::string& text, std::string_view option,
+                                             bool ignore_case = false);
   /// Has to match all of a text.
   [[nodiscard]] static Result<Regex> compile_whole(const std::string& text,
                                                    std::string_view option);
@@ -42,9 +43,9 @@ class Regex {
   using Compiled = std::unique_ptr<regex_t, Free>;
   [[nodiscard]] static Result<Compiled> compile_now(const std::string& text,
                                                     std::string_view option,
-                                                    const std::string& shown);
+                                                    const std::string& shown, bool ignore_case);
   [[nodiscard]] static Result<Regex> compile_both(const std::string& text, std::string_view option,
-                                                  const std::string& shown);
+                                                  const std::string& shown, bool ignore_case);
 
   Compiled chars_;  ///< null where bytes tell the same
   Compiled bytes_;  ///< several times faster; null where only chars_ is right

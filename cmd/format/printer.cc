@@ -19,16 +19,30 @@ Result<Printer> Printer::make(const ConsumeOptions& options) {
   if (options.format) {
     TRY_ASSIGN(p.format_, OutputFormat::compile(*options.format, options.null_marker));
   }
-  p.key_glob_ = options.key_glob;
+  p.embed_json_ = options.embed_json && !options.schemas.value;
+  if (options.pretty) {
+    TRY_ASSIGN(p.pretty_,
+               PrettyView::make(options.topics.size() > 1 || options.include, options.color));
+  }
+  if (options.csv) {
+    TRY_ASSIGN(p.csv_, CsvView::make(*options.csv));
+  }
+  p.not_before_ = options.not_before.value_or(TimestampMs(INT64_MIN));
+  p.not_after_ = TimestampMs(options.before ? options.before->value() - 1 : INT64_MAX);
+  p.all_tombstones_ = options.last_per_key;
+  p.invert_match_ = options.invert_match;
+  p.key_globs_ = options.key_globs;
   p.headers_ = options.headers;
-  if (options.grep) {
-    TRY_ASSIGN(p.grep_, Regex::compile(*options.grep, "--grep"));
+  for (const std::string& text : options.greps) {
+    TRY_ASSIGN(Regex regex, Regex::compile(text, "--grep", options.ignore_case));
+    p.greps_.push_back(std::move(regex));
   }
   for (const std::string& text : options.where) {
     TRY_ASSIGN(JsonQuery query, JsonQuery::expression(text, "--where"));
     p.where_.push_back(std::move(query));
   }
-  p.filters_ = p.key_glob_ || !p.headers_.empty() || p.grep_ || !p.where_.empty();
+  p.filters_ = !p.key_globs_.empty() || !p.headers_.empty() || !p.greps_.empty() ||
+               !p.where_.empty() || options.not_before || options.before;
   return p;
 }
 
@@ -37,7 +51,8 @@ bool Printer::wants(const RecordView& record) const {
 }
 
 bool Printer::wants_key(const RecordView& record) const {
-  return !key_glob_ || (record.key && glob_matches(*key_glob_, *record.key));
+  const auto matches = [&](const std::string& glob) { return glob_matches(glob, *record.key); };
+  return key_globs_.empty() || (record.key && std::ranges::any_of(key_globs_, matches));
 }
 
 bool Printer::wants_headers(const RecordView& record) const {
@@ -48,11 +63,14 @@ bool Printer::wants_headers(const RecordView& record) const {
     });
     if (!any) return false;
   }
-  return true;
+  return wants_time(record);
 }
 
 bool Printer::wants_value(const RecordView& record) const {
-  if (grep_ && !(record.value && grep_->matches(*record.value))) return false;
+  if (!record.value && all_tombstones_) return true;
+  const auto matches = [&](const Regex& regex) { return regex.matches(*record.value); };
+  if (!greps_.empty() && (record.value && std::ranges::any_of(greps_, matches)) == invert_match_)
+    return false;
   return std::ranges::all_of(
       where_, [&](const JsonQuery& query) { return query.matches(record.value.value_or("")); });
 }
@@ -61,9 +79,22 @@ void Printer::report_failures() const {
   for (const JsonQuery& query : where_)
     query.report_failures("skipped");
   if (format_) format_->report_failures();
+  if (csv_) csv_->report_failures();
 }
 
 void Printer::print(const RecordContext& context, std::string& out) const {
+  if (pretty_) return pretty_->append(context, out);
+  if (csv_) return csv_->append(context, out);
+  if (std::string value; embed_json_ && context.record->value && !context.control() &&
+                         append_embeddable_json(*context.record->value, value)) {
+    RecordView record = *context.record;
+    record.value = value;
+    RecordContext nested = context;
+    nested.record = &record;
+    append_json_record(nested, out, {schemas_.key, true});
+    out += '\n';
+    return;
+  }
   if (json_) {
     append_json_record(context, out, context.control() ? SchemaParts() : schemas_);
     out += '\n';

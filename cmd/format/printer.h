@@ -12,6 +12,7 @@
 #include "format/json_query.h"
 #include "format/pattern.h"
 #include "format/record_context.h"
+#include "format/record_views.h"
 
 namespace spool {
 
@@ -30,20 +31,30 @@ class Printer {
   /// Whether the filters let it through.
   [[nodiscard]] bool wants(const RecordView& record) const;
   [[nodiscard]] bool wants_key(const RecordView& record) const;
+  [[nodiscard]] bool wants_time(const RecordView& record) const {
+    return record.timestamp >= not_before_ && record.timestamp <= not_after_;
+  }
+  /// Includes wants_time(): all that needs no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
   [[nodiscard]] bool wants_value(const RecordView& record) const;
+  /// Bytes that every wanted value contains; may be empty.
+  [[nodiscard]] std::string_view required() const {
+    return greps_.size() == 1 && !invert_match_ ? greps_.front().required() : std::string_view();
+  }
+  /// What precedes the first record.
+  [[nodiscard]] std::string heading() const { return csv_ ? csv_->header() : std::string(); }
   void print(const RecordContext& context, std::string& out) const;
   /// Prints on stderr how many records --where or a JSON field of the format failed on, if any.
   void report_failures() const;
   /// Whether a record is printed as something, its value as it stands, and something; and these
   /// two.
-  [[nodiscard]] bool value_as_it_stands() const { return !json_ && !format_; }
+  [[nodiscard]] bool value_as_it_stands() const { return !json_ && !format_ && !pretty_ && !csv_; }
   void print_before_value(const RecordContext& context, std::string& out) const;
   void print_after_value(std::string& out) const { out += delimiter_; }
   [[nodiscard]] std::string_view null_marker() const { return null_marker_; }
   /// Whether records are printed as value and a one-byte delimiter, and nothing is filtered.
   [[nodiscard]] bool plain() const {
-    return !json_ && !format_ && !filters_ && !key_delimiter_ && delimiter_.size() == 1 &&
+    return value_as_it_stands() && !filters_ && !key_delimiter_ && delimiter_.size() == 1 &&
            !schemas_.any();
   }
   /// print() for such. Behind the value up to `readable_end` there is memory that may be read.
@@ -71,11 +82,18 @@ class Printer {
   std::string null_marker_;
   SchemaParts schemas_;
   bool json_ = false;
+  bool embed_json_ = false;
+  bool invert_match_ = false;
+  bool all_tombstones_ = false;  ///< they pass the filters on values
   bool filters_ = false;
   std::optional<OutputFormat> format_;
-  std::optional<std::string> key_glob_;
+  std::optional<PrettyView> pretty_;
+  std::optional<CsvView> csv_;
+  TimestampMs not_before_;
+  TimestampMs not_after_;
+  std::vector<std::string> key_globs_;
   std::vector<HeaderFilter> headers_;
-  std::optional<Regex> grep_;
+  std::vector<Regex> greps_;
   std::vector<JsonQuery> where_;
 };
 

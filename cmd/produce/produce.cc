@@ -219,7 +219,7 @@ ProduceLoop::Flow ProduceLoop::pace() {
 
 /// Copies input to stdout. If that fails, this input is still stored, but no more is read.
 void ProduceLoop::tee(std::string_view text) {
-  if (!options_.tee || text.empty() || write_all(STDOUT_FILENO, text)) return;
+  if (!options_.tee || text.empty() || write_shown(text)) return;
   output_problem_ = errno;
   tee_lost_ = text.size();
 }

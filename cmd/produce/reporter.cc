@@ -55,7 +55,7 @@ void Reporter::on_stored(const StoredRecord* stored) {
 }
 
 void Reporter::flush() {
-  if (!failed() && !out_.empty() && !write_all(STDOUT_FILENO, out_)) problem_ = errno;
+  if (!failed() && !out_.empty() && !write_shown(out_)) problem_ = errno;
   if (failed()) lost_ += in_out_;
   in_out_ = 0;
   out_.clear();

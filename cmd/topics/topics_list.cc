@@ -4,6 +4,9 @@
 
 #include <fmt/format.h>
 
+#include "backend/consumer.h"
+#include "base/clock.h"
+#include "cli/progress.h"
 #include "topics/topics_actions.h"
 
 namespace spool {
@@ -76,6 +79,80 @@ Result<void> add_description(TopicsCall& call, TopicInfo& topic, std::string& te
   return {};
 }
 
+/// The timestamp of the topic's newest record, by the time index or the ends of its partitions.
+Result<std::optional<std::int64_t>> newest_timestamp(Consumer& consumer, const TopicInfo& topic) {
+  std::vector<std::unique_ptr<Fetcher>> owned;
+  std::vector<Fetcher*> fetchers;
+  for (const PartitionId p : topic.partitions)
+    fetchers.push_back(owned.emplace_back(consumer.fetcher(topic, p)).get());
+  TRY(consumer.load_offsets(fetchers, {}));
+  NewestRecords newest(1);
+  for (Fetcher* fetcher : fetchers) {
+    TRY(fetcher->scan_newest(1, newest));
+    fetcher->close();
+  }
+  const auto found = newest.take();
+  if (found.empty() || found.front().timestamp == kNoTimestamp)
+    return std::optional<std::int64_t>();
+  return std::optional(found.front().timestamp.value());
+}
+
+struct TopicTotals {
+  std::optional<std::int64_t> records;
+  std::optional<std::int64_t> bytes;
+  std::optional<std::int64_t> newest;
+};
+
+/// Reports what fails, and leaves that unset.
+TopicTotals topic_totals(TopicsCall& call, Consumer& consumer, const TopicInfo& topic,
+                         const std::map<TopicPartition, std::int64_t>& sizes) {
+  TopicTotals out;
+  const auto add_up = [&]() -> Result<void> {
+    TRY_ASSIGN(const auto logs, call.admin->describe_partitions(topic, topic.partitions, true));
+    TopicTotals sum{0, 0, {}};
+    for (const auto& [p, log] : logs) {
+      TRY(log);
+      if (!log->range) return {};
+      *sum.records += log->range->end - log->range->start;
+      const auto size = sizes.find({topic.name, p});
+      const auto bytes = size != sizes.end() ? size->second : log->bytes;
+      sum.bytes = sum.bytes && bytes ? std::optional(*sum.bytes + *bytes + log->remote_bytes)
+                                     : std::nullopt;
+    }
+    out = sum;
+    if (out.records == 0) return {};
+    TRY_ASSIGN(out.newest, newest_timestamp(consumer, topic));
+    return {};
+  };
+  if (const auto done = add_up(); !done) call.failed(done.error());
+  return out;
+}
+
+/// Adds the columns of --long to `table`, and returns the text form.
+Result<std::string> add_totals(TopicsCall& call, const std::vector<TopicInfo>& topics,
+                               Table& table) {
+  ConsumerOptions options;
+  options.read_committed = false;
+  options.few_records = true;
+  options.timeout_ms = call.common.timeout_ms;
+  options.notice = options.on_damage = [](const std::string& text) { say(text); };
+  TRY_ASSIGN(const auto consumer, call.backend->consumer(options));
+  const auto sizes = call.admin->replica_sizes();
+  table.columns.insert(table.columns.end(), {"records", "bytes", "newest_timestamp"});
+  Table page{{"TOPIC", "PARTITIONS", "RECORDS", "SIZE", "NEWEST"}, {}};
+  for (std::size_t i = 0; i < topics.size(); ++i) {
+    const auto [records, bytes, newest] = topic_totals(call, *consumer, topics[i], sizes);
+    table.rows[i].insert(table.rows[i].end(),
+                         {cell_or_null(records), cell_or_null(bytes), cell_or_null(newest)});
+    const std::int64_t age = (SystemClock().now().value() - newest.value_or(0)) / 1000;
+    const std::string ago = age < 0 ? "in " + human_seconds(-age) : human_seconds(age) + " ago";
+    page.rows.push_back({topics[i].name, std::ssize(topics[i].partitions), cell_or_null(records),
+                         bytes ? Cell(human_bytes(*bytes)) : std::monostate(),
+                         newest ? Cell(ago) : std::monostate()});
+  }
+  return format_table(page, TableFormat::kText);
+}
+
 }  // namespace
 
 Result<int> topics_list(TopicsCall& call) {
@@ -92,7 +169,9 @@ Result<int> topics_list(TopicsCall& call) {
     table.rows.push_back({t.name, std::ssize(t.partitions), cell_or_null(replication_factor(t)),
                           topic_id_cell(call, t)});
   }
-  return call.print(text, table);
+  if (!call.args.has("long")) return call.print(text, table);
+  TRY_ASSIGN(text, add_totals(call, topics, table));
+  return std::max(call.result, call.print(text, table));
 }
 
 Result<int> topics_describe(TopicsCall& call) {

@@ -113,6 +113,9 @@ class Admin {
 
   [[nodiscard]] virtual Result<PerPartition<PartitionDescription>> describe_partitions(
       const TopicInfo& topic, const Partitions& partitions, bool with_sizes) = 0;
+  /// Where describe_partitions() has no sizes: the bytes of each partition's largest replica.
+  /// Follows list_topics(), and leaves out what is unavailable.
+  [[nodiscard]] virtual std::map<TopicPartition, std::int64_t> replica_sizes() { return {}; }
   /// Errc::kUnreachable for a partition without a leader.
   [[nodiscard]] Result<PerPartition<LogRange>> log_ranges(const TopicInfo& topic,
                                                           const Partitions& partitions);

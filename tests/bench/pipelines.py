@@ -91,6 +91,27 @@ class Pipelines(run.Bench):
                                     ["rg", literal, self.lines()], 2)
             self.same(self.out, self.expected)
 
+    def csv(self, name):
+        yield from self.compare(name, self.consume("--csv", ".id,.user.id,.country,.amount"),
+                                ["jq", "-r", "[.id,.user.id,.country,.amount] | @csv", self.lines()], 10)
+        # jq quotes every string, and prints no header.
+        self.shell_seconds('tail -n +2 "$A" >"$A.rows" && tr -d \\" <"$B" >"$B.rows"', A=self.out, B=self.expected)
+        self.same(self.out + ".rows", self.expected + ".rows")
+
+    def last_per_key(self, name):
+        """Each key has ten records."""
+        keys = self.lines_count // 10
+        log, keyed = self.fresh("log"), self.fresh("keyed")
+        with open(self.lines(), encoding="ascii") as lines, open(keyed, "w", encoding="ascii") as f:
+            f.writelines(f"user{n * 7919 % keys}|{line}" for n, line in enumerate(lines))
+        self.seconds([self.spool, "-d", log, "produce", "t", "-K|", keyed])
+        plain = [self.spool, "-d", log, "consume", "t"]
+        yield from self.compare(name, [*plain, "--last-per-key"], plain, 5)
+        self.seconds(["tail", "-n", str(keys), self.lines()], stdout=self.expected)
+        self.same(self.out, self.expected)
+        many, one = (self.peak([*plain, "--last-per-key", *more], stdout=self.out) for more in ([], ["--key", "user1"]))
+        yield self.row(name + "-per-key", "bytes", (many - one) / keys, 0, "most", 100)
+
     def consume_json(self, name):
         yield from self.compare(name, self.consume("-J"), ["cat", self.dump()], 2)
         self.same(self.out, self.expected)
@@ -150,6 +171,8 @@ class Pipelines(run.Bench):
         ("jobs", jobs),
         ("where", where),
         ("grep", grep),
+        ("csv", csv),
+        ("last-per-key", last_per_key),
         ("consume-json", consume_json),
         ("produce-json", produce_json),
         ("partitions", keyed),

@@ -58,6 +58,27 @@ class KafkaAdmin final : public Admin {
     return out;
   }
 
+  std::map<TopicPartition, std::int64_t> replica_sizes() override {
+    std::map<TopicPartition, std::int64_t> out;
+    if (!backend_.native_or_warn("sizes are not available")) return out;
+    auto channel = open_channel(backend_.options().reach_ms);
+    if (!channel) return out;
+    kafka::DescribeLogDirsRequest request;
+    request.topics.reset();  // all of them
+    for (const auto& node : nodes_) {
+      const auto reply = channel->call<kafka::DescribeLogDirsResponse>(
+          request, [](const auto&) { return Result<void>(); }, node.id);
+      if (!reply) continue;
+      for (const auto& dir : reply->results)
+        for (const auto& topic : dir.topics)
+          for (const auto& p : topic.partitions) {
+            std::int64_t& size = out[{std::string(topic.name), PartitionId(p.partition_index)}];
+            size = std::max(size, p.partition_size);
+          }
+    }
+    return out;
+  }
+
   void load_ids_and_replicas(std::vector<TopicInfo>& topics) override {
     if (topics.empty() || !backend_.native_or_warn("topic ids are not available")) return;
     const auto& options = backend_.options();
