@@ -101,8 +101,8 @@ Result<FoundFiles> FileFinder::find(const std::vector<TrackedFile>& tracked, boo
     folders_.insert(folder);
     for (const auto& [path, inode] : list_folder(folder)) {
       if (out.contains(path)) continue;
-      const auto is_like = [&path = path](const std::string& home) {
-        return is_named_like(path, home);
+      const auto is_like = [&file = path](const std::string& home) {
+        return is_named_like(file, home);
       };
       if (moved.contains(inode) || std::ranges::any_of(its_homes, is_like)) (void)add(path, out);
     }
