@@ -10,6 +10,7 @@
 #include "cli/values.h"
 #include "client/config/java_config.h"
 #include "io/posix_fs.h"
+#include "schema/protobuf.h"
 
 namespace spool {
 namespace {
@@ -205,6 +206,7 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
 
 Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
+  TRY(schema::configure_protobuf(args));
   if (names_schema(args)) return schema_endpoint(args, on_cluster, command == "produce");
   for (const std::string_view name : {"schema-registry", "register", "skip-undecodable"})
     if (args.has(name))

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -13,7 +14,7 @@
 #include "cli/context.h"
 #include "format/json_check.h"
 #include "format/json_syntax.h"
-#include "format/json_value.h"
+#include "format/json_type.h"
 
 namespace spool {
 
@@ -27,6 +28,7 @@ struct JsonQuery::Program {
   bool on_value = true;
   JsonExpression root;
   JsonDocument literal_document;
+  std::vector<std::string> literal_texts;
   std::vector<JsonElement> literals;  ///< those of the syntax, then true, false and null
   std::atomic<std::int64_t> not_json = 0;
   std::atomic<std::int64_t> wrong_type = 0;
@@ -37,19 +39,31 @@ struct JsonQuery::Program {
     return value.is_bool() ? value.get_bool().value_unsafe() : !value.is_null();
   }
 
-  /// Replaces `value` with its field or element. False if its type has none.
-  [[gnu::flatten]] bool descend(JsonElement step, JsonElement& value) const {
+  /// A schema has few distinct defaults: one for each scalar type and enum.
+  [[gnu::noinline]] JsonElement default_value(std::string_view json) const {
+    thread_local std::map<std::string, JsonDocument, std::less<>> documents;
+    auto known = documents.find(json);
+    if (known == documents.end()) known = documents.try_emplace(std::string(json)).first;
+    const JsonElement* const value = known->second.parse(json);
+    return value != nullptr ? *value : null();
+  }
+
+  /// Replaces `typed` with its field or element. False if its type has none.
+  [[gnu::flatten]] bool descend(JsonElement step, TypedJson& typed) const {
+    JsonElement& value = typed.json;
     if (step.is_string() && value.is_object()) {
-      const std::string_view name = step.get_string().value_unsafe();
+      JsonType::Child child{step.get_string().value_unsafe()};
+      if (typed.type != nullptr) child = typed.type->child(child.key, value);
       const simdjson::dom::object object = value.get_object().value_unsafe();
-      value = null();
+      typed = {child.if_omitted.empty() ? null() : default_value(child.if_omitted), child.type};
       // The last of duplicate names wins.
       for (auto it = object.begin(), end = object.end(); it != end; ++it)
-        if (it.key_equals(name)) value = it.value();
+        if (it.key_equals(child.key)) value = it.value();
       return true;
     }
     if (step.is_string() || !value.is_array()) return value.is_null();
     const simdjson::dom::array array = value.get_array().value_unsafe();
+    typed = {value, typed.type != nullptr ? typed.type->element() : nullptr};
     std::int64_t index = step.is_int64() ? step.get_int64().value_unsafe() : INT64_MAX;
     if (index < 0)  // array.size() saturates at 24 bits
       for (auto it = array.begin(); it != array.end(); ++it)
@@ -60,11 +74,11 @@ struct JsonQuery::Program {
   }
 
   /// False where jq would raise an error.
-  bool evaluate(const JsonExpression& e, JsonElement input, JsonElement& out) const {
+  bool evaluate(const JsonExpression& e, const TypedJson& input, TypedJson& out) const {
     if (e.kind == Kind::kInput)
       out = input;
     else if (e.kind == Kind::kLiteral)
-      out = literals[e.literal];
+      out = {literals[e.literal], nullptr, literal_texts[e.literal]};
     else if (!apply_operator(e, input, out))
       return false;
     for (const std::size_t step : e.path)
@@ -72,41 +86,48 @@ struct JsonQuery::Program {
     return true;
   }
 
-  bool apply_operator(const JsonExpression& e, JsonElement input, JsonElement& out) const {
+  bool apply_operator(const JsonExpression& e, const TypedJson& input, TypedJson& out) const {
     if (e.kind == Kind::kCompare) {
-      JsonElement right;
+      TypedJson right;
       if (!evaluate(e.operands[0], input, out) || !evaluate(e.operands[1], input, right))
         return false;
-      const auto order = compare_json(out, right);
-      out = boolean(std::is_eq(order) ? e.if_equal : std::is_lt(order) ? e.if_less : e.if_greater);
+      const auto order = compare_typed(out, right);
+      // Only != holds for unordered values.
+      out = {boolean(std::is_eq(order)   ? e.if_equal
+                     : std::is_lt(order) ? e.if_less
+                     : std::is_gt(order) ? e.if_greater
+                                         : e.if_less && e.if_greater)};
       return true;
     }
     for (const JsonExpression& operand : e.operands) {
       if (!evaluate(operand, input, out)) return false;
-      if (truthy(out) == (e.kind == Kind::kOr)) break;
+      if (truthy(out.json) == (e.kind == Kind::kOr)) break;
     }
-    out = boolean(truthy(out));
+    out = {boolean(truthy(out.json))};
     return true;
   }
 
   /// `out` is valid until the thread runs a query on another text.
-  Outcome run(std::string_view json, JsonElement& out) {
+  Outcome run(std::string_view json, TypedJson& out) {
+    return run(json, find_json_type(json), out);
+  }
+  Outcome run(std::string_view json, const JsonType* type, TypedJson& out) {
     thread_local std::array<JsonDocument, 2> documents;
     const JsonElement* const input = documents[on_value ? 0 : 1].parse(json);
-    if (input != nullptr && evaluate(root, *input, out)) return Outcome::kResult;
+    if (input != nullptr && evaluate(root, {*input, type}, out)) return Outcome::kResult;
     ++thread_failures;
     ++(input == nullptr ? not_json : wrong_type);
     return input == nullptr ? Outcome::kNotJson : Outcome::kWrongType;
   }
 
-  void print(std::string_view json, JsonElement result, std::string& out) {
-    if (result.is_string()) {
-      out += result.get_string().value_unsafe();
+  void print(std::string_view json, TypedJson result, std::string& out) {
+    if (result.json.is_string()) {
+      out += result.json.get_string().value_unsafe();
       return;
     }
     if (const auto respelled = respell_negative_zero(json))
-      if (run(*respelled, result) != Outcome::kResult) return;
-    append_compact_json(result, out);
+      if (run(*respelled, find_json_type(json), result) != Outcome::kResult) return;
+    append_compact_json(result.json, out);
   }
 };
 
@@ -128,6 +149,7 @@ Result<JsonQuery> JsonQuery::compile(std::string_view text, std::string_view opt
   const simdjson::dom::array array = all->get_array().value_unsafe();
   for (const JsonElement literal : array)
     p.literals.push_back(literal);
+  p.literal_texts = std::move(syntax.literals);
   return query;
 }
 
@@ -140,12 +162,12 @@ Result<JsonQuery> JsonQuery::path(std::string_view text, std::string_view option
 }
 
 bool JsonQuery::matches(std::string_view json) const {
-  JsonElement result;
-  return program_->run(json, result) == Program::Outcome::kResult && Program::truthy(result);
+  TypedJson result;
+  return program_->run(json, result) == Program::Outcome::kResult && Program::truthy(result.json);
 }
 
 void JsonQuery::append(std::string_view json, std::string& out) const {
-  JsonElement result;
+  TypedJson result;
   if (program_->run(json, result) == Program::Outcome::kResult) program_->print(json, result, out);
 }
 
@@ -155,12 +177,12 @@ Result<bool> JsonQuery::extract(std::string_view json, std::string& out, bool as
   const auto invalid = [&](std::string_view why) {
     return fail(Errc::kInvalid, fmt::format("{} {}: {}", p.option, p.text, why));
   };
-  JsonElement result;
+  TypedJson result;
   Outcome outcome = p.run(json, result);
   const bool number = outcome == Outcome::kResult && result.is_number();
   // An integer has only one spelling, but a double has lost its own.
-  if (number && result.type() == simdjson::dom::element_type::DOUBLE)
-    outcome = p.run(quote_json_numbers(json), result);
+  if (number && result.json.type() == simdjson::dom::element_type::DOUBLE)
+    outcome = p.run(quote_json_numbers(json), find_json_type(json), result);
   if (outcome == Outcome::kWrongType)
     return invalid("the field is missing: the path indexes a value of the wrong type");
   if (outcome == Outcome::kNotJson) {
@@ -169,10 +191,10 @@ Result<bool> JsonQuery::extract(std::string_view json, std::string& out, bool as
     return invalid(at ? fmt::format("the value is not JSON (error at byte {})", *at + 1)
                       : "the JSON value is nested too deeply");
   }
-  if (result.is_null()) return invalid("the field is missing or null");
+  if (result.json.is_null()) return invalid("the field is missing or null");
   out.clear();
-  if (as_json && !number && result.is_string()) {
-    append_compact_json(result, out);
+  if (as_json && !number && result.json.is_string()) {
+    append_compact_json(result.json, out);
   } else {
     p.print(json, result, out);
   }

@@ -1,5 +1,6 @@
 #pragma once
-/// Applies an expression or path of spool-json(7) to JSON text.
+/// Applies an expression or path of spool-json(7) to JSON text. Text that a codec has decoded
+/// keeps the types of its schema while it stays in the codec's output buffer: see json_type.h.
 
 #include <cstdint>
 #include <memory>

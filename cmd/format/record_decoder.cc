@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/context.h"
+#include "format/json_type.h"
 
 namespace spool {
 
@@ -10,6 +11,7 @@ Result<void> decode_in_place(schema::Serde* serde, std::optional<std::string_vie
                              std::string& json) {
   if (serde == nullptr || !data) return {};
   json.clear();
+  set_json_type(json, nullptr);  // a codec that has types sets them
   TRY(serde->decode(*data, json));
   data = json;
   return {};

@@ -1,7 +1,10 @@
 #include "schema/avro.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "cli/context.h"
+#include "format/json_syntax.h"
 #include "schema/avro_convert.h"
 
 namespace spool::schema {
@@ -11,27 +14,49 @@ class AvroCodec final : public Codec {
  public:
   Result<> load(const Source& source, std::span<const Source> references) {
     for (const Source& reference : references)
-      TRY(types_.add(reference));
-    TRY_ASSIGN(root_, types_.add(source));
+      TRY(types_->add(reference));
+    TRY_ASSIGN(root_, types_->add(source));
+    json_type_ = {types_, root_};
     TRY_ASSIGN(numbers_, avro::Numbers::open());
     return {};
   }
   Result<> decode(std::string_view data, std::string& out) override {
-    return avro::binary_to_json(*root_, *numbers_, data, out);
+    TRY(avro::binary_to_json(*root_, *numbers_, data, out));
+    set_json_type(out, json_type_);
+    return {};
   }
   Result<> encode(std::string_view json, std::string& out) override {
     TRY_ASSIGN(const JsonElement value, input_.parse(json));
-    return avro::json_to_binary(*root_, *numbers_, input_, value, out);
+    TRY_ASSIGN(const bool raw_bytes, avro::json_to_binary(*root_, *numbers_, input_, value, out));
+    if (raw_bytes && !std::exchange(reported_, true))
+      say("the input has the union tags of Avro's JSON encoding, so each character of its bytes, "
+          "fixed and decimal values is read as one byte");
+    return {};
   }
 
  private:
-  avro::Types types_;
+  std::shared_ptr<avro::Types> types_ = std::make_shared<avro::Types>();
+  std::shared_ptr<const JsonType> json_type_;
   const avro::Type* root_ = nullptr;
   std::unique_ptr<avro::Numbers> numbers_;
   avro::ExactJson input_;
+  bool reported_ = false;
 };
 
 }  // namespace
+
+std::string without_json_comments(std::string text) {
+  for (std::size_t at = 0; at < text.size();) {
+    std::size_t end = std::string::npos;
+    if (text.compare(at, 2, "//") == 0)
+      end = std::min(text.find_first_of("\r\n", at), text.size());
+    else if (text.compare(at, 2, "/*") == 0 && (end = text.find("*/", at + 2)) != std::string::npos)
+      end += 2;
+    if (end != std::string::npos) text.replace(at, end - at, end - at, ' ');
+    at = text[at] == '"' ? json_string_end(text, at) : at + 1;
+  }
+  return text;
+}
 
 Result<std::unique_ptr<Codec>> open_avro(const Source& schema, std::span<const Source> references) {
   auto codec = std::make_unique<AvroCodec>();

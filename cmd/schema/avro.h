@@ -12,4 +12,7 @@ namespace spool::schema {
 /// `references` define the named types that `schema` uses, dependencies first.
 Result<std::unique_ptr<Codec>> open_avro(const Source& schema, std::span<const Source> references);
 
+/// Replaces // and /* */ comments with spaces, so that the rest keeps its byte positions.
+[[nodiscard]] std::string without_json_comments(std::string text);
+
 }  // namespace spool::schema

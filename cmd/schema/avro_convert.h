@@ -54,7 +54,10 @@ class Conversion {
 
 Result<> binary_to_json(const Type& type, Numbers& numbers, std::string_view data,
                         std::string& out);
-Result<> json_to_binary(const Type& type, Numbers& numbers, const ExactJson& document,
-                        JsonElement json, std::string& out);
+/// Input that is valid in the JSON encoding of the Avro specification, and has a union tag that
+/// binary_to_json() would not print, is read in that encoding. Returns true if this applied to a
+/// bytes or fixed value.
+Result<bool> json_to_binary(const Type& type, Numbers& numbers, const ExactJson& document,
+                            JsonElement json, std::string& out);
 
 }  // namespace spool::schema::avro

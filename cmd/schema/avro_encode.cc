@@ -98,7 +98,18 @@ bool may_be_omitted(const Member& field) {
 
 class BinaryEncoder : public Conversion {
  public:
-  using Conversion::Conversion;
+  /// `standard` selects the JSON encoding of the Avro specification: bytes as code points, no
+  /// logical types, and a tag on every union value but null.
+  BinaryEncoder(Numbers& numbers, std::string& out, bool standard)
+      : Conversion(numbers, out), standard_(standard) {}
+
+  /// Whether the input had a union tag that the decoder would not print.
+  [[nodiscard]] bool saw_extra_tag() const { return extra_tag_; }
+  [[nodiscard]] bool saw_binary() const { return binary_; }
+  /// Whether the bytes of a decimal also read as digits with a fraction.
+  [[nodiscard]] bool saw_digits() const { return digits_; }
+  /// Whether the standard encoding could give the input another meaning.
+  [[nodiscard]] bool ambiguous() const { return extra_tag_ && (binary_ || tag_as_content_); }
 
   Result<> run(const Type& type, const ExactJson& document, JsonElement json) {
     input_ = document_ = &document;
@@ -109,7 +120,7 @@ class BinaryEncoder : public Conversion {
   /// Defaults have the specification's form: no logical types, no base64 and no tags.
   [[nodiscard]] bool in_default() const { return document_ != input_; }
   [[nodiscard]] Logical logical(const Type& type) const {
-    return in_default() ? Logical::kNone : type.logical;
+    return in_default() || standard_ ? Logical::kNone : type.logical;
   }
   void put_count(auto n) { numbers_.write(static_cast<std::int64_t>(n), out_); }
   void put_prefixed(std::string_view bytes) {
@@ -173,8 +184,8 @@ class BinaryEncoder : public Conversion {
         return floating<double>(json);
       case Base::kString:
         put_prefixed(spelling(json));
-        return json.is_string() &&
-               (logical(type) != Logical::kUuid || uuid_from_text(spelling(json), scratch_));
+        return json.is_string() && (in_default() || type.logical != Logical::kUuid ||
+                                    uuid_from_text(spelling(json), scratch_));
       case Base::kBytes:
         if (!binary(type, json)) return false;
         put_prefixed(scratch_);
@@ -224,6 +235,7 @@ class BinaryEncoder : public Conversion {
   /// Leaves the content of a bytes or fixed value in scratch_.
   bool binary(const Type& type, JsonElement json) {
     const std::string_view text = spelling(json);
+    binary_ = binary_ || !in_default();
     switch (logical(type)) {
       case Logical::kUuid:
         return uuid_from_text(text, scratch_);
@@ -235,8 +247,24 @@ class BinaryEncoder : public Conversion {
       default:
         if (!json.is_string()) return false;
         if (in_default()) return code_points_to_bytes(text, scratch_);
+        if (standard_) return code_points_to_bytes(text, scratch_) && holds_decimal(type, scratch_);
         return decode_base64(text, Padding::kPadded, scratch_);
     }
+  }
+
+  /// False if the type is a decimal and `bytes` is not a value of it.
+  bool holds_decimal(const Type& type, std::string_view bytes) {
+    if (type.logical == Logical::kBigDecimal) {
+      std::int64_t n = 0;
+      if (!numbers_.read(bytes, n) || n < 1 || n > std::ssize(bytes)) return false;
+      bytes.remove_prefix(static_cast<std::size_t>(n));
+      return numbers_.read(bytes, n) && bytes.empty();
+    }
+    if (type.logical != Logical::kDecimal) return true;
+    if (const auto digits = Decimal::parse(bytes); digits && digits->scale > 0 && bytes[0] != '.')
+      digits_ = true;
+    const auto n = Decimal::from_bytes(bytes, 0);
+    return !bytes.empty() && n && std::ssize(n->digits) <= type.precision;
   }
 
   bool decimal(const Type& type, std::string_view text) {
@@ -347,6 +375,16 @@ class BinaryEncoder : public Conversion {
            fits(type, json);
   }
 
+  /// Whether `json` can be a value of a map, as opposed to the map itself after the tag "map".
+  bool is_map_value(const Type& type, JsonElement json) {
+    if (!json.is_object()) return resembles(type, json);
+    if (type.base != Base::kUnion) return fits(type, json);
+    const simdjson::dom::object object = json.get_object().value_unsafe();
+    return (object.size() == 1 && named_branch(type, object.begin().key()) != nullptr) ||
+           std::ranges::any_of(type.members,
+                               [&](const Member& branch) { return fits(*branch.type, json); });
+  }
+
   /// The branch with this full name, or the only one with this name in any namespace.
   static const Member* named_branch(const Type& type, std::string_view tag) {
     const Member* found = type.member(tag);
@@ -367,14 +405,20 @@ class BinaryEncoder : public Conversion {
       if (!branch.tagged && branch.type->json_kind() == kind_of_element(json)) plain = &branch;
     if (simdjson::dom::object object; json.get(object) == simdjson::SUCCESS && object.size() == 1) {
       const auto entry = *object.begin();
-      const bool content = plain != nullptr && (plain->type->base == Base::kMap
-                                                    ? resembles(*plain->type->items, entry.value)
-                                                    : plain->type->member(entry.key) != nullptr);
-      if (const Member* const branch = content ? nullptr : named_branch(type, entry.key)) {
-        json = entry.value;
-        return branch;
+      if (const Member* const branch = named_branch(type, entry.key)) {
+        const bool content =
+            plain != nullptr && !standard_ &&
+            (plain->type->base == Base::kMap ? is_map_value(*plain->type->items, entry.value)
+                                             : plain->type->member(entry.key) != nullptr);
+        if (!content) {
+          json = entry.value;
+          if (!branch->tagged && !(branch->tagged_nonfinite && json.is_string())) extra_tag_ = true;
+          return branch;
+        }
+        tag_as_content_ = true;
       }
     }
+    if (standard_ && !json.is_null()) return mismatch(type, json);
     if (plain != nullptr) return plain;
     return infer(type, json);
   }
@@ -404,6 +448,11 @@ class BinaryEncoder : public Conversion {
     return mismatch(type, json);
   }
 
+  const bool standard_;
+  bool extra_tag_ = false;
+  bool tag_as_content_ = false;
+  bool binary_ = false;
+  bool digits_ = false;
   const ExactJson* input_ = nullptr;
   const ExactJson* document_ = nullptr;  ///< holds the value being encoded: the input or a schema
   std::size_t defaulted_ = 0;
@@ -412,9 +461,25 @@ class BinaryEncoder : public Conversion {
 
 }  // namespace
 
-Result<> json_to_binary(const Type& type, Numbers& numbers, const ExactJson& document,
-                        JsonElement json, std::string& out) {
-  return BinaryEncoder(numbers, out).run(type, document, json);
+Result<bool> json_to_binary(const Type& type, Numbers& numbers, const ExactJson& document,
+                            JsonElement json, std::string& out) {
+  const std::size_t start = out.size();
+  BinaryEncoder own(numbers, out, false);
+  const auto done = own.run(type, document, json);
+  if (done && !own.ambiguous()) return false;
+  std::string encoded;
+  BinaryEncoder standard(numbers, encoded, true);
+  if (standard.run(type, document, json) && standard.saw_extra_tag()) {
+    // "5.25" is hardly meant as four bytes, but it is the encoding of 8922209.81.
+    if (standard.saw_digits())
+      return rejected(
+          "ambiguous decimal: with the union tags of Avro's JSON encoding, each "
+          "character of its string is a byte; write it as a JSON number");
+    out.replace(start, std::string::npos, encoded);
+    return standard.saw_binary();
+  }
+  TRY(done);
+  return false;
 }
 
 }  // namespace spool::schema::avro

@@ -194,6 +194,16 @@ void Decimal::append_to(std::string& out) const {
   if (exponent) out += fmt::format("E{:+}", -scale);
 }
 
+std::strong_ordering Decimal::compare(const Decimal& other) const {
+  const auto sign = [](const Decimal& n) { return n.digits.empty() ? 0 : n.negative ? -1 : 1; };
+  if (sign(*this) != sign(other) || digits.empty()) return sign(*this) <=> sign(other);
+  const auto magnitude = [](const Decimal& n) {
+    return std::pair(std::ssize(n.digits) - n.scale,
+                     std::string_view(n.digits).substr(0, n.digits.find_last_not_of('0') + 1));
+  };
+  return negative ? magnitude(other) <=> magnitude(*this) : magnitude(*this) <=> magnitude(other);
+}
+
 std::optional<std::int64_t> exact_integer(std::string_view text) {
   std::int64_t n = 0;
   const auto [end, problem] = std::from_chars(text.begin(), text.end(), n);
@@ -255,6 +265,18 @@ std::optional<std::int64_t> timestamp_from_text(std::string_view text, int place
   const auto units = seconds * units_per_second(places) + within_day;
   if (!in.matched() || units < INT64_MIN || units > INT64_MAX) return std::nullopt;
   return static_cast<std::int64_t>(units);
+}
+
+std::optional<Decimal> seconds_from_text(std::string_view text, bool dated) {
+  TextScanner in(text);
+  __extension__ __int128 nanos = dated ? in.days() * kSecondsInDay : 0;
+  nanos *= units_per_second(9);
+  if (!dated || in.skip("Tt ")) {
+    nanos += in.time_of_day(9);
+    if (dated && in.more()) nanos -= in.zone_seconds() * units_per_second(9);
+  }
+  if (!in.matched()) return std::nullopt;
+  return Decimal{nanos < 0, nanos == 0 ? "" : fmt::format("{}", nanos < 0 ? -nanos : nanos), 9};
 }
 
 void append_duration(std::string_view bytes, std::string& out) {

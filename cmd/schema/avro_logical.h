@@ -1,6 +1,7 @@
 #pragma once
 /// The text forms of Avro's logical types. Parsers refuse what they would have to round.
 
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -27,6 +28,7 @@ struct Decimal {
   /// The shortest big-endian two's complement of the unscaled number.
   [[nodiscard]] std::string to_bytes() const;
   void append_to(std::string& out) const;
+  [[nodiscard]] std::strong_ordering compare(const Decimal& other) const;
 };
 
 /// Also accepts spellings such as 1.0 and 1e3.
@@ -43,6 +45,8 @@ void append_timestamp(std::int64_t units, int places, std::string& out);
 /// A zone is required if `zoned`, and refused otherwise.
 [[nodiscard]] std::optional<std::int64_t> timestamp_from_text(std::string_view text, int places,
                                                               bool zoned);
+/// Since midnight, or if `dated` since 1970. A date may lack the time; the zone defaults to UTC.
+[[nodiscard]] std::optional<Decimal> seconds_from_text(std::string_view text, bool dated);
 
 inline constexpr std::int64_t kDurationBytes = 12;
 inline constexpr std::int64_t kUuidBytes = 16;

@@ -9,6 +9,7 @@
 #include "format/json_check.h"
 #include "format/json_record.h"
 #include "format/json_syntax.h"
+#include "schema/avro.h"
 #include "schema/avro_logical.h"
 
 namespace spool::schema::avro {
@@ -186,9 +187,42 @@ const Member* Type::member(std::string_view key) const {
   return found == positions.end() ? nullptr : &members[found->second];
 }
 
+const Type* Type::untagged(JsonKind kind) const {
+  for (const Member& branch : members)
+    if (!branch.tagged && branch.type->json_kind() == kind) return branch.type;
+  return nullptr;
+}
+
+JsonType::Meaning Type::meaning() const {
+  if (base == Base::kUnion) {
+    // Without a string branch, a string is a NaN or an infinity.
+    const Type* const branch = untagged(JsonKind::kString);
+    return branch != nullptr ? branch->meaning() : Meaning{Meaning::kNumber};
+  }
+  if (is_floating() || logical == Logical::kDecimal || logical == Logical::kBigDecimal)
+    return {Meaning::kNumber};
+  if (logical == Logical::kTimestamp || logical == Logical::kLocalTimestamp)
+    return {Meaning::kTimestamp, places};
+  if (logical == Logical::kTime) return {Meaning::kTime, places};
+  return {logical == Logical::kDate ? Meaning::kDate : Meaning::kText};
+}
+
+const JsonType* Type::element() const {
+  const Type* const array = base == Base::kUnion ? untagged(JsonKind::kArray) : this;
+  return array != nullptr ? array->items : nullptr;
+}
+
+JsonType::Child Type::child(std::string_view key, JsonElement object) const {
+  if (base == Base::kMap) return {key, items};
+  const Member* const found = member(key);
+  if (base == Base::kUnion && (found == nullptr || !(found->tagged || found->tagged_nonfinite)))
+    if (const Type* const branch = untagged(JsonKind::kObject)) return branch->child(key, object);
+  return {key, found != nullptr ? found->type : nullptr};
+}
+
 Result<const Type*> Types::add(const Source& source) {
   const std::size_t first = types_.size();
-  const auto json = documents_.emplace_back().parse(source.text);
+  const auto json = documents_.emplace_back().parse(without_json_comments(source.text));
   auto root = json ? parse(*json, "") : fail(json.error());
   if (!root)
     return rejected("{}: invalid Avro schema: {}{}", printable(source.name), place_,

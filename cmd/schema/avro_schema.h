@@ -16,7 +16,7 @@
 #include <fmt/format.h>
 
 #include "base/result.h"
-#include "format/json_value.h"
+#include "format/json_type.h"
 #include "schema/codec.h"
 
 namespace spool::schema::avro {
@@ -84,7 +84,7 @@ struct Member {
   bool tagged_nonfinite = false;  ///< it does so for "NaN" and "Infinity"
 };
 
-struct Type {
+struct Type final : JsonType {
   Base base = Base::kNull;
   Logical logical = Logical::kNone;
   std::string name;       ///< the full name, or that of the base type
@@ -100,6 +100,12 @@ struct Type {
   [[nodiscard]] JsonKind json_kind() const;
   [[nodiscard]] bool is_floating() const { return base == Base::kFloat || base == Base::kDouble; }
   [[nodiscard]] const Member* member(std::string_view key) const;
+  /// Of a union, the branch that prints as `kind` without a tag, if any.
+  [[nodiscard]] const Type* untagged(JsonKind kind) const;
+
+  [[nodiscard]] Meaning meaning() const override;
+  [[nodiscard]] const JsonType* element() const override;
+  [[nodiscard]] Child child(std::string_view key, JsonElement object) const override;
 };
 
 /// Owns the types of a schema and its references.

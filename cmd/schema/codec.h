@@ -20,7 +20,8 @@ class Codec {
  public:
   virtual ~Codec() = default;
 
-  /// Appends compact JSON. `data` must hold exactly one value, without registry framing.
+  /// Appends compact JSON. `data` must hold exactly one value, without registry framing. Avro
+  /// and Protobuf also give `out` its type for queries, with set_json_type().
   virtual Result<> decode(std::string_view data, std::string& out) = 0;
   virtual Result<> encode(std::string_view json, std::string& out) = 0;
 };

@@ -52,13 +52,15 @@ Result<JsonElement> parse_proto_json(std::string_view text) {
               fmt::format("invalid JSON at byte {}", json_error_position(text).value_or(0) + 1));
 }
 
+constinit proto::Host proto_host{parse_proto_json, append_json_bytes, append_base64,
+                                 decode_base64,    set_json_type,     say};
+constinit std::vector<std::string> proto_import_dirs;
+
 Result<std::shared_ptr<ProtoSchema>> parse_in_module(const Source& root,
                                                      const proto::FindImport& find) {
-  static constexpr proto::Host kProtoHost{parse_proto_json, append_json_bytes, append_base64,
-                                          decode_base64};
   static const auto loaded = load_proto_module();
   if (!loaded) return fail(loaded.error());
-  return (*loaded)->parse(kProtoHost, root, find);
+  return (*loaded)->parse(proto_host, root, find);
 }
 
 Result<std::string> read_proto_file(const std::string& path) {
@@ -70,6 +72,10 @@ Result<std::string> read_proto_import(const std::string& root, const std::string
   if (name.starts_with('/') || ("/" + name).find("/../") != std::string::npos)
     return fail(Errc::kInvalid, "the path must be relative and must not contain '..'");
   std::error_code ignored;
+  for (const std::string& dir : proto_import_dirs)
+    if (const auto path = std::filesystem::path(dir) / name;
+        std::filesystem::is_regular_file(path, ignored))
+      return read_proto_file(path);
   auto dir = std::filesystem::absolute(root, ignored).lexically_normal();
   while (dir.has_relative_path()) {
     dir = dir.parent_path();
@@ -77,10 +83,37 @@ Result<std::string> read_proto_import(const std::string& root, const std::string
   }
   if (std::filesystem::is_regular_file(name, ignored)) return read_proto_file(name);
   return fail(Errc::kNotFound,
-              "not found in the schema's directory, its ancestors or the current directory");
+              "not found in the schema's directory, its ancestors or the current directory; "
+              "--proto-path adds a directory");
 }
 
 }  // namespace
+
+Result<> configure_protobuf(const Args& args) {
+  const auto is_file = [&](std::string_view option) {
+    const std::string schema = args.value(option).value_or("");
+    return schema.ends_with(".proto") || schema.find(".proto:") != std::string::npos;
+  };
+  const auto may_be_protobuf = [&](std::string_view option) {
+    return args.has(option) && !args.value(option).value_or("").ends_with(".avsc");
+  };
+  for (const std::string_view option : {"proto-defaults", "proto-names"})
+    if (args.has(option) && !may_be_protobuf("key-schema") && !may_be_protobuf("value-schema"))
+      return fail(Errc::kUsage, fmt::format("--{} needs a Protobuf schema or registry in "
+                                            "--value-schema or --key-schema",
+                                            option));
+  proto_import_dirs = args.list("proto-path");
+  for (const std::string& dir : proto_import_dirs) {
+    if (!is_file("key-schema") && !is_file("value-schema") && !is_file("to-value-schema"))
+      return fail(Errc::kUsage, "--proto-path needs a .proto file as a schema");
+    if (std::error_code ignored; !std::filesystem::is_directory(dir, ignored))
+      return fail(Errc::kUsage, fmt::format("--proto-path: '{}' is not a directory", dir));
+  }
+  proto_host.print_defaults = args.has("proto-defaults");
+  proto_host.declared_names = args.has("proto-names");
+  if (args.has("quiet")) proto_host.warn = nullptr;
+  return {};
+}
 
 Result<std::shared_ptr<ProtoSchema>> open_proto(const std::string& path) {
   TRY_ASSIGN(std::string text, read_proto_file(path));

@@ -11,6 +11,10 @@
 #include "base/result.h"
 #include "schema/codec.h"
 
+namespace spool {
+class Args;
+}  // namespace spool
+
 namespace spool::schema {
 
 /// One file of a schema. Imports that a registry has built in are not listed.
@@ -37,7 +41,12 @@ class ProtoSchema {
   [[nodiscard]] virtual const std::vector<ProtoFile>& files() const = 0;
 };
 
-/// Finds imports in the directory of `path`, in its ancestors, and in the current directory.
+/// Applies --proto-path, --proto-defaults, --proto-names and -q to all schemas of the process. Call
+/// it before the first is parsed. Errc::kUsage for an option that no schema could use.
+Result<> configure_protobuf(const Args& args);
+
+/// Finds imports in the --proto-path directories, the directory of `path`, its ancestors, and the
+/// current directory, in this order.
 Result<std::shared_ptr<ProtoSchema>> open_proto(const std::string& path);
 
 /// Each text is .proto source or a base64 FileDescriptorProto. `references` are the transitive

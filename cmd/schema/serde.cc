@@ -41,7 +41,7 @@ Result<LocalSchema> open_local_schema(const std::string& argument, bool framed) 
   if (argument.ends_with(".avsc")) {
     TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), argument, kAvscFileBytesMax));
     TRY_ASSIGN(std::string text, decode_text(bytes, argument));
-    const Source source{argument, std::move(text)};
+    const Source source{argument, without_json_comments(std::move(text))};
     out.type = "AVRO";
     out.files.push_back({source, {}});
     TRY_ASSIGN(out.codec,

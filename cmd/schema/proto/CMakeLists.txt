@@ -1,6 +1,6 @@
 # The module that links libprotobuf, and a library that holds its bytes: see module.h.
 pkg_check_modules(PROTOBUF REQUIRED IMPORTED_TARGET protobuf>=3.21 protobuf<3.22)
-add_library(spool_protobuf MODULE builtin.cc decode.cc encode.cc schema.cc
+add_library(spool_protobuf MODULE builtin.cc decode.cc encode.cc schema.cc types.cc
   ${PROJECT_SOURCE_DIR}/lib/base/result.cc)
 set_target_properties(spool_protobuf PROPERTIES CXX_VISIBILITY_PRESET hidden)
 target_include_directories(spool_protobuf

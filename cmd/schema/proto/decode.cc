@@ -1,5 +1,6 @@
 /// Binary Protobuf to JSON.
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <cstdlib>
@@ -108,8 +109,13 @@ class WireCheck {
 class JsonWriter {
  public:
   JsonWriter(const Host& host, pb::MessageFactory& factory, const pb::DescriptorPool& pool,
-             std::string& out)
-      : host_(host), factory_(factory), pool_(pool), out_(out), start_(out.size()) {}
+             UnknownFields& reported, std::string& out)
+      : host_(host),
+        factory_(factory),
+        pool_(pool),
+        reported_(reported),
+        out_(out),
+        start_(out.size()) {}
 
   std::unique_ptr<pb::Message> parse(const Type& type, std::string_view data, int depth) {
     check_size(data.size());
@@ -124,6 +130,7 @@ class JsonWriter {
 
   void message(const pb::Message& from, int depth) {
     const Type& type = *from.GetDescriptor();
+    report_unknown(from);
     switch (well_known(type)) {
       case Type::WELLKNOWNTYPE_UNSPECIFIED:
         out_ += '{';
@@ -156,11 +163,46 @@ class JsonWriter {
     out_ += ':';
   }
 
+  /// libprotobuf also keeps a proto2 enum value that has no name as an unknown field.
+  void report_unknown(const pb::Message& from) {
+    constexpr std::size_t kReportsMax = 20;
+    const pb::UnknownFieldSet& unknown = from.GetReflection()->GetUnknownFields(from);
+    if (unknown.empty() || host_.warn == nullptr) return;
+    const Type& type = *from.GetDescriptor();
+    for (int i = 0; i < unknown.field_count() && reported_.size() <= kReportsMax; ++i) {
+      const int number = unknown.field(i).number();
+      if (!reported_.insert({&type, number}).second) continue;
+      if (reported_.size() > kReportsMax)
+        host_.warn("further unknown Protobuf fields are not reported");
+      else if (const Field* field = type.FindFieldByNumber(number))
+        host_.warn(
+            fmt::format("records have values of {} that its enum does not define; they are "
+                        "omitted",
+                        field->full_name()));
+      else
+        host_.warn(
+            fmt::format("records have field {}, which {} does not define; it is omitted "
+                        "(is the schema outdated, or the message type wrong?)",
+                        number, type.full_name()));
+    }
+  }
+
   void members(const pb::Message& from, int depth) {
     std::vector<const Field*> present;
     from.GetReflection()->ListFields(from, &present);
+    if (host_.print_defaults) {
+      std::erase_if(present,
+                    [](const Field* f) { return !f->has_presence() && !f->is_extension(); });
+      const Type& type = *from.GetDescriptor();
+      for (int i = 0; i < type.field_count(); ++i)
+        if (!type.field(i)->has_presence()) present.push_back(type.field(i));
+      std::ranges::sort(present, {}, &Field::number);
+    }
     for (const Field* field : present) {
-      key(field->is_extension() ? "[" + field->full_name() + "]" : field->json_name());
+      if (field->is_extension() || host_.declared_names)
+        key(printed_name(*field, host_.declared_names));
+      else
+        key(field->json_name());
       within(field->json_name(), [&] { values(from, *field, depth); });
     }
   }
@@ -275,6 +317,7 @@ class JsonWriter {
       key("@type");
       host_.append_json_string(url, out_);
       if (well_known(type) == Type::WELLKNOWNTYPE_UNSPECIFIED) {
+        report_unknown(*packed);
         members(*packed, depth + 1);
       } else {
         key("value");
@@ -337,6 +380,7 @@ class JsonWriter {
   const Host& host_;
   pb::MessageFactory& factory_;
   const pb::DescriptorPool& pool_;
+  UnknownFields& reported_;
   std::string& out_;
   std::size_t start_;
   std::size_t memory_ = 0;
@@ -345,8 +389,8 @@ class JsonWriter {
 }  // namespace
 
 void to_json(const Host& host, pb::MessageFactory& factory, const Type& type, std::string_view data,
-             std::string& out) {
-  JsonWriter writer(host, factory, *type.file()->pool(), out);
+             UnknownFields& reported, std::string& out) {
+  JsonWriter writer(host, factory, *type.file()->pool(), reported, out);
   writer.message(*writer.parse(type, data, 1), 1);
 }
 

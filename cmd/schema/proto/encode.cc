@@ -189,13 +189,8 @@ const Field& field_named(const Type& type, std::string_view key) {
   const std::string name(key);
   const Field* field = type.FindFieldByCamelcaseName(name);
   if (field != nullptr && field->json_name() == name) return *field;
-  for (int i = 0; i < type.field_count(); ++i)
-    if (type.field(i)->json_name() == name) return *type.field(i);
-  field = name.starts_with('[') && name.ends_with(']')
-              ? type.file()->pool()->FindExtensionByName(name.substr(1, name.size() - 2))
-              : type.FindFieldByName(name);
-  if (field == nullptr || field->containing_type() != &type)
-    throw Mismatch{"no such field in " + type.full_name()};
+  field = find_field(type, key, false);
+  if (field == nullptr) throw Mismatch{"no such field in " + type.full_name()};
   return *field;
 }
 

@@ -7,8 +7,11 @@
 #include <google/protobuf/descriptor.h>
 #include <google/protobuf/message.h>
 #include <google/protobuf/wire_format.h>
+#include <memory>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -33,9 +36,42 @@ struct Mismatch {
   std::string path = {};
 };
 
+/// The message types and field numbers that were reported as unknown.
+using UnknownFields = std::set<std::pair<const Type*, int>>;
+
 void to_json(const Host& host, pb::MessageFactory& factory, const Type& type, std::string_view data,
-             std::string& out);
+             UnknownFields& reported, std::string& out);
+std::shared_ptr<const JsonType> json_type(std::shared_ptr<const Type> type, bool declared_names);
 void from_json(const Host& host, const Type& type, JsonElement json, std::string& out);
+
+/// libprotobuf 3.21 refuses proto3 field names that differ only in case and underscores. Such a
+/// field is built with this and its number after its name.
+inline constexpr std::string_view kRenamed = "__spool";
+
+inline std::string_view declared_name(const Field& field) {
+  const std::string_view name = field.name();
+  const std::size_t at = name.rfind(kRenamed);
+  const bool renamed =
+      at != name.npos && name.substr(at + kRenamed.size()) == std::to_string(field.number());
+  return renamed ? name.substr(0, at) : name;
+}
+
+inline std::string printed_name(const Field& field, bool declared) {
+  if (field.is_extension()) return "[" + field.full_name() + "]";
+  return declared ? std::string(declared_name(field)) : field.json_name();
+}
+
+/// By its JSON name or declared name, or an extension in brackets. Null if there is none.
+inline const Field* find_field(const Type& type, std::string_view name, bool declared_first) {
+  for (const bool declared : {declared_first, !declared_first})
+    for (int i = 0; i < type.field_count(); ++i)
+      if (name == (declared ? declared_name(*type.field(i)) : type.field(i)->json_name()))
+        return type.field(i);
+  if (!name.starts_with('[') || !name.ends_with(']')) return nullptr;
+  const Field* const field =
+      type.file()->pool()->FindExtensionByName(std::string(name.substr(1, name.size() - 2)));
+  return field != nullptr && field->containing_type() == &type ? field : nullptr;
+}
 
 /// Input text, shortened for an error message.
 inline std::string excerpt(std::string_view text) {
@@ -83,12 +119,17 @@ inline bool is_null_enum(const Field& field) {
          field.enum_type()->full_name() == "google.protobuf.NullValue";
 }
 
-/// The type that the URL of an Any names.
-inline const Type& any_type(const pb::DescriptorPool& schema, std::string_view url) {
+/// The type that the URL of an Any names, or null.
+inline const Type* find_any_type(const pb::DescriptorPool& schema, std::string_view url) {
   if (const std::size_t slash = url.rfind('/'); slash != std::string_view::npos)
     for (const auto* pool : {&schema, pb::DescriptorPool::generated_pool()})
       if (const Type* type = pool->FindMessageTypeByName(std::string(url.substr(slash + 1))))
-        return *type;
+        return type;
+  return nullptr;
+}
+
+inline const Type& any_type(const pb::DescriptorPool& schema, std::string_view url) {
+  if (const Type* type = find_any_type(schema, url)) return *type;
   throw Mismatch{
       fmt::format("the type URL '{}' names no message in the schema or its imports", excerpt(url))};
 }

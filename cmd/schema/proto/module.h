@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "format/encoding.h"
-#include "format/json_value.h"
+#include "format/json_type.h"
 #include "schema/protobuf.h"
 
 namespace spool::schema::proto {
@@ -18,13 +18,18 @@ namespace spool::schema::proto {
 /// Of a schema with all its imports.
 inline constexpr std::size_t kSchemaBytesMax = std::size_t{8} << 20;
 
-/// The functions of spool that the module calls. The program exports no symbols.
+/// The functions of spool that the module calls, and the options for printing.
+/// The program exports no symbols.
 struct Host {
   /// The result is valid until this thread's next call.
   Result<JsonElement> (*parse_json)(std::string_view text);
   void (*append_json_string)(std::string_view text, std::string& out);
   decltype(&spool::append_base64) append_base64;
   decltype(&spool::decode_base64) decode_base64;
+  decltype(&spool::set_json_type) set_json_type;
+  void (*warn)(std::string_view text);  ///< may be null
+  bool print_defaults = false;
+  bool declared_names = false;
 };
 
 /// Returns the text of an import, or Errc::kNotFound saying where it looked.

@@ -1,12 +1,14 @@
 /// Parses a schema with its imports and finds its messages.
 
 #include <algorithm>
+#include <cctype>
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -40,6 +42,9 @@ class FileParser final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollec
     if (!error_.empty()) return fail(Errc::kInvalid, error_);
     file_.set_name(name_);
     drop_options(file_);
+    if (file_.syntax() == "proto3")
+      for (pb::DescriptorProto& message : *file_.mutable_message_type())
+        rename_similar_fields(message);
     return {};
   }
 
@@ -129,6 +134,41 @@ class FileParser final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollec
     }
   }
 
+  /// See kRenamed. Fields with the same name or JSON name are left for libprotobuf to refuse.
+  static void rename_similar_fields(pb::DescriptorProto& message) {
+    std::set<std::string> names;
+    std::set<std::string> json_names;
+    std::set<std::string> folded_names;
+    for (pb::FieldDescriptorProto& field : *message.mutable_field()) {
+      std::string json;
+      std::string folded;
+      char previous = 0;
+      for (const char c : field.name()) {
+        if (c != '_') {
+          json += previous == '_' ? static_cast<char>(std::toupper(c & 0xff)) : c;
+          folded += static_cast<char>(std::tolower(c & 0xff));
+        }
+        previous = c;
+      }
+      if (field.has_json_name()) json = field.json_name();
+      const bool new_name = names.insert(field.name()).second;
+      const bool new_json = json_names.insert(json).second;
+      if (folded_names.insert(folded).second || !new_name || !new_json) continue;
+      field.set_json_name(json);
+      field.set_name(fmt::format("{}{}{}", field.name(), kRenamed, field.number()));
+      // The entry type of a map must be named after its field.
+      for (pb::DescriptorProto& entry : *message.mutable_nested_type()) {
+        if (!entry.options().map_entry() || !entry.name().ends_with("Entry") ||
+            !("." + field.type_name()).ends_with("." + entry.name()))
+          continue;
+        for (std::string* name : {entry.mutable_name(), field.mutable_type_name()})
+          name->insert(name->size() - 5, fmt::format("Spool{}", field.number()));
+      }
+    }
+    for (pb::DescriptorProto& nested : *message.mutable_nested_type())
+      rename_similar_fields(nested);
+  }
+
   static bool affects_data(const pb::UninterpretedOption& option) {
     if (option.name_size() != 1 || option.name(0).is_extension()) return false;
     const std::string& name = option.name(0).name_part();
@@ -146,10 +186,12 @@ class FileParser final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollec
 class MessageCodec final : public Codec {
  public:
   MessageCodec(const Host& host, std::shared_ptr<const Type> type)
-      : host_(host), type_(std::move(type)) {}
+      : host_(host), type_(std::move(type)), json_type_(json_type(type_, host.declared_names)) {}
 
   Result<> decode(std::string_view data, std::string& out) override {
-    return guarded([&] { to_json(host_, factory_, *type_, data, out); });
+    TRY(guarded([&] { to_json(host_, factory_, *type_, data, reported_, out); }));
+    host_.set_json_type(out, json_type_);
+    return {};
   }
 
   Result<> encode(std::string_view json, std::string& out) override {
@@ -175,7 +217,9 @@ class MessageCodec final : public Codec {
 
   const Host& host_;
   std::shared_ptr<const Type> type_;
+  std::shared_ptr<const JsonType> json_type_;
   pb::DynamicMessageFactory factory_;
+  UnknownFields reported_;
 };
 
 std::string list_names(const std::vector<const Type*>& types) {

@@ -1,0 +1,55 @@
+#pragma once
+/// What a schema knows about decoded JSON that the text does not show: which strings are numbers
+/// or times, which omitted fields have a value, and the other names of fields.
+
+#include <compare>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "format/json_value.h"
+
+namespace spool {
+
+/// The type of one value. A null pointer to it means plain JSON. Not thread-safe.
+class JsonType {
+ public:
+  /// What the value stands for if it is a string.
+  struct Meaning {
+    enum Kind : std::uint8_t { kText, kNumber, kDate, kTimestamp, kTime, kDuration };
+    Kind kind = kText;
+    int places = 0;  ///< as a number, a time counts units of 10^-places seconds
+  };
+  struct Child {
+    std::string_view key;  ///< as printed
+    const JsonType* type = nullptr;
+    std::string_view if_omitted = {};  ///< JSON; empty for null
+  };
+
+  virtual ~JsonType() = default;
+  [[nodiscard]] virtual Meaning meaning() const = 0;
+  [[nodiscard]] virtual const JsonType* element() const = 0;
+  /// The member of `object` that a path means by `name`.
+  [[nodiscard]] virtual Child child(std::string_view name, JsonElement object) const = 0;
+};
+
+/// Gives the present content of `json` a type, or none, for queries in this thread. The type
+/// belongs to that buffer, not to copies of it, and must be set again when the content changes.
+void set_json_type(const std::string& json, const std::shared_ptr<const JsonType>& type);
+[[nodiscard]] const JsonType* find_json_type(std::string_view json);
+
+struct TypedJson {
+  JsonElement json;
+  const JsonType* type = nullptr;
+  std::string_view literal = {};  ///< the source text, which has the exact digits of a number
+
+  /// Also true for a string that stands for a finite number.
+  [[nodiscard]] bool is_number() const;
+};
+
+/// compare_json(), except that typed strings compare by value with numbers, and with strings of
+/// the same form. NaN is unordered.
+[[nodiscard]] std::partial_ordering compare_typed(const TypedJson& a, const TypedJson& b);
+
+}  // namespace spool

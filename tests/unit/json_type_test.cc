@@ -1,0 +1,38 @@
+#include "format/json_type.h"
+
+#include <gtest/gtest.h>
+
+#include "format/json_query.h"
+#include "schema/avro.h"
+#include "schema/avro_logical.h"
+
+namespace spool {
+namespace {
+
+TEST(JsonTypeTest, OrdersDecimalsExactly) {
+  const auto ascending = {"-1e30", "-10", "-9.99", "-0.001", "0", "0.1", "0.10000000000000000001",
+                          "9",     "10",  "1e30"};
+  for (const auto* a = ascending.begin(); a != ascending.end(); ++a)
+    for (const auto* b = ascending.begin(); b != ascending.end(); ++b) {
+      const auto left = schema::avro::Decimal::parse(*a);
+      const auto right = schema::avro::Decimal::parse(*b);
+      EXPECT_TRUE(left && right && left->compare(*right) == (a <=> b)) << *a << " " << *b;
+    }
+}
+
+TEST(JsonTypeTest, TypeBelongsToTheDecodedBuffer) {
+  const auto query = JsonQuery::expression(". == 0.49", "--where");
+  auto codec = schema::open_avro(
+      {"test", R"({"type":"bytes","logicalType":"decimal","precision":4,"scale":2})"}, {});
+  ASSERT_TRUE(query && codec);
+  std::string json;
+  ASSERT_TRUE((*codec)->decode("\x02\x31", json));
+  codec->reset();
+  EXPECT_TRUE(query->matches(json));
+  EXPECT_FALSE(query->matches(std::string(json)));
+  set_json_type(json, nullptr);
+  EXPECT_FALSE(query->matches(json));
+}
+
+}  // namespace
+}  // namespace spool
