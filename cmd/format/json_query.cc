@@ -179,7 +179,7 @@ Result<bool> JsonQuery::extract(std::string_view json, std::string& out, bool as
   };
   TypedJson result;
   Outcome outcome = p.run(json, result);
-  const bool number = outcome == Outcome::kResult && result.is_number();
+  const bool number = outcome == Outcome::kResult && result.json.is_number();
   // An integer has only one spelling, but a double has lost its own.
   if (number && result.json.type() == simdjson::dom::element_type::DOUBLE)
     outcome = p.run(quote_json_numbers(json), find_json_type(json), result);

@@ -102,11 +102,6 @@ const JsonType* find_json_type(std::string_view json) {
   return nullptr;
 }
 
-bool TypedJson::is_number() const {
-  return json.is_number() || (meaning_of(*this).kind == JsonMeaning::kNumber &&
-                              JsonDecimal::parse(json.get_string().value_unsafe()));
-}
-
 std::partial_ordering compare_typed(const TypedJson& a, const TypedJson& b) {
   if (a.type == nullptr && b.type == nullptr) return compare_json(a.json, b.json);
   if (a.json.is_array() && b.json.is_array()) return compare_typed_arrays(a, b);

@@ -43,9 +43,6 @@ struct TypedJson {
   JsonElement json;
   const JsonType* type = nullptr;
   std::string_view literal = {};  ///< the source text, which has the exact digits of a number
-
-  /// Also true for a string that stands for a finite number.
-  [[nodiscard]] bool is_number() const;
 };
 
 /// compare_json(), except that typed strings compare by value with numbers, and with strings of
