@@ -52,7 +52,8 @@ bool asks_for_properties(const Args& args) {
 int run_command(std::string_view name, const Args& args) {
   if (asks_for_properties(args)) return print_properties();
   for (const std::string& property : args.list("property"))
-    if (const std::string hint = property_hint(property); !hint.empty())
+    if (const std::string hint = property_hint(property);
+        !hint.empty() && !schema::is_registry_property(property.substr(0, property.find('='))))
       return usage_error(
           name,
           {Errc::kUsage, 0, fmt::format("'{}' is not a librdkafka property{}", property, hint)});

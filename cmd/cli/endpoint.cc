@@ -11,6 +11,7 @@
 #include "client/config/java_config.h"
 #include "io/posix_fs.h"
 #include "schema/protobuf.h"
+#include "produce/produce_options.h"
 
 namespace spool {
 namespace {
@@ -107,14 +108,13 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
 }
 
 bool names_schema(const Args& args) {
-  return args.has("key-schema") || args.has("value-schema");
+  return args.has("key-schema") || args.has("value-schema") || args.has("to-value-schema");
 }
 
-/// Takes NAME or NAME=VALUE.
-bool is_registry_property(std::string_view text) {
-  return text.starts_with("schema.registry.") || text.starts_with("basic.auth.") ||
-         text.starts_with("bearer.auth.") || text.starts_with("key.subject.name.strategy") ||
-         text.starts_with("value.subject.name.strategy");
+/// Returns how many there were.
+std::size_t erase_registry_properties(remote::Settings& settings) {
+  return std::erase_if(settings.properties,
+                       [](const auto& p) { return schema::is_registry_property(p.first); });
 }
 
 Result<Endpoint> directory_endpoint(const Args& args) {
@@ -130,16 +130,27 @@ Result<Endpoint> schema_endpoint(const Args& args, bool on_cluster, bool writing
                                .registry_url = args.value("schema-registry"),
                                .properties = settings.properties,
                                .writing = writing,
-                               .register_schemas = args.has("register")};
-  const auto used = std::erase_if(settings.properties,
-                                  [](const auto& p) { return is_registry_property(p.first); });
+                               .register_schemas = args.has("register"),
+                               .subject = args.value("subject")};
+  if (schemas.subject == "") return fail(Errc::kUsage, "--subject needs a name, not ''");
+  TRY(exclusive(args, {"schema-id", "register"}));
+  if (const auto id = args.value("schema-id")) {
+    TRY_ASSIGN(const std::int64_t n, read_number("schema-id", *id, 0, INT32_MAX));
+    schemas.schema_id = static_cast<std::uint32_t>(n);
+  }
+  const std::size_t used = erase_registry_properties(settings);
   const auto servers = args.value("bootstrap-server");
   const bool only_registry =
       used > 0 && settings.properties.empty() && settings.servers.empty() && !servers;
   TRY_ASSIGN(Endpoint out, on_cluster && !only_registry
                                ? endpoint_from(args, std::move(settings), servers)
                                : directory_endpoint(args));
-  out.schemas = std::move(schemas);
+  out.schemas = schemas;
+  schemas.key_schema.reset();
+  schemas.value_schema = args.value("to-value-schema");
+  schemas.value_option = "--to-value-schema";
+  schemas.writing = true;
+  out.result_schemas = std::move(schemas);
   return out;
 }
 
@@ -177,7 +188,10 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
                 fmt::format("--{} is a client option; configure serve with -c or --properties",
                             by.empty() ? "property" : by));
   }
-  const bool cluster_property = !std::ranges::all_of(args.list("property"), is_registry_property);
+  const bool cluster_property =
+      !std::ranges::all_of(args.list("property"), [](std::string_view text) {
+        return schema::is_registry_property(text.substr(0, text.find('=')));
+      });
   const auto directory = [&]() -> Result<bool> {
     if (!args.has("property") || names_schema(args) || args.has("to-bootstrap-server"))
       return false;
@@ -207,16 +221,23 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
 Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
   TRY(schema::configure_protobuf(args));
-  if (names_schema(args)) return schema_endpoint(args, on_cluster, command == "produce");
+  for (const std::string_view name : {"subject", "schema-id"})
+    if (args.has(name) && !args.has("value-schema"))
+      return fail(
+          Errc::kUsage,
+          fmt::format("--{} requires a schema: use --value-schema registry or a file", name));
   for (const std::string_view name : {"schema-registry", "register", "skip-undecodable"})
-    if (args.has(name))
+    if (args.has(name) && !args.has("key-schema") && !args.has("value-schema") &&
+        !(name == "schema-registry" && args.has("to-value-schema")))
       return fail(Errc::kUsage, fmt::format("--{} requires --value-schema or --key-schema", name));
+  if (names_schema(args)) return schema_endpoint(args, on_cluster, command == "produce");
   if (on_cluster) return cluster_endpoint(args, args.value("bootstrap-server"));
   return directory_endpoint(args);
 }
 
 Result<Endpoint> cluster_endpoint(const Args& args, const std::optional<std::string>& servers) {
   TRY_ASSIGN(remote::Settings settings, read_client_settings(args));
+  if (names_schema(args)) erase_registry_properties(settings);
   return endpoint_from(args, std::move(settings), servers);
 }
 

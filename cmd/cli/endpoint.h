@@ -23,6 +23,7 @@ struct Endpoint {
   bool read_committed = true;  ///< by --isolation-level, else by the client properties
   PartitionerKind partitioner = PartitionerKind::kMurmur2;  ///< by the client properties
   schema::SerdeOptions schemas = {};
+  schema::SerdeOptions result_schemas = {};  ///< for --to-value-schema
 
   [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
 };

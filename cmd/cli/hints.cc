@@ -76,7 +76,6 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"produce", "--request-required-acks", "--acks N"},
     {"produce", "-s", "--value-schema SCHEMA or --key-schema SCHEMA"},
     {"produce", "-r", "--schema-registry URL"},
-    {"produce", "--schema-id", "--value-schema registry, or a schema file"},
     {"produce", "--schema-key-id", "--key-schema registry, or a schema file"},
     {"produce", "--schema-type", "--value-schema FILE.proto:Message"},
     {"produce", "--schema-key-type", "--key-schema FILE.proto:Message"},

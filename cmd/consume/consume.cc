@@ -475,6 +475,11 @@ int run_consume(const Args& args) {
     if (const auto valid = check_command(*options->group.exec); !valid)
       return report_failure("consume", valid.error());
 
+  if (const auto opened =
+          open_result_encoder(endpoint->result_schemas, options->json, options->group);
+      !opened)
+    return report_failure("consume", opened.error());
+
   install_signals();
   if (options->group.grace_ms) set_signal_grace(*options->group.grace_ms);
   // A closed pipe must not end the process before its last commit.
@@ -484,7 +489,8 @@ int run_consume(const Args& args) {
   std::int64_t damages = 0;
   ConsumerOptions reading = consumer_options(*options, endpoint->common, *printer, damages);
   reading.record_headers = !printer->value_as_it_stands() || !options->headers.empty();
-  if (options->group.dead_letter || options->group.to) reading.record_headers = true;
+  if (options->group.dead_letter || options->group.to || options->schemas.any())
+    reading.record_headers = true;
   if (options->group.exec) reading.rebalance_timeout_ms = kExecRebalanceTimeoutMs;
   const auto consumer = (*backend)->consumer(reading);
   if (!consumer) return report_failure("consume", consumer.error());

@@ -31,6 +31,8 @@ Result<std::int64_t> read_exec_duration(std::string_view name, const std::string
 
 Result<void> read_to(const Args& args, GroupOptions& out) {
   out.to = args.value("to");
+  if (args.has("to-value-schema") && !(out.to && out.exec))
+    return fail(Errc::kUsage, "--to-value-schema requires --exec and --to");
   if (!out.to) return {};
   if (!out.name) return fail(Errc::kUsage, "--to requires -g");
   for (const std::string_view other : {"offsets-file", "ack-fd", "commit"})
@@ -149,6 +151,14 @@ Result<void> read_group_options(const Args& args, GroupOptions& out) {
   }
   if (out.exec || out.ack_fd || out.to) out.commit = CommitRule::kReported;
   return {};
+}
+
+Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_records,
+                                 GroupOptions& out) {
+  if (!schemas.value_schema || !out.to) return {};
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(schemas));
+  out.encoder = std::make_shared<RecordEncoder>(std::move(serdes), json_records);
+  return out.encoder->prepare(*out.to);
 }
 
 }  // namespace spool

@@ -2,12 +2,14 @@
 /// The options of consume that are about committing.
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
 #include "backend/group_start.h"
 #include "cli/options.h"
 #include "consume/commit_rule.h"
+#include "produce/record_encoder.h"
 
 namespace spool {
 
@@ -30,6 +32,7 @@ struct GroupOptions {
   std::int64_t retry_delay_ms = 1000;
   std::optional<std::int64_t> exec_timeout_ms;
   std::optional<std::string> dead_letter;
+  std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema
 
   /// Whether offsets are kept anywhere.
   [[nodiscard]] bool commits() const { return name || offsets_file; }
@@ -43,5 +46,9 @@ struct GroupOptions {
 
 /// Errc::kUsage for what contradicts itself.
 [[nodiscard]] Result<void> read_group_options(const Args& args, GroupOptions& out);
+/// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails
+/// before any command runs.
+[[nodiscard]] Result<void> open_result_encoder(const schema::SerdeOptions& schemas,
+                                               bool json_records, GroupOptions& out);
 
 }  // namespace spool

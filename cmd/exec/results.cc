@@ -18,6 +18,7 @@ FramingOptions framing_of_outputs(const ConsumeOptions& options, std::size_t rec
   FramingOptions out;
   if (options.json) {
     out.mode = FramingOptions::Mode::kJson;
+    out.schemas.value = options.group.encoder != nullptr;
   } else if (!options.format) {
     out.delimiter = options.delimiter;
     out.key_delimiter = options.key_delimiter;
@@ -153,6 +154,12 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
     if (!named && !record.key) named = topic_->partition_like(origin.partition);
   }
   if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
+  if (const GroupOptions& group = context_.options.group; group.encoder) {
+    std::string_view text;
+    if (const auto done = group.encoder->encode_value(*group.to, record.value, text); !done)
+      return framer.bad(done.error().code, done.error().context);
+    group.encoder->drop_schema_ids(record.headers);
+  }
   const auto partition = topic_->assign(record, named, {});
   if (!partition) return framer.bad(partition.error().code, partition.error().context);
   if (!send) return {};

@@ -12,6 +12,7 @@
 #include "format/escapes.h"
 #include "format/format_names.h"
 #include "format/unpack.h"
+#include "schema/confluent.h"
 
 namespace spool {
 namespace {
@@ -164,6 +165,11 @@ Result<> OutputFormat::compile_verb(const FormatToken& token, std::vector<Op>& o
       return compile_number(token, Kind::kLastStable, out);
     case ']':
       return compile_number(token, Kind::kHighWatermark, out);
+    case 'I':
+      if ((token.has_modifier && token.text != "key") || !token.argument.empty())
+        return format_error(token, unknown_modifier(token, "key"));
+      out.emplace_back().kind = token.has_modifier ? Kind::kKeySchemaId : Kind::kValueSchemaId;
+      return {};
     case 'i':
       return compile_number(token, Kind::kNumber, out);
     default:
@@ -396,6 +402,11 @@ void OutputFormat::append_op(const Op& op, const RecordContext& context, std::st
       return append_text(op, record.key, out);
     case Kind::kValue:
       return append_text(op, record.value, out);
+    case Kind::kKeySchemaId:
+    case Kind::kValueSchemaId:
+      out += schema::schema_id_text(context.stored != nullptr ? *context.stored : record,
+                                    op.kind == Kind::kKeySchemaId);
+      return;
     case Kind::kHeaderList:
       return append_header_list(record, out);
     case Kind::kHeaders:

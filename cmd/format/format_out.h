@@ -13,6 +13,7 @@
 ///                        transactional-bit, control-bit; `;FORMAT` behind it prints a number so
 ///   %[ %| %]             start of the log, last stable offset, high watermark
 ///   %i                   number of the record, from 1
+///   %I %I{key}           schema id of the value, of the key
 /// Numbers take {ascii number hex hex4..hex64 byte big8..big64 little8..little64 bool}, texts {hex
 /// base64 base64raw unpack[...]}, timestamps numbers' and {iso}, {strftime[...]}: always UTC.
 /// unpack: `<` little endian (the default), `>` big, b B h H i I q Q integers of 1 2 4 8 bytes
@@ -55,6 +56,8 @@ class OutputFormat {
     kTopic,
     kKey,
     kValue,
+    kKeySchemaId,
+    kValueSchemaId,
     kHeaderList,
     kHeaders,
     kKeyBytes,

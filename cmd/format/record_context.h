@@ -13,6 +13,7 @@ struct RecordContext {
   std::string_view topic;
   std::int32_t partition = 0;
   const RecordView* record = nullptr;  ///< REQUIRED
+  const RecordView* stored = nullptr;  ///< before decoding; null if that is `record`
   std::int32_t leader_epoch = -1;
   std::int64_t producer_id = -1;
   std::int16_t producer_epoch = -1;

@@ -7,12 +7,12 @@
 
 namespace spool {
 
-Result<void> decode_in_place(schema::Serde* serde, std::optional<std::string_view>& data,
-                             std::string& json) {
+Result<void> decode_in_place(schema::Serde* serde, std::string_view topic, const RecordView& record,
+                             std::optional<std::string_view>& data, std::string& json) {
   if (serde == nullptr || !data) return {};
   json.clear();
   set_json_type(json, nullptr);  // a codec that has types sets them
-  TRY(serde->decode(*data, json));
+  TRY(serde->decode(topic, *record.headers, *data, json));
   data = json;
   return {};
 }
@@ -30,10 +30,14 @@ Result<const RecordView*> RecordDecoder::decode(const PartitionReader& reader) {
   // Filtering first lets a header or key pick one record type from a topic that has several.
   record_ = reader.record();
   if (!printer_.wants_headers(record_)) return nullptr;
-  if (const auto done = decode_in_place(serdes_.key.get(), record_.key, key_); !done)
+  if (const auto done =
+          decode_in_place(serdes_.key.get(), reader.at().topic, record_, record_.key, key_);
+      !done)
     return failed("key", done.error());
   if (!printer_.wants_key(record_)) return nullptr;
-  if (const auto done = decode_in_place(serdes_.value.get(), record_.value, value_); !done)
+  if (const auto done =
+          decode_in_place(serdes_.value.get(), reader.at().topic, record_, record_.value, value_);
+      !done)
     return failed("value", done.error());
   return printer_.wants_value(record_) ? &record_ : nullptr;
 }

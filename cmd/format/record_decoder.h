@@ -35,7 +35,8 @@ class RecordDecoder {
 };
 
 /// Points `data` at its JSON form in `json`, unless `serde` or `data` is null or decoding fails.
-[[nodiscard]] Result<void> decode_in_place(schema::Serde* serde,
+[[nodiscard]] Result<void> decode_in_place(schema::Serde* serde, std::string_view topic,
+                                           const RecordView& record,
                                            std::optional<std::string_view>& data,
                                            std::string& json);
 

@@ -9,6 +9,7 @@ RecordContext record_context(const PartitionReader& reader, const RecordView& re
   context.topic = reader.at().topic;
   context.partition = reader.at().partition.value();
   context.record = &record;
+  context.stored = &reader.record();
   context.leader_epoch = batch.leader_epoch.value();
   context.producer_id = batch.producer_id;
   context.producer_epoch = batch.producer_epoch;

@@ -51,7 +51,7 @@ FileLoader::Settings record_settings(const Args& args) {
           text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
                 "key-schema", "null-marker", "on-bad", "partition", "partitioner"}),
           text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
-                "source-header"})};
+                "source-header", "subject", "schema-id"})};
 }
 
 class ProduceLoop final : private TextTaker {
@@ -298,6 +298,7 @@ Result<void> ProduceLoop::encode(std::string_view topic, ProducerRecord& record)
   TRY(encoder_.encode_value(topic, record.value, json));
   TRY(take_fields(json, record));
   TRY(encoder_.encode_key(topic, record.key));
+  encoder_.drop_schema_ids(record.headers);
   const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
   if (bytes <= options_.framing.record_bytes_max) return {};
   return fail(Errc::kTooLarge, fmt::format("{} bytes when encoded, and --max-record-bytes is {}",

@@ -5,6 +5,7 @@
 #include "format/json_record.h"
 #include "format/json_value.h"
 #include "format/utf8.h"
+#include "schema/confluent.h"
 
 namespace spool {
 namespace {
@@ -71,6 +72,15 @@ Result<void> RecordEncoder::encode_value(std::string_view topic, Data& value,
   TRY(encode_either(*serdes_.value, topic, "value", json, unquote, value_));
   value = value_;
   return {};
+}
+
+void RecordEncoder::drop_schema_ids(std::span<const HeaderView>& headers) {
+  headers_.clear();
+  for (const HeaderView& h : headers)
+    if (!(serdes_.key && h.name == schema::kKeySchemaIdHeader) &&
+        !(serdes_.value && h.name == schema::kValueSchemaIdHeader))
+      headers_.push_back(h);
+  headers = headers_;
 }
 
 }  // namespace spool

@@ -2,9 +2,11 @@
 /// Applies --key-schema and --value-schema to the records that produce has parsed.
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "schema/serde.h"
 
@@ -25,6 +27,9 @@ class RecordEncoder {
   /// Sets `json` to the text that was encoded.
   [[nodiscard]] Result<void> encode_value(std::string_view topic, Data& value,
                                           std::string_view& json);
+  /// Removes the headers that name an earlier schema of an encoded part. Readers would prefer them
+  /// to the new id.
+  void drop_schema_ids(std::span<const HeaderView>& headers);
 
  private:
   schema::Serdes serdes_;
@@ -32,6 +37,7 @@ class RecordEncoder {
   std::string key_;
   std::string value_;
   std::string unquoted_value_;
+  std::vector<HeaderView> headers_;
 };
 
 }  // namespace spool

@@ -16,13 +16,13 @@ constexpr std::size_t kReportBytes = std::size_t{64} << 10;
 
 }  // namespace
 
-Result<std::unique_ptr<Reporter>> Reporter::make(std::string format, schema::SerdeOptions schemas) {
+Result<std::unique_ptr<Reporter>> Reporter::make(std::string format,
+                                                 const schema::SerdeOptions& schemas) {
   if (!format.ends_with('\n') && !format.ends_with("\\n")) format += "\\n";
   auto reporter = std::make_unique<Reporter>();
   reporter->simple_ = format == "%p %o\\n";
   TRY_ASSIGN(reporter->format_, OutputFormat::compile(format, ""));
   if (reporter->simple_) return reporter;
-  schemas.writing = schemas.register_schemas = false;
   TRY_ASSIGN(reporter->serdes_, schema::open_serdes(schemas));
   return reporter;
 }
@@ -36,8 +36,9 @@ void Reporter::on_stored(const StoredRecord* stored) {
                    stored->offset.value());
   } else {
     RecordView record = *stored->record;
-    auto decoded = decode_in_place(serdes_.key.get(), record.key, key_);
-    if (decoded) decoded = decode_in_place(serdes_.value.get(), record.value, value_);
+    auto decoded = decode_in_place(serdes_.key.get(), stored->topic, record, record.key, key_);
+    if (decoded)
+      decoded = decode_in_place(serdes_.value.get(), stored->topic, record, record.value, value_);
     if (!decoded) {
       say("--report prints encoded keys and values from here on: " + decoded.error().message());
       serdes_ = {};
@@ -46,6 +47,7 @@ void Reporter::on_stored(const StoredRecord* stored) {
     context.topic = stored->topic;
     context.partition = stored->partition.value();
     context.record = &record;
+    context.stored = stored->record;
     context.leader_epoch = stored->leader_epoch.value();
     context.attributes = stored->attributes;
     context.number = ++number_;

@@ -18,7 +18,7 @@ class Reporter {
  public:
   /// Errc::kUsage for a format that does not compile.
   [[nodiscard]] static Result<std::unique_ptr<Reporter>> make(std::string format,
-                                                              schema::SerdeOptions schemas);
+                                                              const schema::SerdeOptions& schemas);
   /// As ProducerOptions::on_stored.
   void on_stored(const StoredRecord* stored);
 

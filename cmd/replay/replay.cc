@@ -194,7 +194,7 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
     if (flow == Flow::kStop) return flow;
     ++records_;
     if (left_) --*left_;
-    TRY_ASSIGN(const bool good, emit(source, *selected, partition));
+    TRY_ASSIGN(const bool good, emit(source, target_ == nullptr ? *selected : record, partition));
     if (!good) return Flow::kStop;
     if (pacer_.paces()) {
       last_record_ns_ = Pacer::now_ns();

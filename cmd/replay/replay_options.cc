@@ -38,19 +38,24 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
     return {};
   }
   for (const std::string_view name :
-       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "unbuffered", "raw",
-        "key-schema", "value-schema"})
+       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "unbuffered", "raw"})
     if (args.has(name))
       return fail(
           Errc::kUsage,
           fmt::format("--{} formats printed records and cannot be used with a replay target",
                       name));
+  if (options.read.schemas.any() && !args.has("where") && !args.has("grep") && !args.has("key") &&
+      !options.read.skip_undecodable)
+    return fail(Errc::kUsage,
+                "a replay target gets the original bytes, so a schema needs --where, --grep, --key "
+                "or --skip-undecodable");
   return {};
 }
 
 Result<void> check_verbatim(const Args& args) {
-  for (const std::string_view name : {"speed", "timestamps", "partitions", "origin-headers",
-                                      "count", "key", "header", "grep", "where", "isolation-level"})
+  for (const std::string_view name :
+       {"speed", "timestamps", "partitions", "origin-headers", "count", "key", "header", "grep",
+        "where", "isolation-level", "skip-undecodable"})
     if (args.has(name) && !(name == "speed" && args.value(name) == "max"))
       return fail(
           Errc::kUsage,

@@ -1,14 +1,17 @@
 #pragma once
 /// Converts keys and values to and from JSON, by a schema file or a schema registry.
 
+#include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "base/result.h"
+#include "record/record.h"
 
 namespace spool::schema {
 
@@ -19,14 +22,15 @@ class Serde {
  public:
   virtual ~Serde() = default;
 
-  virtual Result<> decode(std::string_view data, std::string& out) = 0;
+  virtual Result<> decode(std::string_view topic, std::span<const HeaderView> headers,
+                          std::string_view data, std::string& out) = 0;
   virtual Result<> encode(std::string_view topic, std::string_view json, std::string& out) = 0;
   /// Finds or registers the schema for `topic` now, which the first encode() would otherwise do.
   virtual Result<> prepare(std::string_view topic) = 0;
 };
 
 struct SerdeOptions {
-  /// `registry`, `FILE.avsc` or `FILE.proto:Message`.
+  /// `registry`, `registry:Message`, `FILE.avsc` or `FILE.proto:Message`.
   std::optional<std::string> key_schema = {};
   std::optional<std::string> value_schema = {};
   /// Takes precedence over the property schema.registry.url. Empty: use no registry.
@@ -35,6 +39,10 @@ struct SerdeOptions {
   std::vector<std::pair<std::string, std::string>> properties = {};
   bool writing = false;
   bool register_schemas = false;
+  /// These two apply to values.
+  std::optional<std::string> subject = {};
+  std::optional<std::uint32_t> schema_id = {};
+  std::string value_option = "--value-schema";  ///< for messages
 };
 
 /// Each is null if it has no schema. They share a registry client: use both on one thread.
@@ -42,6 +50,9 @@ struct Serdes {
   std::unique_ptr<Serde> key;
   std::unique_ptr<Serde> value;
 };
+
+/// Whether the property is for a registry or its serializers, and not for a Kafka client.
+[[nodiscard]] bool is_registry_property(std::string_view name);
 
 /// Validates the options and reads the schema files. Does not contact the registry.
 [[nodiscard]] Result<Serdes> open_serdes(const SerdeOptions& options);

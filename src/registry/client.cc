@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -60,7 +61,7 @@ std::string request_body(const Schema& schema) {
   return out + '}';
 }
 
-std::optional<Schema> parse_response(const std::string& body) {
+std::optional<Schema> parse_response(const std::string& body, std::string_view subject) {
   simdjson::dom::parser parser;
   const Json root = parser.parse(body);
   if (!root["schema"].is_string()) return std::nullopt;
@@ -69,13 +70,15 @@ std::optional<Schema> parse_response(const std::string& body) {
   out.text = text_or(root["schema"], "");
   out.id = integer_of(root["id"]);
   out.version = integer_of(root["version"]);
+  const std::string context = context_of(text_or(root["subject"], subject));
   simdjson::dom::array list;
   if (root["references"].get(list) == simdjson::SUCCESS) {
     for (const simdjson::dom::element r : list) {
       if (!r["name"].is_string() || !r["subject"].is_string() || !r["version"].is_int64())
         return std::nullopt;
-      out.references.push_back(
-          {text_or(r["name"], ""), text_or(r["subject"], ""), integer_of(r["version"])});
+      std::string target = text_or(r["subject"], "");
+      if (context_of(target).empty()) target.insert(0, context);
+      out.references.push_back({text_or(r["name"], ""), target, integer_of(r["version"])});
     }
   }
   for (const char* const phase : {"domainRules", "encodingRules"})
@@ -99,8 +102,11 @@ Error response_error(const net::HttpResponse& response, bool posted) {
                  "redirected to another server or in a loop: use the final URL");
   simdjson::dom::parser parser;
   const Json root = parser.parse(response.body);
-  const std::string message =
-      printable(text_or(root["message"], "request failed").substr(0, kServerMessageBytesMax));
+  std::string message = text_or(root["message"], "request failed");
+  // Confluent's registry repeats the whole schema and gives the reason last.
+  if (message.size() > kServerMessageBytesMax)
+    message.replace(kServerMessageBytesMax / 4, message.size() - kServerMessageBytesMax, " ... ");
+  message = printable(message);
   // A wrong URL also gives 404, but without a five-digit code. It must not cause skipped records.
   if (response.status == 404)
     return integer_of(root["error_code"]) / 100 == 404
@@ -115,11 +121,23 @@ bool is_transient(const Result<net::HttpResponse>& response) {
   return response->status >= 500 || response->status == 408 || response->status == 429;
 }
 
+std::optional<std::string> without_whitespace(const std::string& json) {
+  simdjson::dom::parser parser;
+  simdjson::dom::element root;
+  if (parser.parse(json).get(root) != simdjson::SUCCESS) return std::nullopt;
+  return simdjson::minify(root);
+}
+
 std::string subject_path(const std::string& subject) {
   return "/subjects/" + net::url_escape(subject);
 }
 
 }  // namespace
+
+std::string context_of(std::string_view subject) {
+  const std::size_t end = subject.starts_with(":.") ? subject.find(':', 2) : std::string::npos;
+  return std::string(end == std::string::npos ? "" : subject.substr(0, end + 1));
+}
 
 tl::unexpected<Error> Client::failure(Errc code, const std::string& cause) const {
   return fail(code, fmt::format("schema registry {}: {}", config_.servers[current_].url, cause));
@@ -162,6 +180,13 @@ Result<std::string> Client::call(const std::string& path, const std::string& bod
     current_ = (current_ + 1) % servers;
     response = send(path, body);
   }
+  // A node may lag behind the one that registered the schema. A full round ends at the same node.
+  for (std::size_t i = 1; i <= servers && response && response->status == 404; ++i) {
+    current_ = (current_ + 1) % servers;
+    if (i == servers) break;
+    if (auto other = send(path, body); other && other->status / 100 == 2)
+      response = std::move(other);
+  }
   if (response && response->status / 100 == 2) return std::move(response->body);
   Error error = response ? response_error(*response, !body.empty()) : response.error();
   if (error.code == Errc::kDenied)
@@ -172,30 +197,61 @@ Result<std::string> Client::call(const std::string& path, const std::string& bod
   return failure(error.code, error.context);
 }
 
-Result<Schema> Client::fetch(const std::string& path, const std::string& body) {
+Result<Schema> Client::fetch(const std::string& path, std::string_view subject,
+                             const std::string& body) {
   TRY_ASSIGN(const std::string response, call(path, body));
-  auto schema = parse_response(response);
+  auto schema = parse_response(response, subject);
   if (!schema || (path.starts_with("/subjects/") && schema->id < 0))
     return failure(Errc::kUnreachable, fmt::format("the response to {} is not a schema", path));
   return std::move(*schema);
 }
 
-Result<Schema> Client::by_id(std::uint32_t id) {
-  return fetch(fmt::format("/schemas/ids/{}", id));
+Result<Schema> Client::by_id(std::uint32_t id, const std::string& subject) {
+  auto schema =
+      fetch(fmt::format("/schemas/ids/{}?subject={}", id, net::url_escape(subject)), subject);
+  if (schema) schema->id = static_cast<std::int32_t>(id);
+  return schema;
+}
+
+Result<Schema> Client::by_guid(const std::string& guid) {
+  return fetch("/schemas/guids/" + guid, {});
 }
 
 Result<Schema> Client::latest(const std::string& subject) {
-  return fetch(subject_path(subject) + "/versions/latest");
+  return fetch(subject_path(subject) + "/versions/latest", subject);
 }
 
 Result<Schema> Client::look_up(const std::string& subject, const Schema& schema) {
   const std::string body = request_body(schema);
   if (!config_.normalize) {
-    auto exact = fetch(subject_path(subject), body);
+    auto exact = fetch(subject_path(subject), subject, body);
     if (exact || exact.error().code != Errc::kNotFound) return exact;
   }
   // Without this, Apicurio finds no match if only the whitespace differs.
-  return fetch(subject_path(subject) + "?normalize=true", body);
+  auto found = fetch(subject_path(subject) + "?normalize=true", subject, body);
+  // Apicurio 2.3 ignores that parameter.
+  if (!found && found.error().code == Errc::kNotFound && schema.type == "AVRO")
+    if (auto same = search_versions(subject, schema)) return std::move(*same);
+  return found;
+}
+
+std::optional<Schema> Client::search_versions(const std::string& subject, const Schema& schema) {
+  const std::string path = subject_path(subject) + "/versions";
+  const auto wanted = without_whitespace(schema.text);
+  const std::string listing = call(path, {}).value_or("");
+  simdjson::dom::parser parser;
+  simdjson::dom::array list;
+  if (!wanted || parser.parse(listing).get(list) != simdjson::SUCCESS) return std::nullopt;
+  std::set<std::int32_t, std::greater<>> versions;
+  for (const simdjson::dom::element version : list)
+    versions.insert(integer_of(simdjson::dom::element(version)));
+  for (const std::int32_t version : versions) {
+    auto found = fetch(fmt::format("{}/{}", path, version), subject);
+    if (!found) break;
+    if (found->type == schema.type && without_whitespace(found->text) == wanted)
+      return std::move(*found);
+  }
+  return std::nullopt;
 }
 
 Result<Schema> Client::add(const std::string& subject, const Schema& schema) {
@@ -233,20 +289,20 @@ Result<> Client::collect(const Schema& schema, int depth, Traversal& traversal) 
       return unusable(Errc::kInvalid,
                       fmt::format("references are nested more than {} deep", depth));
     if (!referenced_.contains(path)) {
-      auto fetched = fetch(path);
+      auto fetched = fetch(path, r.subject);
       if (!fetched && fetched.error().code != Errc::kNotFound) return fail(fetched.error());
-      referenced_.emplace(path, std::move(fetched));
+      if (!fetched) return unusable(Errc::kNotFound, fetched.error().context);
+      referenced_.emplace(path, std::move(*fetched));
     }
-    const Result<Schema>& target = referenced_.at(path);
-    if (!target) return unusable(Errc::kNotFound, target.error().context);
-    traversal.bytes += target->text.size();
+    const Schema& target = referenced_.at(path);
+    traversal.bytes += target.text.size();
     if (traversal.names.size() > kReferencesMax || traversal.bytes > kReferencedBytesMax)
       return unusable(Errc::kInvalid, fmt::format("the references exceed {} schemas or {} bytes",
                                                   kReferencesMax, kReferencedBytesMax));
     traversal.ancestors.insert(path);
-    TRY(collect(*target, depth + 1, traversal));
+    TRY(collect(target, depth + 1, traversal));
     traversal.ancestors.erase(path);
-    traversal.found.emplace_back(r.name, target->text);
+    traversal.found.emplace_back(r.name, target.text);
   }
   return {};
 }

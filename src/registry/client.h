@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,8 +17,8 @@
 namespace spool::registry {
 
 struct Reference {
-  std::string name;  ///< an Avro type name or a Protobuf import path
-  std::string subject;
+  std::string name;     ///< an Avro type name or a Protobuf import path
+  std::string subject;  ///< in a response, qualified by the context of the referring schema
   std::int32_t version = 0;
 };
 
@@ -30,6 +32,9 @@ struct Schema {
   bool encrypted = false;  ///< its rules require client-side encryption
 };
 
+/// The prefix `:.CONTEXT:` of a qualified subject, or empty.
+[[nodiscard]] std::string context_of(std::string_view subject);
+
 /// The name and text of each.
 using Dependencies = std::vector<std::pair<std::string, std::string>>;
 
@@ -39,7 +44,9 @@ class Client {
  public:
   explicit Client(Config config) : config_(std::move(config)), http_(config_.http) {}
 
-  [[nodiscard]] Result<Schema> by_id(std::uint32_t id);
+  /// Ids are unique only within a context, which the registry derives from `subject`.
+  [[nodiscard]] Result<Schema> by_id(std::uint32_t id, const std::string& subject);
+  [[nodiscard]] Result<Schema> by_guid(const std::string& guid);
   [[nodiscard]] Result<Schema> latest(const std::string& subject);
   /// The version of `subject` that equals `schema`.
   [[nodiscard]] Result<Schema> look_up(const std::string& subject, const Schema& schema);
@@ -52,16 +59,19 @@ class Client {
  private:
   struct Traversal;
   Result<> collect(const Schema& schema, int depth, Traversal& traversal);
+  /// The newest version that differs from an Avro `schema` only in whitespace.
+  std::optional<Schema> search_versions(const std::string& subject, const Schema& schema);
   /// A GET, or a POST if there is a body, with retries and failover.
   Result<std::string> call(const std::string& path, const std::string& body);
   Result<net::HttpResponse> send(const std::string& path, const std::string& body);
-  Result<Schema> fetch(const std::string& path, const std::string& body = {});
+  Result<Schema> fetch(const std::string& path, std::string_view subject,
+                       const std::string& body = {});
   [[nodiscard]] tl::unexpected<Error> failure(Errc code, const std::string& cause) const;
 
   Config config_;
   net::HttpClient http_;
-  std::size_t current_ = 0;                           ///< index into config_.servers
-  std::map<std::string, Result<Schema>> referenced_;  ///< by request path
+  std::size_t current_ = 0;                   ///< index into config_.servers
+  std::map<std::string, Schema> referenced_;  ///< by request path
 };
 
 }  // namespace spool::registry

@@ -18,6 +18,7 @@ namespace spool::registry {
 namespace {
 
 constexpr std::string_view kPropertyPrefix = "schema.registry.";
+constexpr std::string_view kHeaderPropertyPrefix = "request.header.";
 constexpr std::size_t kPemBytesMax = std::size_t{4} << 20;
 
 std::pair<std::string, std::string> split_login(const std::string& login) {
@@ -74,8 +75,7 @@ class ConfigReader {
   explicit ConfigReader(const remote::Properties& properties) : all_{"", properties} {
     for (const auto& [name, value] : properties) {
       const bool prefixed = name.starts_with(kPropertyPrefix);
-      if (!prefixed && !name.starts_with("basic.auth.") && !name.starts_with("bearer.auth."))
-        continue;
+      if (!is_client_property(name)) continue;
       const std::string key = name.substr(prefixed ? kPropertyPrefix.size() : 0);
       unused_[key] = value;
       spellings_[key] = name;
@@ -90,6 +90,7 @@ class ConfigReader {
         return refuse(key, "config.providers are not supported: replace ${...} with its value");
     TRY(read_basic_auth());
     TRY(read_bearer_auth());
+    TRY(read_headers());
     TRY(translate_tls());
     TRY(read_tls());
     TRY(read_transport());
@@ -155,6 +156,17 @@ class ConfigReader {
         return refuse("bearer.auth.token", "cannot be combined with basic authentication");
     TRY(add_header("bearer.auth.logical.cluster", "target-sr-cluster: "));
     return add_header("bearer.auth.identity.pool.id", "Confluent-Identity-Pool-Id: ");
+  }
+
+  Result<> read_headers() {
+    for (const auto& [key, spelling] : spellings_) {
+      if (!key.starts_with(kHeaderPropertyPrefix)) continue;
+      const std::string name = key.substr(kHeaderPropertyPrefix.size());
+      if (name.empty() || name.find_first_of(":; ") != std::string::npos)
+        return refuse(key, "not a valid HTTP header name");
+      TRY(add_header(key, name + ": "));
+    }
+    return {};
   }
 
   /// Replaces Java's TLS properties with librdkafka's, as for a broker.
@@ -235,6 +247,11 @@ class ConfigReader {
 };
 
 }  // namespace
+
+bool is_client_property(std::string_view name) {
+  return name.starts_with(kPropertyPrefix) || name.starts_with("basic.auth.") ||
+         name.starts_with("bearer.auth.") || name.starts_with(kHeaderPropertyPrefix);
+}
 
 Result<Config> read_config(const std::optional<std::string>& urls,
                            const remote::Properties& properties) {

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -26,6 +27,9 @@ struct Config {
   int retry_wait_max_ms = 5'000;
   bool normalize = false;
 };
+
+/// Whether the property says how to reach a registry.
+[[nodiscard]] bool is_client_property(std::string_view name);
 
 /// `urls` takes precedence over schema.registry.url. Errc::kUsage names an unsupported or malformed
 /// property, but never its value.

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The schema registry client against Confluent's serializers and a stand-in registry.
 
-With SPOOL_TEST_REGISTRY=URL, runs only the interoperability tests, against that empty registry."""
+With SPOOL_TEST_REGISTRY=URL, runs only the interoperability tests, against that empty registry.
+registry_real.py starts one."""
 
 import base64
 import contextlib
@@ -13,6 +14,7 @@ import ssl
 import struct
 import subprocess
 import sys
+import uuid
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
@@ -67,6 +69,11 @@ class Topic:
     def put(self, *values):
         lines = (json.dumps({"value": {"base64": base64.b64encode(v).decode()}}) for v in values)
         self.run("produce", "-J", given="\n".join(lines), schema=None)
+
+    def put_with_id(self, header, value):
+        header, value = ({"base64": base64.b64encode(data).decode()} for data in (header, value))
+        line = json.dumps({"value": value, "headers": [["__value_schema_id", header]]})
+        self.run("produce", "-J", given=line, schema=None)
 
     def raw(self):
         return [bytes.fromhex(line) for line in self.run("consume", "-F", r"%v{hex}\n", schema=None)]
@@ -176,20 +183,145 @@ def test_interop_protobuf_imports(root):
         equal(t.read(SKIP, says="message indexes"), [value, value, {"n": 1}])
 
 
+def test_interop_subject_and_id(root):
+    with interop(root, "chosen") as (t, client):
+        old, new = (client.register_schema("shared", Schema(s, "AVRO"))
+                    for s in (record("S", n="int"), record("S", n="int", m=["null", "int"])))
+        path = t.file("s.avsc", record("S", n="int"))
+        equal(t.run("produce", "--subject", "shared", "--report=%I %v", given='{"n":1}'), [f'{new} {{"n":1,"m":null}}'])
+        t.write({"n": 1}, "--subject", "shared", "-X", "use.latest.version=true", schema=path)
+        t.write({"n": 1}, "--subject", "shared", schema=path, config=["value.subject.name.strategy=RecordNameStrategy"])
+        t.write({"n": 1}, "--schema-id", str(old))
+        t.write({"n": 1}, "--schema-id", str(old), "--schema-registry=", schema=path)
+        equal(t.raw(), [framed(new, b"\2\0")] * 2 + [framed(old)] * 3)
+        for schema in "registry", None:
+            equal(t.read("-F", r"[%I,%I{key}]\n", schema=schema), [[new, -1]] * 2 + [[old, -1]] * 3)
+        t.write({"n": 1}, "--schema-id", "987654", status=3, says="schema id 987654")
+        t.write({"n": 1}, "--subject", "shared", schema="registry:S", status=2, says="only Protobuf")
+        t.write({"n": 1}, "--subject", "shared", "--schema-registry=", schema=path, status=2, says="--subject needs")
+
+
+def test_interop_message_name(root):
+    with interop(root, "named") as (t, _):
+        path = t.file("n.proto", 'syntax = "proto3"; message A { int32 a = 1; } message B { int32 b = 1; }')
+        t.write({"a": 1}, "--register", schema=path + ":A")
+        t.write({"b": 2}, schema="registry:B")
+        equal(t.read(), [{"a": 1}, {"b": 2}])
+        equal(t.read("--schema-registry=", schema=path + ":A"), t.read())
+        t.write({}, schema="registry:C", status=2, says="'C'")
+        t.read(schema="registry:B", status=2, says="for writing")
+
+
+def test_interop_exec_and_replay(root):
+    with interop(root, "source") as (t, client):
+        client.register_schema("source-value", Schema(record("In", n="int"), "AVRO"))
+        out_id = client.register_schema("out-value", Schema(record("Out", m="int"), "AVRO"))
+        t.run("produce", given='{"n":1}\n{"n":2}')
+        t.run("replay", "--to-topic", "big", "--where", ".n > 1", "--speed", "max")
+        equal(Topic(root, t.url, "big").raw(), t.raw()[1:])
+        encode = "--to-value-schema", "registry"
+        for group, how in enumerate([(), ("-J",), ("--stream",), ("--stream", "-J")]):
+            t.run("consume", "-g", str(group), "--exec", """sed -u 's/"n"/"m"/'""", "--to", "out", *encode, *how)
+        t.run("consume", "-g", "bad", "--exec", "cat", "--to", "out", *encode, status=5, says="cannot encode the value")
+        t.run("consume", "-g", "bad", "--exec", "cat", "--to", "none", *encode, status=3, says="none-value")
+        t.run("consume", "-g", "bad", "--to", "out", *encode, status=2, says="requires --exec")
+        equal(t.read("-g", "bad"), [{"n": 1}, {"n": 2}])
+        equal(Topic(root, t.url, "out").raw(), [framed(out_id), framed(out_id, b"\4")] * 4)
+
+
+def test_ids_and_references_are_per_context(root):
+    with Registry() as registry, Registry() as linked:
+        registry.contexts[":.linked:"] = linked
+        for context, name in (registry, "orders"), (linked, "refunds"):
+            context.add("L", record("L", **{name: "int"}))
+            schema_id = context.add(name + "-value", record("Top", leaf="L"), references=[reference("L")])
+            t = Topic(root, registry.url, name)
+            t.put(framed(schema_id))
+        t.write({"leaf": {"refunds": 1}})
+        equal(sorted(t.read("-t", "orders"), key=str), [{"leaf": {"orders": 1}}] + [{"leaf": {"refunds": 1}}] * 2)
+
+
+def test_not_found_is_not_remembered(root):
+    with one_record(root) as (t, registry), Registry() as lagging:
+        t.accepts(f"schema.registry.url={lagging.url},{registry.url}")
+        registry.add("L", record("L", n="int"))
+        t.put(*[framed(1)] * 2, *[framed(registry.add("A", record("A", leaf="L"), references=[reference("L")]))] * 2)
+        missing = error(40403, "Schema not found")
+        registry.faults = [missing, (200, registry.schemas[0]), (200, registry.schemas[2]), missing]
+        equal(t.read(SKIP), [1, 1, {"leaf": {"n": 1}}])
+
+
+def test_properties_are_heeded_or_refused(root):
+    with one_record(root) as (t, registry):
+        for line in ("use.schema.id=1", "use.schema.guid=x", "use.latest.with.metadata=a=b", "context.name.strategy=My",
+                     "value.schema.id.serializer=HeaderSchemaIdSerializer", "reference.subject.name.strategy=My"):
+            t.write(1, "-X", line, status=2, says=f"property {line.split('=')[0]}: not supported")
+        for line in "context.name.strategy=My", "value.schema.id.deserializer=My":
+            t.rejects(2, "property", line)
+        t.read("-X", "request.header.=c", status=2, says="header name")
+        t.accepts("request.header.X-Tenant=blue", "context.name.strategy=io.confluent.NullContextNameStrategy")
+        equal(registry.last_headers["X-Tenant"], "blue")
+        registry.faults = [error(42201, f"Invalid schema {'x' * 5000}, details: bad name")]
+        t.write(1, "--register", schema=t.file("a.avsc", '"long"'), status=2, says="details: bad name")
+
+
+def test_schema_id_in_header(root):
+    with Registry() as registry:
+        t, guid = Topic(root, registry.url), uuid.uuid4()
+        text = record("Z", **dict.fromkeys("abcde", "int"))
+        registry.guids[str(guid)] = registry.add("t-value", text)
+        proto = registry.add("p", 'syntax = "proto3"; message A {} message B { int32 b = 1; }', "PROTOBUF")
+        value = {"a": 0, "b": 0, "c": 0, "d": 0, "e": 1}
+        t.put_with_id(b"\1" + guid.bytes, b"\0\0\0\0\2")  # starts like a frame with id 2
+        equal(t.read(schema=t.file("z.avsc", text), config=["schema.registry.url="]), [value])
+        t.read(config=["value.schema.id.deserializer=PrefixSchemaIdDeserializer"], status=5, says="schema id 2:")
+        copy = Topic(root, t.url, "copy")
+        copy.run("produce", "-J", "--subject", "t-value", given=t.run("consume", "-J")[0])
+        equal(copy.read("-F", r"[%H,%I,%v]\n"), [[0, 1, value]])
+        t.put_with_id(framed(proto, b"\2\2"), b"\x08\7")
+        equal(t.read("-F", r'["%I",%v]\n'), [[str(guid), value], [str(proto), {"b": 7}]])
+        t.put_with_id(b"\0\0", framed(1))
+        t.read(status=5, says="header __value_schema_id")
+
+
+def test_framed_data_with_only_a_file(root):
+    t = Topic(root, "")
+    path = t.file("a.avsc", record("A", a="int", b="int", c="int", d="int", s="bytes"))
+    both_ways = framed(10, b"\2\2\2\2\0")
+    t.put(framed(10, b"\2\2\2\2\2x"), both_ways, b"\4\0\0\0\0", framed(10, b"\2"))
+    equal([v["a"] for v in t.read(schema=path, status=5, says="schema id 10")], [1, 1, 2])
+    t = Topic(root, "", "plain")
+    t.put(both_ways)
+    equal([v["a"] for v in t.read(schema=path)], [0])
+
+
+def test_other_framings_are_named(root):
+    with Registry() as registry:
+        for name, start in ("Glue", b"\3\0"), ("container", b"Obj\1"), ("single-object", b"\xc3\1"):
+            t = Topic(root, registry.url, name)
+            t.put(start + bytes(20))
+            for options in {}, {"schema": t.file("a.avsc", '"int"'), "config": ["schema.registry.url="]}:
+                t.read(status=5, says={"Glue": "AWS Glue", "container": "container file"}.get(name, name + " enc"),
+                       **options)
+
+
 def test_each_schema_is_fetched_once(root):
     with one_record(root) as (t, registry):
         registry.add("L", record("L", n="int"))
         ids = [registry.add(name, record(name, leaf="L"), references=[reference("L")]) for name in "AB"]
         t.put(b"plain", b"\0", *[framed(i) for i in (*ids, 99, registry.add("bad", '"nonsense"'))] * 3)
         equal(t.read(SKIP, says="no registry framing"), [1] + [{"leaf": {"n": 1}}] * 6)
-        equal((len(registry.requests), len(set(registry.requests))), (6, 6))
+        equal((len(registry.requests), len(set(registry.requests))), (8, 6))  # the unknown id is not cached
 
 
 def test_lookup_is_repeated_with_normalization(root):
     with one_record(root) as (t, registry):
         registry.faults = [error(40403, "Schema not found")]
         t.write(2, schema=t.file("a.avsc", ' "int" '))
-        equal(t.read(), [1, 2])
+        registry.add("one-value", '"long"')
+        registry.faults = [error(40403, "Schema not found")] * 2 + [(200, [1, 2])]
+        t.write(3, schema=t.file("a.avsc", ' "int" '))
+        equal(t.raw(), [framed(1, bytes([2 * n])) for n in (1, 2, 3)])
 
 
 def test_reference_limits(root):

@@ -222,7 +222,7 @@ def test_bad_records(root):
     equal(decode(root, "m.proto:M", [*deep, b"\xf8\x07\x01"]), [deepest, "{}"])
     for record, cause in [(b"\x12\x05ab", "'userName': truncated"), (b"\x3a\x03\x12\x01\xff", "'next.userName'"),
                           (b"\x0a\x00", "'id': wire type 2"), (b"\x08\x01\0", "invalid field tag"),
-                          (b"\0\0\0\0\1\0", "registry"), (b"\xfb\x07" * 50000, "malformed"),
+                          (b"\0\0\0\0\1\7", "registry"), (b"\xfb\x07" * 50000, "malformed"),
                           (b"\x1a\0" * 400000, "limit of 256 MiB"),
                           (kind(at={"seconds": 2**62}).SerializeToString(), "'at': Timestamp out of range"),
                           (kind(next=kind.FromString(deep[0])).SerializeToString(), "limit of 100")]:

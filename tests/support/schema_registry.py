@@ -10,7 +10,7 @@ as text or as a descriptor in base64."""
 import json
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from urllib.parse import unquote, urlsplit
+from urllib.parse import parse_qsl, unquote, urlsplit
 
 
 def error(code, message):
@@ -42,7 +42,8 @@ class Handler(BaseHTTPRequestHandler):
         elif body and "json" not in self.headers.get("Content-Type", ""):
             answer = error(415, "Unsupported Media Type")
         else:
-            answer = registry.route(self.command, [unquote(p) for p in path.split("/")[1:]], body)
+            query = dict(parse_qsl(urlsplit(self.path).query))
+            answer = registry.route(self.command, [unquote(p) for p in path.split("/")[1:]], body, query)
         if answer is None:
             self.close_connection = True
             return
@@ -77,6 +78,8 @@ class Registry(ThreadingHTTPServer):
         self.authorization = authorization  # the header value that requests must have
         self.schemas = []  # by id - 1
         self.subjects = {}  # the id of each version
+        self.contexts = {}  # by prefix, such as ":.linked:": another Registry, with its own ids
+        self.guids = {}  # the id of each
         self.requests = []  # (method, path)
         self.last_headers = None
         self.faults = []  # the next answers: (status, body, header...), or None to disconnect
@@ -102,7 +105,13 @@ class Registry(ThreadingHTTPServer):
         schema_id = ids[version - 1]
         return 200, {"subject": subject, "version": version, "id": schema_id, **self.schemas[schema_id - 1]}
 
-    def route(self, method, path, body):
+    def route(self, method, path, body, query):
+        named = path[1] if path[0] == "subjects" and path[1:] else query.get("subject", "")
+        for prefix, context in self.contexts.items():
+            name = named.removeprefix(prefix)
+            if name != named or (named not in self.subjects and name in context.subjects):
+                status, answer = context.route(method, [name if p == named else p for p in path], body, {})
+                return status, {**answer, "subject": prefix + name}
         posted = json.loads(body or "{}")
         text, kind, references = posted.get("schema"), posted.get("schemaType", "AVRO"), posted.get("references")
         match method, *path:
@@ -110,6 +119,8 @@ class Registry(ThreadingHTTPServer):
                 if 1 <= int(number) <= len(self.schemas):
                     return 200, self.schemas[int(number) - 1]
                 return error(40403, f"Schema {number} not found")
+            case "GET", "schemas", "guids", guid:
+                return self.route(method, ["schemas", "ids", self.guids.get(guid, 0)], body, {})
             case "GET", "subjects":
                 return 200, list(self.subjects)
             case "POST", "subjects", subject, "versions":
