@@ -279,6 +279,14 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   TRY(subscription_.discover());
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
   output_.text() += context_.printer.heading();
+  if (options_.last_per_key && (options_.until || options_.before)) {
+    TRY_ASSIGN(const auto topics, subscription_.topics_with_configs());
+    for (const TopicInfo& topic : topics)
+      if (topic.config.compacts())
+        context_.notice(fmt::format(
+            "warning: topic '{}' is compacted, so keys that changed after --until may be missing",
+            topic.name));
+  }
   if (options_.scans_first())
     for (const std::string& topic : subscription_.topic_names()) {
       if (stopping()) break;

@@ -289,7 +289,8 @@ Result<void> ExecSink::print_output(Job& job) {
     output_.clear();
     TRY_ASSIGN(const std::size_t got, job.command->read(output_));
     if (got == 0) return {};
-    if (!write_all(STDOUT_FILENO, output_.text()))
+    if (!(context_.options.raw ? write_all(STDOUT_FILENO, output_.text())
+                               : write_shown(output_.text())))
       return fail(system_error(errno, "cannot write to stdout"));
   }
 }

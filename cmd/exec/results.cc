@@ -163,6 +163,10 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
   const auto partition = topic_->assign(record, named, {});
   if (!partition) return framer.bad(partition.error().code, partition.error().context);
   if (!send) return {};
+  if (context_.options.schemas.key && parsed.key && !std::exchange(warned_of_key_schema_, true))
+    context_.notice(
+        "warning: the key of a result is stored as text, without --key-schema; to keep the "
+        "original key, leave it out of the result and use --stream or --keep-metadata");
   if (json != nullptr && !json->warning().empty())
     say("warning: " + framer.place() + ": " + json->warning());
   if (!origin.same_key && parsed.partition && record.key && !warned_of_key_ &&

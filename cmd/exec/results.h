@@ -87,6 +87,7 @@ class Results {
   bool broken_ = false;  ///< by an outage; settle() replaces the producer
   bool spoiled_ = false;
   bool warned_of_key_ = false;
+  bool warned_of_key_schema_ = false;
   std::optional<LongWait> waiting_;
   std::int64_t committed_ms_ = 0;
   std::int64_t dead_letter_count_ = 0;

@@ -59,11 +59,14 @@ bool is_dump_metadata(std::string_view name) {
   return std::ranges::find(kNames, name) != kNames.end();
 }
 
-/// Scales 16 digits from microseconds and 19 from nanoseconds.
+/// Scales 16 digits from microseconds and 19 from nanoseconds, up to the year 2100.
 TimestampMs json_epoch_ms(TimestampMs time) {
   const std::int64_t n = time.value();
-  if (n >= kJsonMicrosMin * 1000) return TimestampMs(n / 1'000'000);
-  return n >= kJsonMicrosMin && n < kJsonMicrosMin * 10 ? TimestampMs(n / 1000) : time;
+  constexpr std::int64_t kYear2100Micros = 4'102'444'800'000'000;
+  for (const std::int64_t scale : {1, 1000})
+    if (n / scale >= kJsonMicrosMin && n / scale < kYear2100Micros)
+      return TimestampMs(n / scale / 1000);
+  return time;
 }
 
 }  // namespace

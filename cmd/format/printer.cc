@@ -56,6 +56,7 @@ bool Printer::wants_key(const RecordView& record) const {
 }
 
 bool Printer::wants_headers(const RecordView& record) const {
+  if (!record.value && all_tombstones_) return wants_time(record);
   for (const HeaderFilter& f : headers_) {
     const auto& all = *record.headers;
     const bool any = std::any_of(all.begin(), all.end(), [&](const HeaderView& h) {

@@ -8,11 +8,11 @@
 
 #include "base/buffer.h"
 #include "consume/consume_options.h"
+#include "consume/record_views.h"
 #include "format/format_out.h"
 #include "format/json_query.h"
 #include "format/pattern.h"
 #include "format/record_context.h"
-#include "format/record_views.h"
 
 namespace spool {
 
@@ -84,7 +84,7 @@ class Printer {
   bool json_ = false;
   bool embed_json_ = false;
   bool invert_match_ = false;
-  bool all_tombstones_ = false;  ///< they pass the filters on values
+  bool all_tombstones_ = false;  ///< they pass the filters on values and headers
   bool filters_ = false;
   std::optional<OutputFormat> format_;
   std::optional<PrettyView> pretty_;

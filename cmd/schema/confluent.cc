@@ -9,6 +9,7 @@
 #include <simdjson.h>
 
 #include "base/printable.h"
+#include "cli/context.h"
 #include "format/encoding.h"
 #include "format/json_check.h"
 #include "schema/avro.h"
@@ -43,8 +44,9 @@ std::int32_t take_payload_count(std::string_view& data) {
 /// A message, after the path of indexes that leads to its type in the schema.
 class ProtobufPayload final : public Codec {
  public:
-  ProtobufPayload(std::shared_ptr<ProtoSchema> schema, std::vector<std::int32_t> written)
-      : schema_(std::move(schema)), written_(std::move(written)) {
+  ProtobufPayload(std::shared_ptr<ProtoSchema> schema, std::vector<std::int32_t> written,
+                  std::string_view named)
+      : schema_(std::move(schema)), written_(std::move(written)), named_(named) {
     if (written_.size() == 1 && written_[0] == 0) written_.clear();  // the short form
   }
 
@@ -59,6 +61,12 @@ class ProtobufPayload final : public Codec {
       index = take_payload_count(data);
       if (index < 0) return malformed();
     }
+    if (read_.size() == 1 && read_[0] == 0) read_.clear();
+    if (!named_.empty() && read_ != written_)
+      say(fmt::format(
+          "warning: a record's framing selects another message of the file than '{}', and it is "
+          "decoded as that one; the file must have the writer's messages in the writer's order",
+          std::exchange(named_, {})));
     TRY_ASSIGN(Codec* const codec, codec_at(read_));
     return codec->decode(data, out);
   }
@@ -81,6 +89,7 @@ class ProtobufPayload final : public Codec {
 
   std::shared_ptr<ProtoSchema> schema_;
   std::vector<std::int32_t> written_;
+  std::string named_;  ///< by the user; empty after the warning
   std::vector<std::int32_t> read_;
   std::map<std::vector<std::int32_t>, std::unique_ptr<Codec>> codecs_;
 };
@@ -203,7 +212,7 @@ Result<std::unique_ptr<Codec>> open_confluent_payload(std::string_view type, con
   if (type == "PROTOBUF") {
     TRY_ASSIGN(auto parsed, parse_proto(schema, references));
     if (message) return open_confluent_payload(std::move(parsed), *message);
-    return std::make_unique<ProtobufPayload>(std::move(parsed), std::vector<std::int32_t>());
+    return std::make_unique<ProtobufPayload>(std::move(parsed), std::vector<std::int32_t>(), "");
   }
   if (type != "AVRO")
     return fail(Errc::kInvalid, fmt::format("unsupported schema type '{}'", printable(type)));
@@ -215,7 +224,7 @@ Result<std::unique_ptr<Codec>> open_confluent_payload(std::string_view type, con
 Result<std::unique_ptr<Codec>> open_confluent_payload(std::shared_ptr<ProtoSchema> schema,
                                                       std::string_view message) {
   TRY_ASSIGN(auto indexes, schema->indexes(message));
-  return std::make_unique<ProtobufPayload>(std::move(schema), std::move(indexes));
+  return std::make_unique<ProtobufPayload>(std::move(schema), std::move(indexes), message);
 }
 
 }  // namespace spool::schema

@@ -13,6 +13,7 @@
 #include "backend/signals.h"
 #include "base/decode_text.h"
 #include "base/printable.h"
+#include "cli/context.h"
 #include "io/posix_fs.h"
 #include "registry/client.h"
 #include "schema/avro.h"
@@ -125,8 +126,18 @@ class FileSerde final : public Serde {
     const bool certain = frame->header_rest || choice_.id || local_.type == "PROTOBUF";
     const bool framed = certain || framed_topics_.contains(topic);
     auto done = read(framed);
+    if (done && !certain && !compared_) {
+      compared_ = true;
+      if (read(!framed))
+        say(fmt::format(
+            "warning: a record of topic '{}' decodes both with and without Confluent's framing "
+            "(schema id {}), and is read without; if it is framed, use --schema-registry URL",
+            topic, frame->name()));
+      return read(framed);
+    }
     if (done) return done;
     if (!certain && read(!framed)) {
+      compared_ = true;
       if (framed_topics_.erase(std::string(topic)) == 0) framed_topics_.emplace(topic);
       return {};
     }
@@ -152,6 +163,7 @@ class FileSerde final : public Serde {
   const SchemaChoice choice_;
   const LocalSchema& local_;
   std::set<std::string, std::less<>> framed_topics_;
+  bool compared_ = false;  ///< both readings of a record have been tried
 };
 
 struct RegisteredCodec {

@@ -46,10 +46,15 @@ views() {
 	finish "$pid" 30
 	expect_file followed 'c:1\nd:1\nc:-1\na:1\n'
 
+	spool produce compacted -k k --value v --config-topic cleanup.policy=compact
+	gives v compacted --last-per-key --until 2100-01-01
+	expect_err_has 'is compacted'
+	spool topics delete compacted -y >/dev/null 2>&1
+
 	spool topics create moved -p 2 -c retention.ms=-1
 	spool produce moved -p 1 -k k --value old --timestamp 2020-01-01
 	spool produce moved -p 0 -k k --value new --timestamp 2020-01-02
-	spool produce moved --value keyless --timestamp 2020-01-01
+	spool produce moved -p 1 --value keyless --timestamp 2020-01-01
 	gives new moved --last-per-key
 	expect_err_has 'skipped 1 record without a key'
 
@@ -62,10 +67,12 @@ views() {
 }
 views
 
-printf '%s\n' 'Error: disk' 'ÉTÉ' 'fine' | spool produce log
+upper=$(printf '\303\211T\303\211')
+lower=$(printf '\303\251t\303\251')
+printf '%s\n' 'Error: disk' "$upper" 'fine' | spool produce log
 gives 'Error: disk fine' log --grep disk --grep fine
-gives 'Error: disk ÉTÉ' log --grep error --grep été -i
-gives 'ÉTÉ' log --grep disk --grep fine --invert-match
+gives "Error: disk $upper" log --grep error --grep "$lower" -i
+gives "$upper" log --grep disk --grep fine --invert-match
 refused log --ignore-case
 # Enough for the two-thread path, which looks for the literal first.
 seq 1000000 | spool produce many
@@ -95,6 +102,7 @@ on_terminal 'spool consume json --pretty'
 grep -qF "${escape}[34m\"a\"" out
 grep -qF 'lines\x1b[2J' out
 for command in 'NO_COLOR=1 spool consume json --pretty' 'spool consume json --csv key,value' \
+	'spool consume json --exec cat -j 2' \
 	'spool consume json | spool produce copy -T' 'spool consume json | spool produce copy --report=%v'; do
 	on_terminal "$command"
 	! grep -q "$escape" out || fail "not escaped: $command"
@@ -119,6 +127,18 @@ expect_err_has 'left an empty cell for 1 value that is not JSON'
 gives 'n -1e-07 "" ""' sheet --csv .n
 refused sheet --csv user
 refused sheet --csv .u -J
+
+# A schema file cannot always tell how a record was framed.
+echo '{"type":"record","name":"R","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"},
+	{"name":"c","type":"int"},{"name":"d","type":"int"},{"name":"e","type":"string"}]}' >r.avsc
+spool produce framed --value-schema r.avsc --schema-id 20 --value '{"a":0,"b":0,"c":1,"d":2,"e":"hello"}'
+run spool consume framed --value-schema r.avsc
+expect_err_has "both with and without Confluent's framing"
+echo 'syntax = "proto3"; message Refund { int32 id = 1; }' >w.proto
+echo 'syntax = "proto3"; message Order { int32 n = 1; } message Refund { int32 id = 1; }' >r.proto
+spool produce refunds --value-schema w.proto:Refund --schema-id 7 --value '{"id":9}'
+run spool consume refunds --value-schema r.proto:Refund
+expect_err_has "another message of the file than 'Refund'"
 
 [ "${SPOOL_SANITIZE-}" != thread ] || exit 0
 serve_cluster "$T/served"

@@ -16,7 +16,7 @@ head -c 1200000 /dev/zero | tr '\0' x >long
 } >routed
 
 for where in "--dir=$D" "--bootstrap-server=$b"; do
-	run spool produce "$where" zero -J stamped
+	run spool produce "$where" zero -J stamped --config-topic retention.ms=-1
 	expect_ok
 	run spool replay "$where" zero --to-topic copy --speed max
 	expect_ok

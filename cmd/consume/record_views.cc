@@ -1,4 +1,4 @@
-#include "format/record_views.h"
+#include "consume/record_views.h"
 
 #include <algorithm>
 #include <array>
