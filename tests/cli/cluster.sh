@@ -249,9 +249,12 @@ producer=$pid
 seq 1 20000 >&8
 kill -9 "$server"
 finish "$server" 20
-seq 20001 40000 >&8
+# The producer may stop reading until the server is back.
+start seq 20001 40000 >&8
+writer=$pid
 start spool serve -d "$D" --listen "$b" 8>&-
 server=$pid
+finish "$writer" 60
 seq 40001 60000 >&8
 exec 8>&-
 finish "$producer" 60

@@ -14,7 +14,8 @@ fill() {
 	run spool produce "$1" --config-topic segment.bytes=1048576 <in
 	expect_status 1
 	cat /dev/zero >"$D/spool.ballast" 2>cat.err || true
-	run spool produce "$1" --value more
+	# More than the last page of the segment can have left.
+	run spool produce "$1" --value "$(printf %70000s more)"
 	expect_status 1
 	expect_err_has 'no space left on device'
 }
