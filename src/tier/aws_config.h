@@ -1,18 +1,18 @@
 #pragma once
-/// S3 settings from the environment and the shared credentials file. No other source is consulted.
+/// S3 settings and credentials, from the AWS chain.
 
 #include <functional>
 #include <string>
 
-#include "base/result.h"
+#include "net/aws_profile.h"
 
 namespace spool::tier {
 
-struct AwsConfig {
-  std::string access_key_id;
-  std::string secret_access_key;
-  std::string session_token;
+inline constexpr const char* kS3DefaultRegion = "us-east-1";
+
+struct AwsConfig : net::AwsCredentials {
   std::string region;
+  bool region_from_config_file = false;
   std::string endpoint;  ///< without a trailing slash; empty for AWS
   std::string ca_bundle;
   int max_attempts = 5;
@@ -22,9 +22,8 @@ struct AwsConfig {
   [[nodiscard]] std::string bucket_url(const std::string& bucket) const;
 };
 
-/// `variable` returns an environment variable, or "" if it is unset. Variables take precedence
-/// over the file. Errc::kUnreachable without credentials, Errc::kUsage for an invalid value.
-[[nodiscard]] Result<AwsConfig> load_aws_config(
-    const std::function<std::string(const char* name)>& variable);
+/// May block to renew credentials. Fails as net::AwsProfile::credentials() does.
+[[nodiscard]] Result<AwsConfig> load_aws_config(const net::AwsVariables& variable,
+                                                const std::function<bool()>& give_up = {});
 
 }  // namespace spool::tier

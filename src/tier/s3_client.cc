@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 #include <random>
 #include <thread>
 
@@ -69,6 +68,7 @@ Result<net::HttpRequest> s3_http_request(const S3Request& request, const AwsConf
 struct S3Failure {
   Error error;
   bool retriable = false;
+  bool in_default_region = false;
 };
 
 /// Classifies an error status, or an <Error> document with status 200.
@@ -95,7 +95,7 @@ S3Failure s3_failure(const S3Request& request, const S3Response& response,
   if ((status / 100 == 3 || status == 400) && !region.empty() && region != config.region) {
     text = fmt::format("the bucket is in region {0}, not {1}; set AWS_REGION={0}", quote(region),
                        config.region);
-    return as(Errc::kUnreachable);
+    return {{Errc::kUnreachable, 0, text}, false, region == kS3DefaultRegion};
   }
   if (is({"NoSuchKey", "NoSuchUpload"}) || (status == 404 && request.method == "HEAD"))
     return as(Errc::kNotFound);
@@ -143,14 +143,13 @@ std::optional<std::int64_t> s3_object_size(const S3Response& response) {
 
 }  // namespace
 
-Result<AwsConfig> S3Client::config() {
-  Result<AwsConfig> loaded = load_aws_config([](const char* name) {
-    const char* const value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): no setenv
-    return std::string(value == nullptr ? "" : value);
-  });
+Result<AwsConfig> S3Client::config(const ObjectStore::Cancelled& cancelled) {
+  Result<AwsConfig> loaded = load_aws_config(net::environment_variable, cancelled);
   const std::lock_guard lock(mutex_);
+  if (loaded && loaded->region_from_config_file && in_default_region_)
+    loaded->region = kS3DefaultRegion;
   if (loaded) config_ = *loaded;
-  return config_ ? *config_ : loaded;
+  return config_ && config_->expires_ms > SystemClock().now().value() ? *config_ : loaded;
 }
 
 Result<net::HttpResponse> S3Client::send_pooled(const net::HttpRequest& request,
@@ -174,14 +173,14 @@ Result<net::HttpResponse> S3Client::send_pooled(const net::HttpRequest& request,
 
 Result<S3Response> S3Client::send(const S3Request& request,
                                   const ObjectStore::Cancelled& cancelled) {
-  TRY_ASSIGN(const AwsConfig settings, config());
   for (int attempt = 1;; ++attempt) {
     if (cancelled && cancelled()) return fail(Errc::kCancelled, "interrupted");
+    TRY_ASSIGN(const AwsConfig settings, config(cancelled));
     TRY_ASSIGN(net::HttpRequest http, s3_http_request(request, settings, bucket_));
     http.cancelled = cancelled;
     S3Failure failure{{Errc::kUnreachable, 0, "the response is incomplete or malformed"}, true};
     if (Result<net::HttpResponse> sent = send_pooled(http, settings)) {
-      XmlElement xml = parse_xml(sent->body).value_or(XmlElement());
+      net::XmlElement xml = net::parse_xml(sent->body).value_or(net::XmlElement());
       S3Response response{std::move(*sent), std::move(xml)};
       if (response.status / 100 != 2 || response.xml.name == "Error")
         failure = s3_failure(request, response, settings);
@@ -189,6 +188,14 @@ Result<S3Response> S3Client::send(const S3Request& request,
         return response;
     } else {
       failure = {sent.error(), sent.error().code == Errc::kUnreachable};
+    }
+    // A store in the default region needs no setting, so the config file's may be unrelated to it.
+    if (failure.in_default_region && settings.region_from_config_file) {
+      const std::lock_guard lock(mutex_);
+      in_default_region_ = true;
+      if (config_) config_->region = kS3DefaultRegion;
+      --attempt;
+      continue;
     }
     if (!failure.retriable) return fail(std::move(failure.error));
     if (attempt == std::min(settings.max_attempts, request.max_attempts)) {

@@ -9,14 +9,14 @@
 #include <vector>
 
 #include "net/http_client.h"
+#include "net/xml.h"
 #include "tier/aws_config.h"
 #include "tier/object_store.h"
-#include "tier/s3_xml.h"
 
 namespace spool::tier {
 
 struct S3Response : net::HttpResponse {
-  XmlElement xml;  ///< empty unless the body is well-formed XML
+  net::XmlElement xml;  ///< empty unless the body is well-formed XML
 };
 
 struct S3Request {
@@ -46,9 +46,9 @@ class S3Client {
   [[nodiscard]] Result<> read(const std::string& key, std::int64_t at, MutableBytes out,
                               const ObjectStore::Cancelled& cancelled);
 
-  /// Reads the credentials file on every call, so that rotated credentials take effect. Returns
-  /// the previous settings while the file is unusable.
-  [[nodiscard]] Result<AwsConfig> config();
+  /// Reads the AWS files on every call, so that rotated credentials take effect. Returns the
+  /// previous settings, until their credentials expire, while the files are unusable.
+  [[nodiscard]] Result<AwsConfig> config(const ObjectStore::Cancelled& cancelled);
 
  private:
   Result<net::HttpResponse> send_pooled(const net::HttpRequest& request, const AwsConfig& settings);
@@ -56,6 +56,7 @@ class S3Client {
   const std::string bucket_;
   std::mutex mutex_;
   std::optional<AwsConfig> config_;
+  bool in_default_region_ = false;  ///< the server said so, contrary to the config file
   std::vector<net::HttpClient> idle_;
 };
 

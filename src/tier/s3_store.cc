@@ -18,7 +18,8 @@ class S3Store final : public ObjectStore {
       : bucket_(bucket), root_(prefix.empty() ? "" : prefix + "/"), client_(bucket) {}
 
   std::string endpoint() override {
-    const AwsConfig config = client_.config().value_or(AwsConfig());
+    // This is only for messages, so it does not wait for credentials.
+    const AwsConfig config = client_.config([] { return true; }).value_or(AwsConfig());
     return config.endpoint.empty() ? config.bucket_url(bucket_) : config.endpoint;
   }
 
@@ -66,10 +67,10 @@ class S3Store final : public ObjectStore {
   }
 
   /// The entries of one page with their whole keys; nullopt if the page is malformed.
-  static std::optional<std::vector<Object>> parse_page(const XmlElement& page, bool uploads) {
+  static std::optional<std::vector<Object>> parse_page(const net::XmlElement& page, bool uploads) {
     if (page["IsTruncated"] != "true" && page["IsTruncated"] != "false") return std::nullopt;
     std::vector<Object> objects;
-    for (const XmlElement& entry : page.children) {
+    for (const net::XmlElement& entry : page.children) {
       if (entry.name != (uploads ? "Upload" : "Contents")) continue;
       Object object{entry["Key"], 0, entry["UploadId"]};
       if (object.key.empty() ||

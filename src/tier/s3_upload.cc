@@ -102,7 +102,7 @@ struct S3Upload {
       const std::string index = std::to_string(at / part_size + 1);
       TRY_ASSIGN(const Sent sent, put(at, {{"partNumber", index}, {"uploadId", id}}));
       parts += fmt::format("<Part><ETag>{}</ETag><PartNumber>{}</PartNumber></Part>",
-                           xml_escape(sent.etag), index);
+                           net::xml_escape(sent.etag), index);
     }
     parts += "</CompleteMultipartUpload>";
     const S3Request complete{
@@ -132,7 +132,7 @@ Result<std::int64_t> s3_part_size(std::int64_t object_size) {
 Result<> s3_upload(S3Client& client, const std::string& key, File& from, std::int64_t size,
                    const ObjectStore::Progress& progress, const ObjectStore::Cancelled& cancelled) {
   TRY_ASSIGN(const std::int64_t part_size, s3_part_size(size));
-  TRY_ASSIGN(const AwsConfig config, client.config());
+  TRY_ASSIGN(const AwsConfig config, client.config(cancelled));
   S3Upload upload{client, key, from, size, part_size, progress, cancelled};
   for (int attempt = 0; attempt < config.max_attempts; ++attempt) {
     const Result<bool> verified = upload.run();

@@ -47,7 +47,8 @@ class Server:
         self.env = {
             "AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY, "AWS_SESSION_TOKEN": "",
             "AWS_REGION": "us-east-1", "AWS_ENDPOINT_URL": self.endpoint, "AWS_ENDPOINT_URL_S3": "",
-            "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "AWS_EC2_METADATA_DISABLED": "true", "no_proxy": "127.0.0.1",
+            "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "AWS_CONFIG_FILE": os.devnull, "AWS_WEB_IDENTITY_TOKEN_FILE": "",
+            "AWS_EC2_METADATA_DISABLED": "true", "no_proxy": "127.0.0.1",
         }
         self._names = (f"bucket-{number}" for number in itertools.count())
         self._directory = tempfile.TemporaryDirectory(prefix="spool-s3.")

@@ -8,10 +8,10 @@
 #include <gtest/gtest.h>
 
 #include "io/posix_fs.h"
+#include "net/xml.h"
 #include "support/temp_dir.h"
 #include "tier/aws_config.h"
 #include "tier/s3_upload.h"
-#include "tier/s3_xml.h"
 
 namespace spool::tier {
 namespace {
@@ -187,6 +187,31 @@ TEST_F(AwsConfigTest, PrefersVariablesAndNeverMixesCredentials) {
   EXPECT_EQ(store_errc(load({{"AWS_ACCESS_KEY_ID", "e"}})), Errc::kUnreachable);
 }
 
+TEST_F(AwsConfigTest, ReadsTheConfigFile) {
+  write_credentials();
+  test::spew(
+      home_ / ".aws/config",
+      "[default]\nregion = eu-north-1\ns3 =\n  region = nested\nendpoint_url = http://all\n"
+      "[profile other]\nregion = overridden\nservices = local\nendpoint_url = http://all\n"
+      "[services local]\nsts =\n  endpoint_url = http://sts\ns3 =\n  endpoint_url = http://s3\n"
+      "[profile 'a b']\naws_access_key_id = id3\naws_secret_access_key = s3\n"
+      "[bare]\naws_access_key_id = id4\naws_secret_access_key = s4\n");
+  EXPECT_EQ(load().value().region, "eu-north-1");
+  EXPECT_EQ(load().value().endpoint, "http://all");
+  EXPECT_EQ(load({{"AWS_ENDPOINT_URL", "http://e"}}).value().endpoint, "http://e");
+  EXPECT_EQ(load({{"AWS_PROFILE", "other"}}).value().region, "eu-west-1");
+  EXPECT_EQ(load({{"AWS_PROFILE", "other"}}).value().endpoint, "http://s3");
+  EXPECT_EQ(load({{"AWS_PROFILE", "a b"}}).value().access_key_id, "id3");
+  EXPECT_EQ(store_errc(load({{"AWS_PROFILE", "bare"}})), Errc::kUnreachable);
+}
+
+TEST_F(AwsConfigTest, KeysInTheCredentialsFileOverrideWhatIsUnsupported) {
+  write_credentials();
+  test::spew(home_ / ".aws/config", "[default]\nrole_arn = r\nsource_profile = default\n");
+  EXPECT_EQ(load().value().access_key_id, "id");
+  EXPECT_EQ(load({{"AWS_CONFIG_FILE", home_.path()}}).value().access_key_id, "id");
+}
+
 TEST_F(AwsConfigTest, RejectsInvalidValues) {
   write_credentials();
   for (const auto& [name, value] : {std::pair{"AWS_MAX_ATTEMPTS", "0"},
@@ -208,8 +233,8 @@ TEST_F(AwsConfigTest, ChoosesTheAddressingStyle) {
 }
 
 TEST(S3Xml, DecodesElementsAndEntities) {
-  const XmlElement root =
-      parse_xml(
+  const net::XmlElement root =
+      net::parse_xml(
           " <?xml version=\"1.0\"?>\n<R xmlns=\"http://x/\"><E/><C><K>inner</K></C>"
           "<K> &amp;lt;&#34;&#xe9;&#x1F600;</K></R>\n")
           .value();
@@ -217,16 +242,16 @@ TEST(S3Xml, DecodesElementsAndEntities) {
   EXPECT_EQ(root.children.size(), 3U);
   EXPECT_EQ(root["K"], " &lt;\"\u00e9\U0001f600");
   EXPECT_EQ(root["absent"], "");
-  EXPECT_EQ(parse_xml("<a>" + xml_escape("<&>\"'") + "</a>").value().text, "<&>\"'");
+  EXPECT_EQ(net::parse_xml("<a>" + net::xml_escape("<&>\"'") + "</a>").value().text, "<&>\"'");
 }
 
 TEST(S3Xml, RejectsTruncatedAndMalformedDocuments) {
   const std::string whole = "<?xml version=\"1.0\"?><R><K>a&amp;b</K><K/></R>";
   for (std::size_t size = 0; size < whole.size(); ++size)
-    EXPECT_FALSE(parse_xml(whole.substr(0, size))) << size;
+    EXPECT_FALSE(net::parse_xml(whole.substr(0, size))) << size;
   for (const char* text : {"text", "<a></b>", "</a>", "</>", "<a/><a/>", "<a/>x", "<a>&b;</a>",
                            "<a>&#;</a>", "<a>&#x;</a>", "<a>&#xd800;</a>", "<a>&#x110000;</a>"})
-    EXPECT_FALSE(parse_xml(text)) << text;
+    EXPECT_FALSE(net::parse_xml(text)) << text;
 }
 
 TEST(S3PartSize, StaysWithinTheMultipartLimits) {

@@ -1,12 +1,13 @@
 #pragma once
-/// The subset of XML in S3's responses: elements, text and entities. Attributes are ignored.
+/// The subset of XML in the responses of S3 and STS: elements, text and entities. Attributes are
+/// ignored.
 
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-namespace spool::tier {
+namespace spool::net {
 
 struct XmlElement {
   std::string name;
@@ -22,4 +23,4 @@ struct XmlElement {
 
 [[nodiscard]] std::string xml_escape(std::string_view text);
 
-}  // namespace spool::tier
+}  // namespace spool::net

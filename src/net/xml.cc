@@ -1,4 +1,4 @@
-#include "tier/s3_xml.h"
+#include "net/xml.h"
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 
 #include "base/decode_text.h"
 
-namespace spool::tier {
+namespace spool::net {
 namespace {
 
 constexpr std::string_view kXmlBlanks = " \t\r\n";
@@ -88,4 +88,4 @@ std::string xml_escape(std::string_view text) {
   return out;
 }
 
-}  // namespace spool::tier
+}  // namespace spool::net

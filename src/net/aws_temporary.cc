@@ -1,0 +1,196 @@
+#include "net/aws_temporary.h"
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <cstring>
+#include <ctime>
+#include <mutex>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "base/printable.h"
+#include "io/posix_fs.h"
+#include "net/http_client.h"
+#include "net/json_members.h"
+#include "net/secret_command.h"
+#include "net/xml.h"
+
+namespace spool::net {
+namespace {
+
+constexpr std::int64_t kAwsProcessTimeoutMs = 60'000;
+constexpr std::int64_t kAwsRenewAheadMs = 900'000;
+constexpr std::int64_t kAwsRenewRetryMs = 10'000;
+constexpr int kStsAttempts = 3;
+
+/// Parses RFC 3339, ignoring fractions of a second. A time without a zone is UTC.
+std::optional<std::int64_t> aws_time_ms(std::string text) {
+  if (text.size() > 10 && text[10] == ' ') text[10] = 'T';
+  std::tm time{};
+  std::tm zone{};
+  const char* rest = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &time);
+  if (rest != nullptr && *rest == '.') rest += std::strspn(rest, ".0123456789");
+  if (rest != nullptr && *rest != 0) rest = ::strptime(rest, "%z", &zone);
+  if (rest == nullptr || *rest != 0) return std::nullopt;
+  return (std::int64_t{::timegm(&time)} - zone.tm_gmtoff) * 1000;
+}
+
+/// STS and credential_process use the same field names.
+Result<AwsCredentials> aws_returned_keys(const std::function<std::string(const char*)>& field) {
+  AwsCredentials keys{field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken")};
+  if (keys.access_key_id.empty() || keys.secret_access_key.empty())
+    return fail(Errc::kUnreachable, "returned no AccessKeyId or no SecretAccessKey");
+  if (const std::string text = field("Expiration"); !text.empty()) {
+    const std::optional<std::int64_t> time = aws_time_ms(text);
+    if (!time) return fail(Errc::kUnreachable, "returned an Expiration that is not RFC 3339");
+    if (*time <= SystemClock().now().value())
+      return fail(Errc::kUnreachable, "returned credentials that expired at " + printable(text));
+    keys.expires_ms = *time;
+  }
+  return keys;
+}
+
+/// One thread at a time fetches. The others use the current credentials if they are still valid,
+/// and otherwise wait for its result.
+class AwsCredentialCache {
+ public:
+  /// The errors of `fetch` continue a sentence that starts with `source`.
+  Result<AwsCredentials> get(const std::string& key, const std::string& source,
+                             const std::function<bool()>& give_up,
+                             const std::function<Result<AwsCredentials>()>& fetch) {
+    std::unique_lock lock(mutex_);
+    Entry& entry = entries_[key];
+    for (const std::int64_t failures = entry.failures;;) {
+      const std::int64_t now = SystemClock().now().value();
+      if (now < (entry.fetching ? entry.keys.expires_ms : entry.renew_ms)) return entry.keys;
+      if (entry.failures != failures) return fail(Errc::kUnreachable, entry.failure);
+      lock.unlock();
+      if (give_up && give_up()) return fail(Errc::kCancelled, "interrupted");
+      lock.lock();
+      if (entry.fetching)
+        fetched_.wait_for(lock, std::chrono::milliseconds(20));
+      else if (now >= entry.renew_ms && entry.failures == failures)
+        break;
+    }
+    entry.fetching = true;
+    lock.unlock();
+    Result<AwsCredentials> keys = fetch();
+    lock.lock();
+    entry.fetching = false;
+    fetched_.notify_all();
+    if (!keys && keys.error().code == Errc::kCancelled) return keys;
+
+    if (keys) entry.keys = *keys;
+    const std::int64_t now = SystemClock().now().value();
+    if (const std::int64_t left = entry.keys.expires_ms - now; keys || left > 0) {
+      entry.renew_ms = now + (keys ? std::max(left / 2, left - kAwsRenewAheadMs)
+                                   : std::min(left / 2, kAwsRenewRetryMs));
+      return entry.keys;
+    }
+    ++entry.failures;
+    entry.failure =
+        fmt::format("cannot get AWS credentials: {} {}", source, keys.error().message());
+    return fail(Errc::kUnreachable, entry.failure);
+  }
+
+ private:
+  struct Entry {
+    AwsCredentials keys{"", "", "", 0};
+    std::int64_t renew_ms = 0;
+    bool fetching = false;
+    std::int64_t failures = 0;
+    std::string failure;
+  };
+
+  std::mutex mutex_;
+  std::condition_variable fetched_;
+  std::map<std::string, Entry> entries_;
+};
+
+AwsCredentialCache& aws_credential_cache() {
+  // Never destroyed, because other threads may use it while the process exits.
+  static auto* const cache = new AwsCredentialCache;
+  return *cache;
+}
+
+Result<AwsCredentials> aws_run_process(const std::string& command,
+                                       const std::function<bool()>& give_up) {
+  TRY_ASSIGN(const std::string output, run_secret_command(command, kAwsProcessTimeoutMs, give_up));
+  auto members = json_members(output);
+  if (members["Version"] != "1")
+    return fail(Errc::kUnreachable, R"(did not print a JSON object with "Version": 1)");
+  return aws_returned_keys([&](const char* name) { return members[name]; });
+}
+
+XmlElement sts_child(const XmlElement& parent, std::string_view name) {
+  const auto found = std::ranges::find(parent.children, name, &XmlElement::name);
+  return found == parent.children.end() ? XmlElement() : *found;
+}
+
+Result<AwsCredentials> sts_assume_role(const AwsWebIdentity& identity,
+                                       const std::function<bool()>& give_up) {
+  Result<std::string> file = read_file(posix_fs(), identity.token_file, std::size_t{1} << 20);
+  if (!file)
+    return fail(Errc::kUnreachable, "needs the web identity token: " + file.error().message());
+  const std::string token = file->substr(0, file->find_last_not_of(" \t\r\n") + 1);
+  if (token.empty())
+    return fail(Errc::kUnreachable, fmt::format("needs the web identity token, but '{}' is empty",
+                                                printable(identity.token_file)));
+  const std::string body = fmt::format(
+      "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn={}&RoleSessionName={}"
+      "&WebIdentityToken={}",
+      url_escape(identity.role_arn), url_escape(identity.session_name), url_escape(token));
+  HttpOptions options;
+  options.ca_file = identity.ca_bundle;
+  HttpRequest request;
+  request.method = "POST";
+  request.url = identity.endpoint + '/';
+  request.body = body;
+  request.cancelled = give_up;
+  const auto quote = [&](const std::string& text) {
+    const bool secret = text.find(token) != text.npos || text.find(url_escape(token)) != text.npos;
+    return secret ? std::string("(redacted)") : printable(text.substr(0, 300));
+  };
+  for (int attempt = 1;; ++attempt) {
+    const Result<HttpResponse> response = HttpClient(options).send(request);
+    if (!response) {
+      if (response.error().code == Errc::kUnreachable && attempt < kStsAttempts) continue;
+      return fail(response.error().code, "is unreachable: " + response.error().message());
+    }
+    const XmlElement root = parse_xml(response->body).value_or(XmlElement());
+    if (response->status == 200) {
+      const XmlElement keys =
+          sts_child(sts_child(root, "AssumeRoleWithWebIdentityResult"), "Credentials");
+      return aws_returned_keys([&](const char* name) { return keys[name]; });
+    }
+    const XmlElement error = sts_child(root, "Error");
+    if ((response->status >= 500 || error["Code"] == "IDPCommunicationError") &&
+        attempt < kStsAttempts)
+      continue;
+    std::string text = fmt::format("refused the web identity token for role '{}': HTTP {}",
+                                   printable(identity.role_arn), response->status);
+    for (const char* name : {"Code", "Message"})
+      if (!error[name].empty()) text += ": " + quote(error[name]);
+    return fail(Errc::kUnreachable, text);
+  }
+}
+
+}  // namespace
+
+Result<AwsCredentials> aws_process_credentials(const std::string& command,
+                                               const std::function<bool()>& give_up) {
+  return aws_credential_cache().get("process\n" + command, "credential_process", give_up,
+                                    [&] { return aws_run_process(command, give_up); });
+}
+
+Result<AwsCredentials> aws_web_identity_credentials(const AwsWebIdentity& identity,
+                                                    const std::function<bool()>& give_up) {
+  return aws_credential_cache().get(
+      fmt::format("{}\n{}\n{}\n{}", identity.endpoint, identity.role_arn, identity.session_name,
+                  identity.token_file),
+      "STS at " + identity.endpoint, give_up, [&] { return sts_assume_role(identity, give_up); });
+}
+
+}  // namespace spool::net

@@ -1,0 +1,29 @@
+#pragma once
+/// Sources of temporary AWS credentials, with one cache for the whole process. Thread-safe.
+/// Failures are Errc::kUnreachable, or Errc::kCancelled once `give_up`, which may be empty, is
+/// true.
+
+#include <functional>
+#include <string>
+
+#include "net/aws_profile.h"
+
+namespace spool::net {
+
+/// Runs a profile's credential_process.
+[[nodiscard]] Result<AwsCredentials> aws_process_credentials(const std::string& command,
+                                                             const std::function<bool()>& give_up);
+
+struct AwsWebIdentity {
+  std::string token_file;  ///< read for each renewal
+  std::string role_arn;
+  std::string session_name;
+  std::string endpoint;
+  std::string ca_bundle;
+};
+
+/// Calls AssumeRoleWithWebIdentity.
+[[nodiscard]] Result<AwsCredentials> aws_web_identity_credentials(
+    const AwsWebIdentity& identity, const std::function<bool()>& give_up);
+
+}  // namespace spool::net

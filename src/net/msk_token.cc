@@ -1,0 +1,88 @@
+#include "net/msk_token.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "base/printable.h"
+#include "net/aws_sigv4.h"
+#include "net/http_client.h"
+
+namespace spool::net {
+namespace {
+
+constexpr std::int64_t kMskTokenSeconds = 900;
+
+/// Without padding.
+std::string msk_base64url(std::string_view bytes) {
+  constexpr std::string_view kDigits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  std::string out;
+  unsigned bits = 0;
+  unsigned count = 0;
+  for (const char c : bytes) {
+    bits = (bits & 0xffU) << 8U | static_cast<unsigned char>(c);
+    for (count += 8; count >= 6; count -= 6)
+      out += kDigits[bits >> (count - 6) & 63U];
+  }
+  if (count > 0) out += kDigits[bits << (6 - count) & 63U];
+  return out;
+}
+
+}  // namespace
+
+std::string msk_host_region(const std::string& host) {
+  const std::size_t end = std::min(host.rfind(".amazonaws.com"), host.rfind(".api.aws"));
+  if (end == std::string::npos) return {};
+  const std::string front = host.substr(0, end);
+  const std::size_t dot = front.rfind('.');
+  const std::string service = front.substr(0, dot);
+  return service.ends_with(".kafka") || service.ends_with(".kafka-serverless")
+             ? front.substr(dot + 1)
+             : "";
+}
+
+Result<MskToken> sign_msk_token(const AwsCredentials& keys, const std::string& region,
+                                TimestampMs now) {
+  const Sigv4Signer signer{keys.access_key_id, keys.secret_access_key, region, "kafka-cluster",
+                           now};
+  const std::string host = fmt::format("kafka.{}.amazonaws.com", region);
+  Sigv4Request request{"GET",
+                       "/",
+                       {{"Action", "kafka-cluster:Connect"},
+                        {"X-Amz-Algorithm", "AWS4-HMAC-SHA256"},
+                        {"X-Amz-Credential", signer.credential()},
+                        {"X-Amz-Date", signer.date()},
+                        {"X-Amz-Expires", std::to_string(kMskTokenSeconds)},
+                        {"X-Amz-SignedHeaders", "host"}},
+                       {{"host", host}},
+                       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"};
+  // botocore puts the session token after the other parameters, although it is signed in order.
+  std::string url = fmt::format("https://{}/?{}", host, request.query_string());
+  if (!keys.session_token.empty()) {
+    request.query["X-Amz-Security-Token"] = keys.session_token;
+    url += "&X-Amz-Security-Token=" + url_escape(keys.session_token);
+  }
+  TRY_ASSIGN(const std::string signature, signer.signature(request));
+  url += fmt::format("&X-Amz-Signature={}&User-Agent=spool", signature);
+  return MskToken{msk_base64url(url),
+                  std::min(kMskTokenSeconds * 1000, keys.expires_ms - now.value())};
+}
+
+Result<MskToken> msk_token(const MskLogin& login, const std::function<bool()>& give_up) {
+  const AwsProfile profile(environment_variable, login.profile);
+  std::string region = login.region.empty() ? msk_host_region(login.broker_host) : login.region;
+  if (region.empty()) {
+    TRY_ASSIGN(region, profile.region(""));
+  }
+  if (region.empty())
+    return fail(Errc::kUnreachable,
+                fmt::format("no AWS region: '{}' is not an MSK host name; set AWS_REGION",
+                            printable(login.broker_host)));
+  TRY(check_aws_region(region));
+  TRY_ASSIGN(const AwsCredentials keys, profile.credentials({region, false, give_up}));
+  return sign_msk_token(keys, region, SystemClock().now());
+}
+
+}  // namespace spool::net

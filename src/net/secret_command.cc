@@ -1,0 +1,95 @@
+#include "net/secret_command.h"
+
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+
+namespace spool::net {
+namespace {
+
+constexpr std::size_t kSecretBytesMax = std::size_t{1} << 20;
+constexpr int kSecretTickMs = 10;
+
+/// 0, or an errno.
+int spawn_shell(std::string command, int output, pid_t& pid) {
+  posix_spawn_file_actions_t files;
+  posix_spawnattr_t attributes;
+  ::posix_spawn_file_actions_init(&files);
+  ::posix_spawnattr_init(&attributes);
+  ::posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+  ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  // The caller may be a thread of librdkafka, which blocks all signals.
+  sigset_t signals;
+  ::sigemptyset(&signals);
+  ::posix_spawnattr_setsigmask(&attributes, &signals);
+  ::sigaddset(&signals, SIGPIPE);
+  ::posix_spawnattr_setsigdefault(&attributes, &signals);
+  ::posix_spawnattr_setflags(
+      &attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+  std::string shell = "sh";
+  std::string flag = "-c";
+  const std::array<char*, 4> argv{shell.data(), flag.data(), command.data(), nullptr};
+  const int problem = ::posix_spawn(&pid, "/bin/sh", &files, &attributes, argv.data(), environ);
+  ::posix_spawn_file_actions_destroy(&files);
+  ::posix_spawnattr_destroy(&attributes);
+  return problem;
+}
+
+/// Does not wait for the pipe to close: a daemon that the command starts may keep it open.
+Result<int> collect_output(pid_t pid, int input, std::int64_t timeout_ms,
+                           const std::function<bool()>& give_up, std::string& out) {
+  const std::int64_t end = steady_ms() + timeout_ms;
+  for (pollfd pipe{input, POLLIN, 0};; (void)::poll(&pipe, 1, kSecretTickMs)) {
+    int status = 0;
+    const pid_t ended = ::waitpid(pid, &status, WNOHANG);
+    std::array<char, 4096> piece{};
+    ssize_t n = 0;
+    while (out.size() <= kSecretBytesMax && (n = ::read(input, piece.data(), piece.size())) > 0)
+      out.append(piece.data(), static_cast<std::size_t>(n));
+    if (n == 0) pipe.fd = -1;
+    if (ended != 0) return status;
+    if (out.size() > kSecretBytesMax) return fail(Errc::kUnreachable, "printed more than 1 MiB");
+    if (give_up && give_up()) return fail(Errc::kCancelled, "was cancelled");
+    if (steady_ms() >= end)
+      return fail(Errc::kUnreachable, fmt::format("did not finish within {} ms", timeout_ms));
+  }
+}
+
+}  // namespace
+
+Result<std::string> run_secret_command(const std::string& command, std::int64_t timeout_ms,
+                                       const std::function<bool()>& give_up) {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
+    return fail(system_error(errno, "could not be started"));
+  pid_t pid = 0;
+  const int problem = spawn_shell(command, ends[1], pid);
+  ::close(ends[1]);
+  (void)::fcntl(ends[0], F_SETFL, O_NONBLOCK);
+  std::string out;
+  const auto status = problem == 0 ? collect_output(pid, ends[0], timeout_ms, give_up, out)
+                                   : fail(system_error(problem, "could not be started"));
+  ::close(ends[0]);
+  if (problem == 0 && !status) {
+    ::kill(-pid, SIGKILL);
+    while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
+    }
+  }
+  TRY(status);
+  if (WIFSIGNALED(*status))
+    return fail(Errc::kUnreachable, fmt::format("was killed by signal {}", WTERMSIG(*status)));
+  if (WEXITSTATUS(*status) != 0)
+    return fail(Errc::kUnreachable, fmt::format("exited with status {}", WEXITSTATUS(*status)));
+  return out;
+}
+
+}  // namespace spool::net
