@@ -326,7 +326,8 @@ class Completer {
     } else {
       out.dir = line_.last_value("dir");
     }
-    for (const std::string name : {"bootstrap-server", "profile", "command-config", "property"})
+    for (const std::string name :
+         {"bootstrap-server", "profile", "command-config", "property", "connect-to"})
       for (const std::string& value : line_.values(name))
         if (!other || name != "bootstrap-server")
           out.cluster.push_back(fmt::format("--{}={}", name, value));

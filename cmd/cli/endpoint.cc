@@ -3,15 +3,15 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "backend/directory/directory_backend.h"
 #include "backend/kafka/kafka_backend.h"
-#include "base/properties.h"
 #include "cli/values.h"
 #include "client/config/java_config.h"
-#include "io/posix_fs.h"
-#include "schema/protobuf.h"
+#include "client/config/secrets.h"
 #include "produce/produce_options.h"
+#include "schema/protobuf.h"
 
 namespace spool {
 namespace {
@@ -25,18 +25,25 @@ std::optional<std::string> default_settings_file() {
 
 Result<void> read_settings_file(const Args& args, remote::Settings& out) {
   const auto given = args.value("command-config");
-  const auto profile = args.value("profile");
+  const bool overridden = args.has("profile") || args.has("dir") || args.has("bootstrap-server");
+  const auto profile = overridden ? args.value("profile") : environment("SPOOL_PROFILE");
   const auto path = given ? given : default_settings_file();
   if (!path) {
     if (!profile) return {};
     return fail(Errc::kUsage,
-                "--profile needs a config file: give --command-config, or set SPOOL_CONFIG");
+                "a profile needs a config file: give --command-config, or set SPOOL_CONFIG");
   }
-  const auto text = read_file(posix_fs(), *path, kPropertiesBytesMax);
+  const auto text = remote::read_config_once(*path);
   const bool may_lack = !given && !profile && !environment("SPOOL_CONFIG");
   if (!text && text.error().code == Errc::kNotFound && may_lack) return {};
   if (!text) return fail(Errc::kUsage, text.error().message());
-  return remote::read_settings(*text, *path, profile, out);
+  auto done = remote::read_settings(*text, *path, profile, out);
+  if (!done && profile && !overridden) done.error().context += " (SPOOL_PROFILE is set)";
+  return done;
+}
+
+bool names_schema(const Args& args) {
+  return args.has("key-schema") || args.has("value-schema") || args.has("to-value-schema");
 }
 
 Result<NativeClient> read_native_client() {
@@ -61,6 +68,16 @@ Result<remote::Settings> read_client_settings(const Args& args) {
     TRY_ASSIGN(auto property, remote::parse_property(text));
     settings.set(std::move(property.first), std::move(property.second));
   }
+  // The first route that matches counts, so those of the command line go in front.
+  if (auto routes = args.list("connect-to"); !routes.empty()) {
+    if (const std::string* const more = settings.find("connect.to")) routes.push_back(*more);
+    settings.set("connect.to", fmt::format("{}", fmt::join(routes, ",")));
+  }
+  TRY(remote::expand_placeholders(settings, [&](std::string_view name) {
+    if (name == "bootstrap.servers") return !args.has("bootstrap-server");
+    if (schema::is_registry_property(name)) return names_schema(args);
+    return !name.starts_with("confluent.");  // skipped as Java-only
+  }));
   return settings;
 }
 
@@ -105,10 +122,6 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
                                             *reset));
   }
   return out;
-}
-
-bool names_schema(const Args& args) {
-  return args.has("key-schema") || args.has("value-schema") || args.has("to-value-schema");
 }
 
 /// Returns how many there were.
@@ -208,11 +221,13 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
         fmt::format("--dir selects a directory and --{} is for a cluster: give only one", by));
   }
   if (!by.empty()) return true;
-  if (environment("SPOOL_BOOTSTRAP_SERVER")) {
-    if (!environment("SPOOL_DIR")) return true;
+  std::vector<std::string_view> set;
+  for (const char* const name : {"SPOOL_DIR", "SPOOL_BOOTSTRAP_SERVER", "SPOOL_PROFILE"})
+    if (environment(name)) set.emplace_back(name);
+  if (set.size() > 1)
     return fail(Errc::kUsage,
-                "SPOOL_DIR and SPOOL_BOOTSTRAP_SERVER are both set: give -d or -b, or unset one");
-  }
+                fmt::format("{} and {} are both set: give -d or -b, or unset one", set[0], set[1]));
+  if (!set.empty() && set[0] != "SPOOL_DIR") return true;
   if (cluster_property && !args.has("to-bootstrap-server"))
     return fail(Errc::kUsage, "--property applies only to a cluster: give -b HOST:PORT");
   return directory();
@@ -221,6 +236,8 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
 Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
   TRY(schema::configure_protobuf(args));
+  if (args.has("connect-to") && !on_cluster && !args.has("to-bootstrap-server"))
+    return fail(Errc::kUsage, "--connect-to applies only to a cluster: give -b HOST:PORT");
   for (const std::string_view name : {"subject", "schema-id"})
     if (args.has(name) && !args.has("value-schema"))
       return fail(

@@ -9,6 +9,7 @@
 
 #include "backend/record_limit.h"
 #include "cli/config_values.h"
+#include "cli/context.h"
 #include "cli/offset_spec.h"
 #include "format/escapes.h"
 #include "format/utf8.h"
@@ -151,6 +152,13 @@ Result<void> read_sources(const Args& args, ProduceOptions& out) {
   out.key = args.value("key");
   out.values = args.list("value");
   out.one_tombstone = out.framing.tombstones && out.key && out.values.empty() && out.files.empty();
+  const auto config =
+      args.has("command-config") ? args.value("command-config") : environment("SPOOL_CONFIG");
+  if ((config == "/dev/stdin" || config == "/dev/fd/0") && out.values.empty() &&
+      !out.one_tombstone && (out.files.empty() || std::ranges::count(out.files, "-") > 0))
+    return fail(Errc::kUsage,
+                "standard input cannot supply both the client properties and the records: use "
+                "--command-config <(COMMAND)");
   out.read_input = out.values.empty() && !out.one_tombstone;
   for (const std::string_view name : {"input", "record-start", "skip-lines"})
     if (!out.read_input && args.has(name))

@@ -111,7 +111,9 @@ class Reader {
   [[nodiscard]] Result<void> take(const std::vector<Said>& all) {
     for (const Said& s : all)
       if (const auto taken = take(s); !taken)
-        return fail(taken.error().code, s.where + taken.error().message());
+        return fail(taken.error().code, s.where + (s.where.empty() || resembles_property(s.name)
+                                                       ? taken.error().message()
+                                                       : std::string(kWithheldName)));
     return {};
   }
 

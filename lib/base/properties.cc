@@ -1,6 +1,7 @@
 #include "base/properties.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cstdint>
 
@@ -132,6 +133,14 @@ Result<std::vector<PropertyLine>> parse_properties(std::string_view bytes, std::
     out.push_back(std::move(property));
   }
   return out;
+}
+
+bool resembles_property(std::string_view name) {
+  constexpr auto kUndotted = std::to_array<std::string_view>(
+      {"acks", "debug", "listeners", "log_level", "partitioner", "retries"});
+  const std::size_t dot = name.find_first_not_of("abcdefghijklmnopqrstuvwxyz");
+  return (dot != std::string_view::npos && name[dot] == '.') ||
+         std::ranges::count(kUndotted, name) > 0;
 }
 
 JaasEntry parse_jaas(std::string_view text) {

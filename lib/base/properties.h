@@ -28,6 +28,12 @@ struct PropertyLine {
 [[nodiscard]] Result<std::vector<PropertyLine>> parse_properties(std::string_view bytes,
                                                                  std::string_view name);
 
+/// False if `name` cannot be a client or broker property. It may then be a wrapped or pasted
+/// secret, so report kWithheldName instead of quoting it.
+[[nodiscard]] bool resembles_property(std::string_view name);
+inline constexpr std::string_view kWithheldName =
+    "unknown property (not shown, because it may be part of a password)";
+
 struct JaasEntry {
   std::string module;  ///< the class name without its package
   std::map<std::string, std::string> options;

@@ -2,6 +2,7 @@
 #include <cerrno>
 #include <poll.h>
 #include <sys/socket.h>
+#include <utility>
 
 #include "client/connection.h"
 #include "net/tls_session.h"
@@ -30,37 +31,58 @@ bool write_some(int fd, Buffer& from) {
   return n > 0 || errno == EAGAIN || errno == EINTR;
 }
 
+/// The size of the complete requests or responses at the front.
+std::size_t whole_frames(const Buffer& buffer) {
+  std::size_t end = 0;
+  while (buffer.size() - end >= kafka::kFrameLengthBytes) {
+    const std::size_t size = kafka::kFrameLengthBytes + load_be<std::uint32_t>(buffer.data() + end);
+    if (size > buffer.size() - end) break;
+    end += size;
+  }
+  return end;
+}
+
 }  // namespace
 
 void Connection::carry(int other) {
   Buffer up;    // to the server
   Buffer down;  // from it
   Buffer plain;
+  in_.consume_front(std::exchange(in_used_, 0));
+  // Another login can only go between two frames.
+  const bool framed = login_due_ms_ != 0;
+  const auto ready = [&](const Buffer& buffer) { return framed ? whole_frames(buffer) : buffer.size(); };
   for (bool ended = false; !ended || !down.empty();) {
     std::array<pollfd, 2> p{{{fd_, 0, 0}, {other, 0, 0}}};
     if (ended) p[0].fd = -1;
     if (down.size() < kWaitingMax) p[0].events |= POLLIN;
-    if (!up.empty()) p[0].events |= POLLOUT;
-    if (!ended && up.size() < kWaitingMax) p[1].events |= POLLIN;
+    if (!up.empty() || ready(plain) > 0) p[0].events |= POLLOUT;
+    if (!ended && up.size() + ready(plain) < kWaitingMax) p[1].events |= POLLIN;
     if (!down.empty()) p[1].events |= POLLOUT;
     if (::poll(p.data(), p.size(), -1) < 0 && errno != EINTR) return;
     constexpr short kReadable = POLLIN | POLLHUP | POLLERR;
-    if ((p[1].revents & kReadable) != 0 && !ended) {
-      Buffer& to = tls_ ? plain : up;
-      if (!read_more(other, to)) return;  // nobody is left who would read a reply
-      if (tls_ && !plain.empty()) {
-        if (!tls_->send(plain.bytes())) return;
-        plain.clear();
-      }
-    }
+    // If that end is closed, nobody is left who would read a reply.
+    if ((p[1].revents & kReadable) != 0 && !ended && !read_more(other, plain)) return;
     if ((p[0].revents & kReadable) != 0) {
       if (tls_) {
         secret_.clear();
-        ended = !read_more(fd_, secret_) || !tls_->receive(secret_.bytes(), down);
+        ended = !read_more(fd_, secret_) || !tls_->receive(secret_.bytes(), in_);
       } else {
-        ended = !read_more(fd_, down);
+        ended = !read_more(fd_, in_);
       }
     }
+    const std::size_t requests = ended ? 0 : ready(plain);
+    const bool due = login_due();
+    // After a failure librdkafka connects again, which reports the cause.
+    if (requests > 0 && due && up.empty()) ended = !log_in_again(down);
+    if (requests > 0 && !ended && (!due || up.empty())) {
+      if (!tls_) up.append(plain.bytes().first(requests));
+      if (tls_ && !tls_->send(plain.bytes().first(requests))) return;
+      plain.consume_front(requests);
+    }
+    const std::size_t replies = ready(in_);
+    down.append(in_.bytes().first(replies));
+    in_.consume_front(replies);
     if (tls_) tls_->take(up);
     if (!ended && !write_some(fd_, up)) ended = true;
     if (!write_some(other, down)) return;

@@ -24,6 +24,8 @@ namespace spool::client {
 namespace {
 
 constexpr std::int64_t kSliceMs = 100;
+/// Other requests, ours and librdkafka's, count up from 1.
+constexpr std::int32_t kLoginCorrelationId = INT32_MAX - 8;
 constexpr std::size_t kReadBytes = std::size_t{64} << 10;
 /// From the network at a time, where it goes through TLS.
 constexpr std::size_t kSecretBytes = std::size_t{256} << 10;
@@ -55,8 +57,63 @@ Result<std::unique_ptr<Connection>> Connection::open(const net::Address& address
   TRY(out->connect());
   if (out->options_.tls) TRY(out->begin_tls());
   TRY(out->ask_versions());
-  if (out->options_.login) TRY(log_in(*out, *out->options_.login));
+  if (out->options_.login) TRY(out->begin_session());
   return out;
+}
+
+Result<void> Connection::probe(const net::Address& address, Options options) {
+  return Connection(address, std::move(options)).connect();
+}
+
+Result<void> Connection::begin_session() {
+  login_due_ms_ = 0;
+  const std::int64_t began = steady_ms();
+  TRY_ASSIGN(const std::int64_t lifetime_ms, log_in(*this, *options_.login, options_.give_up));
+  if (lifetime_ms > 0) login_due_ms_ = began + lifetime_ms / 4 * 3;
+  return {};
+}
+
+bool Connection::login_due() const {
+  return login_due_ms_ != 0 && steady_ms() >= login_due_ms_;
+}
+
+/// A broker closes the connection at any other request after the session has expired (KIP-368).
+/// Replies to earlier requests come first; they are appended to `earlier`.
+Result<void> Connection::log_in_again(Buffer& earlier) {
+  earlier_ = &earlier;
+  auto waiting = std::exchange(waiting_, {});
+  const std::int32_t asked = std::exchange(asked_, kLoginCorrelationId);
+  auto done = begin_session();
+  in_.consume_front(std::exchange(in_used_, 0));
+  earlier_ = nullptr;
+  waiting_ = std::move(waiting);
+  asked_ = asked;
+  if (!done) (void)lost(0);
+  return done;
+}
+
+/// Logs in again between two requests, unnoticed by the caller.
+Result<void> Connection::log_in_between() {
+  lent_ = std::exchange(in_, {});
+  in_.append(lent_.bytes().subspan(std::exchange(in_used_, 0)));
+  Buffer earlier;
+  TRY(log_in_again(earlier));
+  earlier.append(in_.bytes());
+  in_ = std::move(earlier);
+  return {};
+}
+
+net::Address Connection::actual_address() const {
+  for (const auto& [advertised, actual] : options_.routes)
+    if (advertised.host == address_.host && (advertised.port == 0 || advertised.port == address_.port))
+      return {actual.host, actual.port != 0 ? actual.port : address_.port};
+  return address_;
+}
+
+std::string Connection::described() const {
+  const std::string named = net::format_address(address_);
+  const std::string actual = net::format_address(actual_address());
+  return named == actual ? named : fmt::format("{} (through {})", named, actual);
 }
 
 Connection::Connection(net::Address address, Options options)
@@ -69,7 +126,7 @@ Connection::~Connection() {
 tl::unexpected<Error> Connection::lost(int sys_errno) {
   if (fd_ >= 0) close_unforked(fd_);
   fd_ = -1;
-  const std::string where = net::format_address(address_);
+  const std::string where = described();
   if (sys_errno == 0)
     return fail(Errc::kUnreachable, "the server at " + where + " closed the connection");
   return fail(Error{Errc::kUnreachable, sys_errno, "the server at " + where});
@@ -79,7 +136,7 @@ tl::unexpected<Error> Connection::lost(int sys_errno) {
 tl::unexpected<Error> Connection::bad_tls(const Error& why) {
   (void)lost(0);
   return fail(Errc::kUnreachable,
-              fmt::format("the server at {}: {}", net::format_address(address_), why.context));
+              fmt::format("the server at {}: {}", described(), why.context));
 }
 
 Result<void> Connection::wait(short events) {
@@ -117,15 +174,16 @@ Result<void> Connection::connect() {
     if (folder >= 0) ::close(folder);
     return done;
   }
+  const net::Address to = actual_address();
   addrinfo hints{};
   hints.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
   const int problem =
-      ::getaddrinfo(address_.host.c_str(), std::to_string(address_.port).c_str(), &hints, &found);
+      ::getaddrinfo(to.host.c_str(), std::to_string(to.port).c_str(), &hints, &found);
   if (problem != 0)
     return fail(Errc::kUnreachable,
-                fmt::format("'{}': {}", net::format_address(address_), ::gai_strerror(problem)));
-  Result<void> done = fail(Errc::kUnreachable, "'" + address_.host + "' has no address");
+                fmt::format("'{}': {}", net::format_address(to), ::gai_strerror(problem)));
+  Result<void> done = fail(Errc::kUnreachable, "'" + to.host + "' has no address");
   for (const addrinfo* a = found; a != nullptr; a = a->ai_next) {
     done = try_one(a->ai_family, a->ai_addr, a->ai_addrlen);
     if (done || done.error().code == Errc::kCancelled) break;
@@ -137,7 +195,10 @@ Result<void> Connection::connect() {
 }
 
 Result<void> Connection::begin_tls() {
-  tls_ = options_.tls->dial(address_.host);
+  // The near end of a port forward, given as the bootstrap address, has its broker's certificate.
+  const auto is_near_end = [&](const Route& r) { return r.actual.host == address_.host && r.actual.port == address_.port; };
+  const auto route = std::ranges::find_if(options_.routes, is_near_end);
+  tls_ = options_.tls->dial(route != options_.routes.end() ? route->advertised.host : address_.host);
   TRY(write_secret());
   while (!tls_->ready()) {
     TRY(read_secret());
@@ -258,11 +319,17 @@ Result<Bytes> Connection::receive_frame(std::int16_t& version) {
   if (fd_ < 0 || waiting_.empty()) return lost(0);
   in_.consume_front(std::exchange(in_used_, 0));
   if (in_.empty()) in_.shrink(kBufferKeep);
-  TRY(read_upto(kafka::kFrameLengthBytes));
-  const auto length = load_be<std::int32_t>(in_.data());
-  if (length < 0 || length > kReplyBytesMax) return lost(EPROTO);
-  const std::size_t size = kafka::kFrameLengthBytes + static_cast<std::size_t>(length);
-  TRY(read_upto(size));
+  std::size_t size = 0;
+  for (;; in_.consume_front(size)) {
+    TRY(read_upto(kafka::kFrameLengthBytes));
+    const auto length = load_be<std::int32_t>(in_.data());
+    if (length < std::int32_t{sizeof length} || length > kReplyBytesMax) return lost(EPROTO);
+    size = kafka::kFrameLengthBytes + static_cast<std::size_t>(length);
+    TRY(read_upto(size));
+    const auto id = load_be<std::int32_t>(in_.data() + kafka::kFrameLengthBytes);
+    if (earlier_ == nullptr || id == waiting_.front().correlation_id) break;
+    earlier_->append(in_.bytes().first(size));
+  }
   in_used_ = size;
   const Asked asked = waiting_.front();
   waiting_.pop_front();

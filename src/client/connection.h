@@ -15,6 +15,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/buffer.h"
 #include "base/result.h"
@@ -33,6 +34,12 @@ namespace spool::client {
 /// For a request that may go in any version.
 inline constexpr std::int16_t kNewest = INT16_MAX;
 
+/// A port of 0 stands for any port in `advertised`, and for the same one in `actual`.
+struct Route {
+  net::Address advertised;
+  net::Address actual;
+};
+
 /// One thread at a time. Errc::kUnreachable when the server cannot be reached or has gone: nothing
 /// is known then of requests without a reply, and the connection is of no use any more.
 class Connection {
@@ -44,12 +51,15 @@ class Connection {
     /// Errc::kCancelled. May be empty.
     std::function<bool()> give_up = {};
     std::shared_ptr<net::TlsClient> tls = {};  ///< empty: the bytes go as they are
-    std::optional<Login> login = {};
+    std::optional<Login> login = {};  ///< one by a token is repeated before it expires
+    std::vector<Route> routes = {};   ///< the first that matches counts
   };
 
   /// On return the server has said what it speaks, and has let us in.
   [[nodiscard]] static Result<std::unique_ptr<Connection>> open(const net::Address& address,
                                                                 Options options);
+  /// Only finds out whether a connection is accepted.
+  [[nodiscard]] static Result<void> probe(const net::Address& address, Options options);
   ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
@@ -67,6 +77,7 @@ class Connection {
   template <class Request>
   [[nodiscard]] Result<void> send(const Request& request, std::int16_t at_most = kNewest) {
     constexpr auto kKey = static_cast<kafka::ApiKey>(Request::kApi.key);
+    if (login_due()) TRY(log_in_between());
     TRY_ASSIGN(kafka::RequestHeader header, next_header(kKey));
     header.api_version = std::min(header.api_version, at_most);
     out_.clear();
@@ -102,6 +113,12 @@ class Connection {
   };
   Connection(net::Address address, Options options);
   [[nodiscard]] Result<void> connect();
+  [[nodiscard]] net::Address actual_address() const;
+  [[nodiscard]] std::string described() const;
+  [[nodiscard]] Result<void> begin_session();
+  [[nodiscard]] bool login_due() const;
+  [[nodiscard]] Result<void> log_in_again(Buffer& earlier);
+  [[nodiscard]] Result<void> log_in_between();
   [[nodiscard]] Result<void> begin_tls();
   [[nodiscard]] Result<void> ask_versions();
   [[nodiscard]] Result<kafka::RequestHeader> next_header(kafka::ApiKey key);
@@ -123,6 +140,9 @@ class Connection {
   Buffer secret_;  ///< between tls_ and the network
   std::map<kafka::ApiKey, std::int16_t> versions_;
   std::int32_t asked_ = 0;
+  std::int64_t login_due_ms_ = 0;  ///< by the steady clock; 0: never
+  Buffer* earlier_ = nullptr;      ///< during log_in_again(): takes the replies to other requests
+  Buffer lent_;  ///< a response from before log_in_between() borrows from it
   std::deque<Asked> waiting_;
   wire::Output out_;
   Buffer in_;

@@ -18,6 +18,8 @@ namespace {
 
 using kafka::ErrorCode;
 
+constexpr std::string_view kTokenShown = "[token]";
+
 struct Mechanism {
   std::string_view name;
   std::optional<Scram::Hash> scram;  ///< else PLAIN
@@ -62,10 +64,11 @@ Result<void> agree(Connection& server, const Login& login) {
 }
 
 /// One message there and one back.
-Result<std::string> answer_to(Connection& server, std::string_view text) {
+Result<std::string> answer_to(Connection& server, std::string_view text, std::int64_t* lifetime_ms = nullptr) {
   kafka::SaslAuthenticateRequest request;
   request.auth_bytes = as_bytes(text);
   TRY_ASSIGN(const auto told, server.call<kafka::SaslAuthenticateResponse>(request));
+  if (lifetime_ms != nullptr) *lifetime_ms = told.session_lifetime_ms;
   if (told.error_code == ErrorCode::kNone) return std::string(as_text(told.auth_bytes));
   const std::string_view why = told.error_message.value_or(std::string_view());
   return refused(server, why.empty() ? kafka::error_text(told.error_code) : why);
@@ -81,13 +84,28 @@ Result<void> prove(Connection& server, Scram& scram) {
   return {};
 }
 
+/// RFC 7628. A server that refuses the token answers with a JSON object that says why.
+Result<std::int64_t> present_token(Connection& server, const Login& login, const std::function<bool()>& give_up) {
+  TRY_ASSIGN(const std::string token, login.bearer->source.token(give_up));
+  TRY(agree(server, login));
+  std::int64_t lifetime_ms = 0;
+  const auto answer = answer_to(server, fmt::format("n,,\1auth=Bearer {}\1{}\1", token, login.bearer->extensions), &lifetime_ms);
+  if (answer && answer->empty()) return lifetime_ms;
+  login.bearer->source.forget(token);
+  Error error = answer ? refused(server, "it refused the token: " + *answer).value() : answer.error();
+  for (std::size_t at = 0; token.size() > kTokenShown.size() && (at = error.context.find(token, at)) != std::string::npos;)
+    error.context.replace(at, token.size(), kTokenShown);
+  return fail(std::move(error));
+}
+
 }  // namespace
 
 bool knows_mechanism(std::string_view name) {
   return find_mechanism(name) != nullptr;
 }
 
-Result<void> log_in(Connection& server, const Login& login) {
+Result<std::int64_t> log_in(Connection& server, const Login& login, const std::function<bool()>& give_up) {
+  if (login.bearer) return present_token(server, login, give_up);
   const Mechanism* const mechanism = find_mechanism(login.mechanism);
   if (mechanism == nullptr)
     return fail(Errc::kUnsupported,
@@ -97,14 +115,15 @@ Result<void> log_in(Connection& server, const Login& login) {
     TRY_ASSIGN(const net::OpenSsl* const library, net::load_openssl());
     Scram scram(*library, *mechanism->scram, login.user, login.password,
                 Scram::new_nonce(*library));
-    return prove(server, scram);
+    TRY(prove(server, scram));
+    return 0;
   }
   std::string plain(1, '\0');
   plain += login.user;
   plain += '\0';
   plain += login.password;
   TRY(answer_to(server, plain));
-  return {};
+  return 0;
 }
 
 }  // namespace spool::client

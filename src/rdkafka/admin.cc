@@ -176,6 +176,7 @@ Result<Configs> Admin::topic_configs(const std::string& topic) {
 Result<void> Admin::create_topic(const NewTopic& topic, bool try_only) {
   TRY(client_.reach());
   const bool existed = client_.metadata(topic.name).has_value();
+  TRY(client_.reach_advertised());
   const auto applied = [&](const Error& error) { return !existed && error.code == Errc::kExists; };
   return admin_change(client_, applied, [&]() -> Result<void> {
     std::array<char, 256> why{};

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <netdb.h>
 #include <set>
 #include <thread>
 
@@ -12,8 +13,10 @@
 
 #include "base/clock.h"
 #include "base/text_file.h"
+#include "client/cluster/advertised.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
+#include "client/config/secrets.h"
 #include "kafka/errors.h"
 
 namespace spool::remote {
@@ -210,7 +213,7 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     if (role == Role::kConsumer) fit_consumer(resolved_);
     const bool old_scram = rd_.version() < kScramVersion;
     const bool tunnelled =
-        (old_scram && logs_in_by_scram(resolved_)) || needs_native_tls(resolved_);
+        (old_scram && logs_in_by_scram(resolved_)) || needs_native_connections(resolved_);
     if (const std::string* const mechanism = resolved_.find("sasl.mechanism");
         old_scram && mechanism != nullptr && mechanism->starts_with("SCRAM-"))
       if (const auto property = unsupported_security(resolved_))
@@ -242,6 +245,21 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
 Result<void> Client::begin_tunnel(rd_kafka_conf_t* conf) {
   TRY_ASSIGN(auto connecting, own_connections(options_, "brokers are reached"));
   connecting.timeout_ms = options_.reach_ms;
+  // Now, because it may take longer than a broker is waited for.
+  if (connecting.login && connecting.login->bearer)
+    TRY(connecting.login->bearer->source.token(options_.give_up));
+  // librdkafka resolves a name before it asks for a connection, and an advertised one may not
+  // exist.
+  rd_.conf_set_resolve_cb(
+      conf, [](const char* host, const char* port, const addrinfo*, addrinfo** found, void*) {
+        if (host == nullptr && port == nullptr) {
+          ::freeaddrinfo(*found);
+          return 0;
+        }
+        addrinfo hints{};
+        hints.ai_socktype = SOCK_STREAM;
+        return ::getaddrinfo("127.0.0.1", port, &hints, found);
+      });
   tunnel_ = std::make_unique<Tunnel>(std::move(connecting), [this](const Error& error) {
     take_error(RD_KAFKA_RESP_ERR__TRANSPORT, error.message());
   });
@@ -273,7 +291,8 @@ void Client::on_log(const rd_kafka_t* handle, int /*level*/, const char* /*facil
   if (handle == nullptr) return;
   const auto* const self = static_cast<const Client*>(
       load_rdkafka().value()->opaque(const_cast<rd_kafka_t*>(handle)));  // NOLINT
-  if (self != nullptr && self->options_.log && self->options_.tell) self->options_.tell(text);
+  if (self != nullptr && self->options_.log && self->options_.tell)
+    self->options_.tell(redact_secrets(text));
 }
 
 void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
@@ -393,6 +412,13 @@ std::int32_t Client::controller() {
   return rd_.controllerid(handle_, kLastTryMs);
 }
 
+Result<void> Client::reach_advertised() {
+  if (reached_advertised_) return {};
+  std::string problem = check_advertised(options_, nodes_, Unreached::kAll);
+  reached_advertised_ = problem.empty();
+  return reached_advertised_ ? Result<void>() : fail(Errc::kUnreachable, std::move(problem));
+}
+
 Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
   TRY(reach());
   rd_kafka_topic_t* const one = topic ? rd_.topic_new(handle_, topic->c_str(), nullptr) : nullptr;
@@ -424,6 +450,7 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
     out.topics.push_back(topic_meta(t));
   }
   rd_.metadata_destroy(raw);
+  nodes_ = out.nodes;
   if (problem && problem->code == Errc::kNotFound)
     return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", *topic));
   if (problem) return fail(std::move(*problem));
@@ -433,6 +460,11 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
             [](const TopicMeta& a, const TopicMeta& b) { return a.name < b.name; });
   std::sort(out.nodes.begin(), out.nodes.end(),
             [](const Node& a, const Node& b) { return a.id < b.id; });
+  // Topics can be listed through the bootstrap address alone, but work on one needs its brokers.
+  const auto reached = reach_advertised();
+  if (topic) TRY(reached);
+  if (!reached && options_.tell && is_new_warning(reached.error().context))
+    options_.tell(reached.error().context);
   return out;
 }
 
@@ -461,6 +493,10 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
     rd_.topic_partition_list_add(list, at.topic.c_str(), at.partition.value())->offset = when;
   const std::int64_t end = steady_ms() + kAskMs;
   auto code = rd_.offsets_for_times(handle_, list, request_timeout_ms(kAskOnceMs));
+  if (code == RD_KAFKA_RESP_ERR__TIMED_OUT && options_.tell)
+    if (const auto why = check_advertised(options_, nodes_, Unreached::kAny);
+        !why.empty() && is_new_warning(why))
+      options_.tell(why);
   while (code == RD_KAFKA_RESP_ERR__TIMED_OUT && steady_ms() < end && !gives_up()) {
     for (std::size_t i = 0; i < wanted.size(); ++i)
       list->elems[i].offset = wanted[i].second;

@@ -67,6 +67,8 @@ class Client {
   /// Makes sure that a server was reached; cheap when one was. Errc::kUnreachable with the reason
   /// when none is, or none that lets us in.
   [[nodiscard]] Result<void> reach();
+  /// After metadata(): Errc::kUnreachable if no broker accepts connections at its own address.
+  [[nodiscard]] Result<void> reach_advertised();
   /// Empty, or -1, where the cluster does not say.
   [[nodiscard]] std::string cluster_id();
   [[nodiscard]] std::int32_t controller();
@@ -112,6 +114,8 @@ class Client {
   rd_kafka_t* handle_ = nullptr;
   bool takes_events_ = true;
   Settings resolved_;
+  std::vector<Node> nodes_;
+  bool reached_advertised_ = false;
   std::int64_t latency_ms_ = 0;  ///< of the last metadata request
 
   std::mutex mutex_;  ///< guards all below

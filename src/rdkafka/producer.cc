@@ -110,7 +110,9 @@ Client::Options configure_producer(const Producer::Options& o) {
            : "spool has no such partitioner (see produce --partitioner)"},
   };
   if (o.codec) out.overrides.push_back({"compression.type", std::string(codec_name(*o.codec))});
-  if (o.level) out.overrides.push_back({"compression.level", std::to_string(*o.level)});
+  if (o.level)
+    out.overrides.push_back(
+        {"compression.level", std::to_string(Producer::nearest_level(*o.level))});
   if (o.linger_ms) out.overrides.push_back({"linger.ms", std::to_string(*o.linger_ms)});
   if (o.batch_bytes) out.overrides.push_back({"batch.size", batch_size});
   configure_delivery(o, out);

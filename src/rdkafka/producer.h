@@ -2,6 +2,7 @@
 /// Records to a cluster: idempotent, in order within a partition, with an account of what was
 /// acknowledged.
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -33,6 +34,9 @@ struct Delivered {
 /// For one thread. What was added in order to one partition is stored in that order.
 class Producer {
  public:
+  /// librdkafka accepts compression levels up to 12, and reads -1 as the codec's default.
+  static constexpr int nearest_level(int level) { return level < 0 ? 1 : std::min(level, 12); }
+
   struct Options {
     Client::Options client;
     std::optional<std::string> acks;    ///< nullopt: the property, or all

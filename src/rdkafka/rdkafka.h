@@ -22,6 +22,7 @@ namespace spool::remote {
   X(conf_set_log_cb)                          \
   X(conf_set_socket_cb)                       \
   X(conf_set_connect_cb)                      \
+  X(conf_set_resolve_cb)                      \
   X(conf_set_dr_msg_cb)                       \
   X(conf_set_rebalance_cb)                    \
   X(destroy_flags)                            \

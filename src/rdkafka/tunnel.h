@@ -4,7 +4,8 @@
 /// librdkafka before 2.6.1 says the client's nonce twice when it logs in by SCRAM, which Apache
 /// Kafka 4 refuses. There it is told that the cluster wants neither TLS nor a login, and gets one
 /// end of a pair of sockets for each connection; a thread carries the bytes between the other end
-/// and a server that has let us in.
+/// and a server that has let us in. The same serves for what its build may lack: OAuth, logging in
+/// again before a session expires, and --connect-to.
 
 #include <atomic>
 #include <functional>

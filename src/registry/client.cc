@@ -148,6 +148,10 @@ Result<net::HttpResponse> Client::send(const std::string& path, const std::strin
   net::HttpRequest request{"GET", server.url + path, config_.headers,
                            {},    server.user,       server.password};
   request.headers.emplace_back("Accept: application/vnd.schemaregistry.v1+json, application/json");
+  if (config_.bearer) {
+    TRY_ASSIGN(const std::string token, config_.bearer->token(config_.http.cancelled));
+    request.headers.push_back("Authorization: Bearer " + token);
+  }
   if (!body.empty()) {
     request.method = "POST";
     request.body = body;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <sstream>
 #include <string_view>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "base/printable.h"
 #include "base/text_file.h"
 #include "client/config/java_config.h"
+#include "client/config/oauth_config.h"
 #include "io/posix_fs.h"
 
 namespace spool::registry {
@@ -85,9 +87,6 @@ class ConfigReader {
   Result<Config> run(const std::optional<std::string>& urls) {
     TRY_ASSIGN(out_.servers, parse_servers(urls.value_or(take("url"))));
     if (out_.servers.empty()) return Config();
-    for (const auto& [key, value] : unused_)
-      if (!general("config.providers").empty() && value.find("${") != std::string::npos)
-        return refuse(key, "config.providers are not supported: replace ${...} with its value");
     TRY(read_basic_auth());
     TRY(read_bearer_auth());
     TRY(read_headers());
@@ -145,15 +144,48 @@ class ConfigReader {
     return {};
   }
 
+  /// The registry's own properties take precedence over those that it `inherits` from SASL.
+  Result<> read_token_source(bool inherits) {
+    remote::Settings login = inherits ? all_ : remote::Settings();
+    login.set("security.protocol", "sasl_ssl");
+    login.set("sasl.mechanism", "OAUTHBEARER");
+    if (const std::string file = general("https.ca.location"); !file.empty())
+      login.set("https.ca.location", file);
+    for (const std::string name : {"client.id", "client.secret", "scope", "issuer.endpoint.url"})
+      if (const std::string value = take("bearer.auth." + name); !value.empty())
+        login.set("sasl.oauthbearer." + (name.ends_with("url") ? "token.endpoint.url" : name),
+                  value);
+    const auto translated = remote::translate_oauth(login);
+    const auto found = remote::read_token_login(login).value_or(std::nullopt);
+    if (!translated && inherits) return translated;
+    if (!found || found->source.kind == client::TokenSource::Kind::kMsk)
+      return refuse("bearer.auth.credentials.source",
+                    "needs bearer.auth.issuer.endpoint.url, bearer.auth.client.id and "
+                    "bearer.auth.client.secret");
+    out_.bearer = found->source;
+    std::istringstream extensions(found->extensions);
+    for (std::string item; std::getline(extensions, item, '\1');) {
+      if (item.starts_with("identityPoolId="))
+        unused_.try_emplace("bearer.auth.identity.pool.id", item.substr(item.find('=') + 1));
+    }
+    return {};
+  }
+
   Result<> read_bearer_auth() {
     const std::string key = "bearer.auth.credentials.source";
     const std::string source = remote::lower(take(key));
     TRY(add_header("bearer.auth.token", "Authorization: Bearer "));
-    if (!source.empty() && (source != "static_token" || out_.headers.empty()))
-      return refuse(key, "only STATIC_TOKEN with bearer.auth.token is supported");
+    if (source == "oauthbearer" || source == "sasl_oauthbearer_inherit") {
+      if (!out_.headers.empty()) return refuse("bearer.auth.token", "needs STATIC_TOKEN");
+      TRY(read_token_source(source != "oauthbearer"));
+    } else if (!source.empty() && (source != "static_token" || out_.headers.empty())) {
+      return refuse(
+          key, "use OAUTHBEARER, SASL_OAUTHBEARER_INHERIT, or STATIC_TOKEN with bearer.auth.token");
+    }
     for (const Server& server : out_.servers)
-      if (!out_.headers.empty() && !server.user.empty())
-        return refuse("bearer.auth.token", "cannot be combined with basic authentication");
+      if ((out_.bearer || !out_.headers.empty()) && !server.user.empty())
+        return refuse(out_.bearer ? key : "bearer.auth.token",
+                      "cannot be combined with basic authentication");
     TRY(add_header("bearer.auth.logical.cluster", "target-sr-cluster: "));
     return add_header("bearer.auth.identity.pool.id", "Confluent-Identity-Pool-Id: ");
   }

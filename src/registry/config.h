@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "client/config/settings.h"
 #include "net/http_client.h"
+#include "client/token_source.h"
 
 namespace spool::registry {
 
@@ -21,6 +22,7 @@ struct Server {
 struct Config {
   std::vector<Server> servers;  ///< empty if no registry is configured
   std::vector<std::string> headers;
+  std::optional<client::TokenSource> bearer;  ///< for the Authorization header
   net::HttpOptions http;
   int retries = 3;
   int retry_wait_ms = 250;

@@ -114,12 +114,11 @@ def test_sasl_services(root):
     c.accepts(plain, LOGIN, trust, "ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384")
     c.accepts(plain, LOGIN, trust, "ssl.cipher.suites=TLS_AES_256_GCM_SHA384, TLS_AES_128_GCM_SHA256")
 
-    c.rejects("SASL/SCRAM", "sasl.mechanism=AWS_MSK_IAM")
-    c.rejects("oidc", "sasl.mechanism=OAUTHBEARER", "sasl.login.callback.handler.class=a.B")
+    c.rejects("no source of tokens", "sasl.mechanism=OAUTHBEARER", "sasl.login.callback.handler.class=a.B")
     c.rejects("delegation tokens", SCRAM.replace(";", " tokenauth=true;"))
     c.rejects("password is missing", plain, JAAS + ";")
     c.rejects("line 4: to continue", plain, JAAS, f'password="{PASSWORD}";')
-    c.rejects("config.providers", SCRAM, "config.providers=env", "ssl.key.password=${env:P}")
+    c.rejects("config.providers.env.class", SCRAM, "config.providers=env", "ssl.key.password=${env:P}")
     for name in ("trust.jks", "trust.p12"):
         c.rejects("password is wrong", SCRAM, c.store("trust", name, "storepw2"))
     os.truncate(root + "/trust.jks", 100)

@@ -106,7 +106,7 @@ def main():
     rng = random.Random(SEED)
     with tempfile.TemporaryDirectory(prefix="spool-test.") as folder:
         os.chdir(folder)
-        for name in "SPOOL_BOOTSTRAP_SERVER", "SPOOL_CONFIG":
+        for name in "SPOOL_BOOTSTRAP_SERVER", "SPOOL_CONFIG", "SPOOL_PROFILE":
             os.environ.pop(name, None)
         os.environ.update(SPOOL_DIR=os.path.join(folder, "log"), HOME=folder)
         server = subprocess.Popen([SPOOL, "serve", "-d", "served", "--listen", "127.0.0.1:0",

@@ -387,7 +387,8 @@ def test_authentication(root):
             t.rejects(2, "percent-encoded", url.format(bad))
         t.rejects(2, "http[s]", f"schema.registry.url=file://{root}")
         t.rejects(2, "USER:PASSWORD", "basic.auth.user.info=" + SECRET)
-        t.rejects(2, "STATIC_TOKEN", "bearer.auth.credentials.source=OAUTHBEARER")
+        t.rejects(2, "STATIC_TOKEN", "bearer.auth.credentials.source=CUSTOM")
+        t.rejects(2, "bearer.auth.issuer.endpoint.url", "bearer.auth.credentials.source=OAUTHBEARER")
         t.rejects(2, "schema.registry.pasword: not supported", "schema.registry.pasword=" + SECRET)
         registry.authorization, token = "Bearer " + SECRET, "bearer.auth.token=" + SECRET
         t.accepts(token, "bearer.auth.credentials.source=STATIC_TOKEN", "bearer.auth.logical.cluster=lsrc-1")

@@ -26,18 +26,18 @@ TEST(DecodeText, NormalizesEncodingsAndLineEnds) {
 }
 
 TEST(JavaProperties, SeparatorsCommentsAndContinuations) {
-  for (const auto* const file : {"k=v w", " k : v w ", "k\tv w", "! c\\\nk v w", "k=v \\\r\n  w",
-                                 "k=v w\\", "j=\\\\\nk=v w"})
-    EXPECT_EQ(client_property(file, "k"), "v w") << file;
+  for (const auto* const file : {"a.k=v w", " a.k : v w ", "a.k\tv w", "! c\\\na.k v w",
+                                 "a.k=v \\\r\n  w", "a.k=v w\\", "a.j=\\\\\na.k=v w"})
+    EXPECT_EQ(client_property(file, "a.k"), "v w") << file;
 }
 
 TEST(JavaProperties, BackslashesAreEscapesOnlyInJavaFiles) {
-  EXPECT_EQ(client_property("k=a\\tb\\user", "k"), "a\\tb\\user");
-  EXPECT_EQ(client_property("k=a\\tb\\:\\\\\nmax.poll.records=1", "k"), "a\tb:\\");
+  EXPECT_EQ(client_property("a.k=a\\tb\\user", "a.k"), "a\\tb\\user");
+  EXPECT_EQ(client_property("a.k=a\\tb\\:\\\\\nmax.poll.records=1", "a.k"), "a\tb:\\");
   EXPECT_EQ(client_property("sasl.password=a\\b\nmax.poll.records=1", "sasl.password"), "a\\b");
-  EXPECT_EQ(client_property("k:\\u00e9\\u20AC\\ud83d\\ude00", "k"),
+  EXPECT_EQ(client_property("a.k:\\u00e9\\u20AC\\ud83d\\ude00", "a.k"),
             "\xC3\xA9\xE2\x82\xAC\xF0\x9F\x98\x80");
-  EXPECT_EQ(client_property("\nk:\\user", "k"),
+  EXPECT_EQ(client_property("\na.k:\\user", "a.k"),
             "'f', line 2: malformed \\uXXXX escape; write a backslash as \\\\");
 }
 

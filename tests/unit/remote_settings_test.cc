@@ -65,7 +65,7 @@ TEST(RemoteSettings, AMissingProfileNamesThoseThatAreThere) {
 
 TEST(RemoteSettings, ABadLineIsNamedAndNotRepeated) {
   Settings out;
-  const auto done = read_settings("a=b\nsecret\n", "f", std::nullopt, out);
+  const auto done = read_settings("a.b=c\nsecret\n", "f", std::nullopt, out);
   ASSERT_FALSE(done);
   EXPECT_EQ(done.error().message(), "'f', line 2: neither NAME=VALUE nor [PROFILE]");
 }

@@ -57,6 +57,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   }
 
   bool produce(PartitionId partition, const ProducerRecord& r) {
+    if (needs_native_level_) apply_level();
     if (r.timestamp == TimestampMs(0) && !switch_to_native() && !std::exchange(warned_, true) &&
         owner_.config_.client.tell)
       owner_.config_.client.tell(
@@ -77,6 +78,7 @@ class KafkaProducer::Topic final : public TopicProducer {
     owner_.sending_.store(true, std::memory_order_relaxed);
     // librdkafka's batch call takes no timestamps.
     if (timestamp || options_.transactional) return BatchBuilder::Taken{};
+    if (needs_native_level_) apply_level();
     if (text.size() >= kBulkInputBytes) (void)switch_to_native();
     const PartitionId partition = partition_for(std::nullopt);
     const auto taken =
@@ -100,6 +102,16 @@ class KafkaProducer::Topic final : public TopicProducer {
   void rotate_if_full() {
     if (native_ != nullptr ? native_->take_batch_done() : owner_.rdkafka_->take_batch_done())
       rotate();
+  }
+
+  void apply_level() {
+    needs_native_level_ = false;
+    const remote::Producer::Options& config = owner_.config_;
+    const int level = config.level.value_or(0);
+    if (!switch_to_native() && config.client.tell)
+      config.client.tell(fmt::format(
+          "topic '{}': using zstd level {}, because librdkafka does not support level {}",
+          info_.name, remote::Producer::nearest_level(level), level));
   }
 
   bool hold(PartitionId partition, const ProducerRecord& r) {
@@ -142,6 +154,9 @@ class KafkaProducer::Topic final : public TopicProducer {
   remote::LineProducer* native_ = nullptr;
   std::map<PartitionId, std::size_t> held_index_;  ///< into held_partitions_
   std::int64_t sent_earlier_ = 0;
+  /// LZ4 itself treats every level above 12 as 12, so only zstd is affected.
+  bool needs_native_level_ = options_.codec == Codec::kZstd && options_.level &&
+                             remote::Producer::nearest_level(*options_.level) != *options_.level;
   bool tried_native_ = false;
   bool warned_ = false;
 };

@@ -9,6 +9,7 @@
 #include "client/cluster/retry.h"
 #include "client/config/java_config.h"
 #include "net/openssl.h"
+#include "client/config/oauth_config.h"
 
 namespace spool::remote {
 
@@ -83,6 +84,7 @@ Result<bool> take_property(const std::string& name, const std::string& value, Se
     // These apply only to other mechanisms, to Windows, or together with ssl.engine.location.
     return name.starts_with("sasl.kerberos.") ||
            name.find("sasl.oauthbearer.") != std::string::npos ||
+           name == "connect.to" || name == "https.ca.location" ||  // read elsewhere
            name == "ssl.ca.certificate.stores" || name == "ssl.engine.id";
   }
   return true;
@@ -99,7 +101,9 @@ Result<Security> read_security(const Settings& settings) {
     TRY_ASSIGN(const bool known, take_property(name, value, out));
     if (!known && is_of_security(name)) return fail(Errc::kUsage, name);
   }
-  if (out.sasl && !client::knows_mechanism(out.login.mechanism))
+  if (out.sasl && out.login.mechanism == "OAUTHBEARER")
+    out.login.bearer = read_token_login(settings).value_or(std::nullopt);
+  if (out.sasl && !out.login.bearer && !client::knows_mechanism(out.login.mechanism))
     return fail(Errc::kUsage, "sasl.mechanism=" + out.login.mechanism);
   return out;
 }
@@ -116,7 +120,7 @@ bool is_disconnect(std::string_view reason) {
 
 bool is_of_security(std::string_view name) {
   return name == "security.protocol" || name.starts_with("ssl.") || name.starts_with("sasl.") ||
-         name.starts_with("enable.sasl") || name.starts_with("enable.ssl");
+         name.starts_with("enable.sasl") || name.starts_with("enable.ssl") || name == "connect.to" || name == "https.ca.location";
 }
 
 std::optional<std::string> unsupported_security(const Settings& settings) {
@@ -148,14 +152,35 @@ Result<client::Connection::Options> own_connections(const ClientOptions& options
     TRY_ASSIGN(out.tls, net::TlsClient::load(security->files));
   }
   if (security->sasl) out.login = security->login;
+  TRY_ASSIGN(out.routes, read_routes(options.settings));
   return out;
 }
 
-bool needs_native_tls(const Settings& settings) {
+Result<std::vector<client::Route>> read_routes(const Settings& settings) {
+  const auto address_of = [](const std::string& text) -> Result<net::Address> {
+    const bool has_port = text.find(':') != std::string::npos && !text.ends_with(']');
+    return net::parse_address(has_port ? text : text + ":0");
+  };
+  std::vector<client::Route> out;
+  const std::string* const list = settings.find("connect.to");
+  std::istringstream items(list != nullptr ? *list : "");
+  for (std::string item; std::getline(items >> std::ws, item, ',');) {
+    const std::size_t equals = item.find('=');
+    const auto advertised = address_of(item.substr(0, equals));
+    const auto actual = address_of(item.substr(equals + 1));
+    if (equals == std::string::npos || !advertised || !actual || advertised->host.empty() || actual->host.empty() || advertised->local || actual->local)
+      return fail(Errc::kUsage, fmt::format("--connect-to and connect.to take ADVERTISED=ACTUAL, each HOST or HOST:PORT, not '{}'", item));
+    out.push_back({*advertised, *actual});
+  }
+  return out;
+}
+
+bool needs_native_connections(const Settings& settings) {
+  if (settings.find("connect.to") != nullptr) return true;
   const auto security = read_security(settings);
   if (!security) return false;
   const Tls& tls = security->files;
-  return tls.tls13_only || tls.ciphers.starts_with("TLS_") ||
+  return security->login.bearer || tls.tls13_only || tls.ciphers.starts_with("TLS_") ||
          tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");
 }
 

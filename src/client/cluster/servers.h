@@ -1,6 +1,6 @@
 #pragma once
 /// Our own connections to a cluster, for what librdkafka does not do, or does slowly. They reach it
-/// as the same properties say: with TLS, and with a login by a name and a password.
+/// as the same properties say: with TLS, and with a login by a password or a token.
 
 #include <memory>
 #include <string_view>
@@ -22,9 +22,12 @@ namespace spool::remote {
 
 /// The names of the properties that only librdkafka applies, separated by commas.
 [[nodiscard]] std::string librdkafka_only_properties(const Settings& settings);
-/// Whether librdkafka needs the native client for TLS: for an inline certificate chain, IANA cipher
-/// names or a minimum version.
-[[nodiscard]] bool needs_native_tls(const Settings& settings);
+/// Whether librdkafka needs the native client to connect: for a token, a route, an inline
+/// certificate chain, IANA cipher names or a minimum TLS version.
+[[nodiscard]] bool needs_native_connections(const Settings& settings);
+
+/// Of the property connect.to. Errc::kUsage.
+[[nodiscard]] Result<std::vector<client::Route>> read_routes(const Settings& settings);
 
 /// The first security property that the native client cannot honour.
 [[nodiscard]] std::optional<std::string> unsupported_security(const Settings& settings);

@@ -10,6 +10,7 @@
 #include "base/text_file.h"
 #include "io/posix_fs.h"
 #include "net/keystore.h"
+#include "client/config/oauth_config.h"
 
 namespace spool::remote {
 namespace {
@@ -24,7 +25,8 @@ constexpr std::string_view kJavaOnly =
     " exclude.internal.topics interceptor.classes internal.leave.group.on.close json. key."
     " latest.compatibility.strict max.block.ms max.poll.records metadata.max.idle.ms"
     " metric.reporters metrics. normalize.schemas partitioner. receive.buffer.bytes"
-    " sasl.client.callback.handler.class sasl.kerberos.ticket. sasl.login. schema.registry."
+    " sasl.client.callback.handler.class sasl.oauthbearer.client.credentials."
+    " sasl.oauthbearer.jwt. sasl.kerberos.ticket. sasl.login. schema.registry."
     " security.providers send.buffer.bytes serializer.encoding specific."
     " socket.connection.setup.timeout.max.ms ssl.enabled.protocols ssl.engine.factory.class"
     " ssl.keymanager.algorithm ssl.keystore.type ssl.protocol ssl.provider ssl.truststore.password"
@@ -98,20 +100,8 @@ class Translator {
   Result<void> check_login() {
     const std::string mechanism = get("sasl.mechanism");
     const JaasEntry jaas = parse_jaas(get("sasl.jaas.config"));
-    const std::string handlers =
-        get("sasl.login.callback.handler.class") + get("sasl.client.callback.handler.class");
     std::string problem;
-    if (mechanism == "AWS_MSK_IAM" ||
-        (mechanism == "OAUTHBEARER" && includes_text(handlers, "IAM")))
-      problem =
-          "MSK IAM authentication (AWS_MSK_IAM) is not supported: use the cluster's SASL/SCRAM or "
-          "mutual TLS listener";
-    else if (mechanism == "OAUTHBEARER" && !(handlers + jaas.module).empty() &&
-             (get("sasl.oauthbearer.method") + get("sasl.oauthbearer.config")).empty())
-      problem =
-          "Java's OAUTHBEARER login classes are not supported: use PLAIN or SCRAM, or set "
-          "librdkafka's sasl.oauthbearer.method=oidc and its related properties (see -X list)";
-    else if (jaas.options.contains("tokenauth") && lower(jaas.options.at("tokenauth")) == "true")
+    if (jaas.options.contains("tokenauth") && lower(jaas.options.at("tokenauth")) == "true")
       problem =
           "delegation tokens (tokenauth in sasl.jaas.config) are not supported: use a SCRAM user's "
           "name and password";
@@ -160,10 +150,6 @@ class Translator {
   Result<void> translate(const std::string& name, const std::string& value) {
     const std::string target(renamed(kJavaNames, name));
     const bool store = name == "ssl.truststore.location" || name == "ssl.keystore.location";
-    if (includes_text(value, "${") && !get("config.providers").empty() &&
-        (target != name || !is_java_property(name)))
-      return fail(Errc::kUsage,
-                  "config.providers are not supported: replace ${...} with its value");
     if (name == "sasl.jaas.config" || name == "ssl.keystore.password" ||
         name == "ssl.truststore.password" || (value.empty() && (store || target != name)))
       return {};
@@ -218,7 +204,9 @@ bool is_java_property(std::string_view name) {
 }
 
 Result<Translation> translate_java_config(const Settings& given) {
-  return Translator(given).run();
+  Settings settings = given;
+  TRY(translate_oauth(settings));
+  return Translator(settings).run();
 }
 
 std::optional<PartitionerKind> configured_partitioner(const Settings& settings) {

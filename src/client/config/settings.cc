@@ -249,9 +249,14 @@ Result<void> read_settings(std::string_view text, const std::string& path,
     if (!value) return invalid(p, R"(malformed \uXXXX escape; write a backslash as \\)");
     if (p->name == "username" || p->name == "password")
       return invalid(p, "to continue sasl.jaas.config, end the previous line with a backslash");
-    out.set(p->name, std::move(*value));
-    out.origins.emplace_back(canonical_name(p->name),
-                             fmt::format("'{}', line {}: ", path, p->line));
+    if (!resembles_property(p->name)) return invalid(p, kWithheldName);
+    const std::string origin = fmt::format("'{}', line {}: ", path, p->line);
+    out.set(p->name, *value);
+    out.origins.emplace_back(canonical_name(p->name), origin);
+    if (p->name == "sasl.jaas.config")
+      for (const auto& [option, unused] : parse_jaas(*value).options)
+        if (option == "username" || option == "password")
+          out.origins.emplace_back("sasl." + option, origin);
   }
   if (malformed != nullptr) return invalid(malformed, "neither NAME=VALUE nor [PROFILE]");
   if (found) return {};

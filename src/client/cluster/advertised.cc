@@ -1,0 +1,46 @@
+#include "client/cluster/advertised.h"
+
+#include <algorithm>
+#include <atomic>
+#include <future>
+
+#include <fmt/format.h>
+
+#include "client/cluster/servers.h"
+
+namespace spool::remote {
+
+std::string check_advertised(const ClientOptions& options, const std::vector<Node>& nodes, Unreached report) {
+  constexpr std::int64_t kConnectMs = 3000;
+  constexpr std::size_t kProbesMax = 16;
+  std::vector<net::Address> addresses;
+  for (const Node& node : nodes) {
+    addresses.push_back({node.host, static_cast<std::uint16_t>(node.port)});
+    const std::string listed = fmt::format(",{},", net::format_address(addresses.back()));
+    if (report == Unreached::kAll && fmt::format(",{},", options.settings.servers).find(listed) != std::string::npos) return {};
+  }
+  addresses.resize(std::min(addresses.size(), kProbesMax));
+  std::atomic<bool> enough = false;
+  client::Connection::Options connecting;
+  connecting.timeout_ms = kConnectMs;
+  connecting.routes = read_routes(options.settings).value_or(connecting.routes);
+  connecting.give_up = [&] { return enough || (options.give_up && options.give_up()); };
+  std::vector<std::future<Result<void>>> probes;
+  probes.reserve(addresses.size());
+  for (const net::Address& address : addresses)
+    probes.push_back(std::async(std::launch::async, [&] {
+      auto reached = client::Connection::probe(address, connecting);
+      if (reached && report == Unreached::kAll) enough = true;
+      return reached;
+    }));
+  std::string out;
+  for (std::size_t i = 0; i < probes.size(); ++i) {
+    const auto reached = probes[i].get();
+    if (reached || reached.error().code != Errc::kUnreachable || !out.empty()) continue;
+    out = fmt::format("the cluster answers at '{0}', but broker {1} advertises {2}, which cannot be reached ({3}); through a port forward, use --connect-to {2}=HOST:PORT",
+        options.settings.servers, nodes[i].id, net::format_address(addresses[i]), reached.error().message());
+  }
+  return enough ? std::string() : out;
+}
+
+}  // namespace spool::remote

@@ -1,0 +1,166 @@
+#include "client/config/oauth_config.h"
+
+#include <algorithm>
+#include <array>
+#include <sstream>
+
+#include <fmt/format.h>
+
+#include "base/properties.h"
+#include "base/text_file.h"
+#include "net/http_client.h"
+
+namespace spool::remote {
+namespace {
+
+constexpr std::string_view kOauthPrefix = "sasl.oauthbearer.";
+constexpr std::int32_t kTokenCommandMs = 30'000;
+
+/// Options of the login modules of Kafka, Strimzi and MSK, and the properties that they stand for.
+/// An empty one does not affect who logs in.
+constexpr auto kJaasOauthOptions = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"clientId", "client.id"},
+    {"clientSecret", "client.secret"},
+    {"scope", "scope"},
+    {"oauth.client.id", "client.id"},
+    {"oauth.client.secret", "client.secret"},
+    {"oauth.scope", "scope"},
+    {"oauth.token.endpoint.uri", "token.endpoint.url"},
+    {"awsProfileName", "aws.profile"},
+    {"awsDebugCreds", ""},
+    {"awsMaxRetries", ""},
+    {"awsMaxBackOffTimeMs", ""},
+});
+
+std::string property_of(const Settings& settings, std::string_view name) {
+  const std::string* const value = settings.find(name);
+  return value == nullptr ? std::string() : *value;
+}
+
+std::string oauth_property(const Settings& settings, std::string_view name) {
+  return property_of(settings, fmt::format("{}{}", kOauthPrefix, name));
+}
+
+/// As in Java, a property takes precedence over an option of the login module.
+void set_oauth_default(Settings& settings, std::string_view name, const std::string& value) {
+  if (!value.empty() && oauth_property(settings, name).empty()) settings.set(fmt::format("{}{}", kOauthPrefix, name), value);
+}
+
+Result<void> translate_jaas_options(const JaasEntry& jaas, Settings& settings) {
+  constexpr std::string_view kExtension = "extension_";
+  std::string extensions;
+  for (const auto& [option, value] : jaas.options) {
+    const auto* const known = std::ranges::find(kJaasOauthOptions, option, [](const auto& o) { return o.first; });
+    if (option.starts_with(kExtension)) {
+      extensions += fmt::format("{}={},", option.substr(kExtension.size()), value);
+    } else if (known == kJaasOauthOptions.end()) {
+      const std::string_view advice = option.starts_with("aws") ? "use a profile with credential_process" : option.starts_with("ssl.") ? "set https.ca.location" : "use sasl.oauthbearer.token.command";
+      return fail(Errc::kUsage, fmt::format("the option {} of sasl.jaas.config is not supported: {}", option, advice));
+    } else if (!known->second.empty()) {
+      set_oauth_default(settings, known->second, value);
+    }
+  }
+  set_oauth_default(settings, "extensions", extensions);
+  return {};
+}
+
+/// RFC 7628 has letters in a name, and printable ASCII in a value.
+Result<std::string> read_extensions(const std::string& list) {
+  std::string out;
+  std::istringstream items(list);
+  for (std::string item; std::getline(items >> std::ws, item, ',');) {
+    const std::size_t equals = item.find('=');
+    const std::string name = lower(item.substr(0, equals));
+    if (equals == std::string::npos || name.empty() || name == "auth" || !std::ranges::all_of(name, [](char c) { return c >= 'a' && c <= 'z'; }) || !std::ranges::all_of(item, [](char c) { return c >= ' ' && c <= '~'; }))
+      return fail(Errc::kUsage, "sasl.oauthbearer.extensions must be NAME=VALUE,... with only letters in each name");
+    out += item + '\x01';
+  }
+  return out;
+}
+
+/// Whether a property asks for a grant that only librdkafka may have.
+bool names_other_grant(const Settings& settings) {
+  const std::string grant = oauth_property(settings, "grant.type");
+  return (!grant.empty() && grant != "client_credentials") || std::ranges::any_of(settings.properties, [](const auto& p) {
+    return p.first.starts_with("sasl.oauthbearer.assertion.") || (p.first == "sasl.oauthbearer.metadata.authentication.type" && p.second != "none");
+  });
+}
+
+Result<void> read_issuer(const Settings& settings, client::TokenSource& source) {
+  source.place = oauth_property(settings, "token.endpoint.url");
+  if (source.place.starts_with("file:")) {
+    source.kind = client::TokenSource::Kind::kFile;
+    source.place = net::url_unescape(source.place.substr(source.place.find(':') + 1));
+    return {};
+  }
+  source.client_id = oauth_property(settings, "client.id");
+  source.client_secret = oauth_property(settings, "client.secret");
+  source.scope = oauth_property(settings, "scope");
+  source.ca_file = property_of(settings, "https.ca.location");
+  if (source.ca_file == "probe") source.ca_file.clear();
+  if (!source.place.starts_with("https://") && !source.place.starts_with("http://"))
+    return fail(Errc::kUsage, "sasl.oauthbearer.token.endpoint.url must be the issuer's http or https URL");
+  if (source.client_id.empty() || source.client_secret.empty())
+    return fail(Errc::kUsage, "the OAuth client id or secret is missing: put clientId=\"...\" clientSecret=\"...\" in sasl.jaas.config, or set sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret");
+  if (lower(oauth_property(settings, "header.urlencode")) != "true") return {};
+  source.client_id = net::url_escape(source.client_id);
+  source.client_secret = net::url_escape(source.client_secret);
+  return {};
+}
+
+}  // namespace
+
+Result<void> translate_oauth(Settings& settings) {
+  const std::string mechanism = property_of(settings, "sasl.mechanism");
+  const bool command = !oauth_property(settings, "token.command").empty();
+  const bool sasl = lower(property_of(settings, "security.protocol")).starts_with("sasl");
+  if (command && (!sasl || mechanism != "OAUTHBEARER"))
+    return fail(Errc::kUsage, "sasl.oauthbearer.token.command requires security.protocol=SASL_SSL or SASL_PLAINTEXT, and sasl.mechanism=OAUTHBEARER");
+  if (!sasl || (mechanism != "OAUTHBEARER" && mechanism != "AWS_MSK_IAM")) return {};
+  const JaasEntry jaas = parse_jaas(property_of(settings, "sasl.jaas.config"));
+  const std::string classes = property_of(settings, "sasl.login.callback.handler.class") + property_of(settings, "sasl.client.callback.handler.class");
+  // MSK's IAM listeners take the same signature by either mechanism.
+  if (mechanism == "AWS_MSK_IAM" || classes.find(".iam.IAM") != std::string::npos) {
+    settings.set("sasl.mechanism", "OAUTHBEARER");
+    set_oauth_default(settings, "method", "aws_msk_iam");
+  }
+  for (const std::string name : {"client.id", "client.secret"})
+    set_oauth_default(settings, name, oauth_property(settings, "client.credentials." + name));
+  // A file for librdkafka may also have a login for Java, which it has never needed.
+  const bool for_librdkafka = !oauth_property(settings, "config").empty() || (lower(oauth_property(settings, "method")) == "oidc" && !oauth_property(settings, "client.secret").empty());
+  if (const auto done = translate_jaas_options(jaas, settings); !done && !for_librdkafka && !command) return done;
+  if (!oauth_property(settings, "token.endpoint.url").empty() && oauth_property(settings, "config").empty()) set_oauth_default(settings, "method", "oidc");
+  TRY_ASSIGN(const auto login, read_token_login(settings));
+  if (login || names_other_grant(settings) || !oauth_property(settings, "config").empty()) return {};
+  return fail(Errc::kUsage, "sasl.mechanism=OAUTHBEARER has no source of tokens, and spool cannot run Java's login classes: set sasl.oauthbearer.token.endpoint.url or sasl.oauthbearer.token.command");
+}
+
+Result<std::optional<client::TokenLogin>> read_token_login(const Settings& settings) {
+  using Kind = client::TokenSource::Kind;
+  client::TokenLogin login;
+  client::TokenSource& source = login.source;
+  const std::string method = lower(oauth_property(settings, "method"));
+  if (const std::string command = oauth_property(settings, "token.command"); !command.empty()) {
+    if (method == "oidc" || method == "aws_msk_iam")
+      return fail(Errc::kUsage, "sasl.oauthbearer.token.command cannot be combined with an OIDC or MSK login");
+    source.kind = Kind::kCommand;
+    source.place = command;
+    std::int32_t ms = kTokenCommandMs;
+    if (const std::string text = oauth_property(settings, "token.command.timeout.ms"); !text.empty() && (!number(text, ms) || ms < 1))
+      return fail(Errc::kUsage, "sasl.oauthbearer.token.command.timeout.ms must be a positive number");
+    source.timeout_ms = ms;
+  } else if (method == "aws_msk_iam") {
+    source.kind = Kind::kMsk;
+    source.place = settings.servers.substr(0, settings.servers.find_first_of(":,"));
+    source.aws_profile = oauth_property(settings, "aws.profile");
+    source.aws_region = oauth_property(settings, "aws.region");
+  } else if (method == "oidc" && !names_other_grant(settings)) {
+    TRY(read_issuer(settings, source));
+  } else {
+    return std::optional<client::TokenLogin>();
+  }
+  TRY_ASSIGN(login.extensions, read_extensions(oauth_property(settings, "extensions")));
+  return std::optional(std::move(login));
+}
+
+}  // namespace spool::remote

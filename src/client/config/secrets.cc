@@ -1,0 +1,183 @@
+#include "client/config/secrets.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstdlib>
+#include <fcntl.h>
+#include <filesystem>
+#include <map>
+#include <regex.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "base/properties.h"
+#include "base/text_file.h"
+
+namespace spool::remote {
+namespace {
+
+constexpr std::string_view kProviders = "config.providers";
+
+Result<std::string> read_config_stream(int fd, const std::string& path) {
+  std::string out;
+  std::array<char, 4096> block{};
+  while (out.size() <= kPropertiesBytesMax) {
+    const ssize_t n = ::read(fd, block.data(), block.size());
+    if (n < 0) return fail(system_error(errno, fmt::format("cannot read '{}'", path)));
+    if (n == 0) return out;
+    out.append(block.data(), static_cast<std::size_t>(n));
+  }
+  return fail(Errc::kTooLarge, fmt::format("'{}' is too large", path));
+}
+
+std::vector<std::string> comma_separated(std::string_view list) {
+  std::vector<std::string> out;
+  while (!list.empty()) {
+    const std::string_view item = take_field(list, ',');
+    if (const std::size_t begin = item.find_first_not_of(" \t"); begin != std::string_view::npos)
+      out.emplace_back(item.substr(begin, item.find_last_not_of(" \t") + 1 - begin));
+  }
+  return out;
+}
+
+Result<std::string> provide_variable(const std::string& name, const std::string* allowlist) {
+  if (allowlist != nullptr) {
+    // Java and POSIX disagree about escapes and (?...).
+    regex_t pattern{};
+    if (allowlist->find('\\') != std::string::npos || allowlist->find("(?") != std::string::npos ||
+        ::regcomp(&pattern, fmt::format("^({})$", *allowlist).c_str(), REG_EXTENDED) != 0)
+      return fail(Errc::kUsage,
+                  "allowlist.pattern must be an extended regular expression without backslashes");
+    const bool allowed = ::regexec(&pattern, name.c_str(), 0, nullptr, 0) == 0;
+    ::regfree(&pattern);
+    if (!allowed) return fail(Errc::kUsage, "the variable does not match allowlist.pattern");
+  }
+  const char* const value = std::getenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): no setenv
+  if (value == nullptr) return fail(Errc::kUsage, "the environment variable is not set");
+  return value;
+}
+
+Result<std::string> provide_file_key(const std::string& path, std::string_view key,
+                                     const std::string* allowed_paths) {
+  const auto contains_file = [&](const std::filesystem::path& allowed) {
+    std::error_code ignored;  // the path is then empty
+    const auto root = std::filesystem::canonical(allowed, ignored);
+    const auto file = std::filesystem::weakly_canonical(path, ignored);
+    return allowed.is_absolute() && !root.empty() &&
+           std::mismatch(root.begin(), root.end(), file.begin(), file.end()).first == root.end();
+  };
+  if (allowed_paths != nullptr && !allowed_paths->empty() &&
+      std::ranges::none_of(comma_separated(*allowed_paths), contains_file))
+    return fail(Errc::kUsage, "the file is not under an absolute path in allowed.paths");
+  TRY_ASSIGN(const std::string text, read_config_once(path));
+  TRY_ASSIGN(const auto lines, parse_properties(text, path));
+  const auto last = std::find_if(lines.rbegin(), lines.rend(), [&](const PropertyLine& p) {
+    return !key.empty() && p.name == key;
+  });
+  if (last == lines.rend()) return fail(Errc::kUsage, "the file has no such key");
+  if (last->value) return *last->value;
+  return fail(Errc::kUsage, R"(malformed \uXXXX escape in the file; write a backslash as \\)");
+}
+
+/// `reference` is `[PATH:]KEY`.
+Result<std::string> provide(const Settings& settings, std::string_view alias,
+                            std::string_view reference) {
+  const std::string prefix = fmt::format("{}.{}.", kProviders, alias);
+  const std::string* const type = settings.find(prefix + "class");
+  const bool env = type != nullptr && type->ends_with(".EnvVarConfigProvider");
+  if (!env && (type == nullptr || !type->ends_with(".FileConfigProvider")))
+    return fail(Errc::kUsage, fmt::format("{}class must be org.apache.kafka.common.config.provider."
+                                          "EnvVarConfigProvider or FileConfigProvider",
+                                          prefix));
+  const std::string limit = prefix + (env ? "param.allowlist.pattern" : "param.allowed.paths");
+  for (const auto& [name, value] : settings.properties)
+    if (name.starts_with(prefix + "param.") && name != limit)
+      return fail(Errc::kUsage, fmt::format("{} is not supported, only {}", name, limit));
+  if (env == (reference.find(':') != std::string_view::npos))
+    return fail(Errc::kUsage, fmt::format("expected ${{{}:{}}}", alias, env ? "NAME" : "PATH:KEY"));
+  const std::string first(take_field(reference, ':'));
+  return env ? provide_variable(first, settings.find(limit))
+             : provide_file_key(first, reference, settings.find(limit));
+}
+
+/// As in Kafka, other text is kept, and a replacement is not expanded again.
+Result<std::string> expand_value(const Settings& settings, const std::vector<std::string>& aliases,
+                                 std::string_view text, bool in_jaas_quotes) {
+  std::string out;
+  for (std::size_t at = 0; (at = text.find("${")) != std::string_view::npos;) {
+    out += text.substr(0, at);
+    text.remove_prefix(at);
+    const std::size_t end = text.find('}');
+    if (end == std::string_view::npos) break;
+    std::string_view reference = text.substr(2, end - 2);
+    const std::string_view alias = take_field(reference, ':');
+    if (reference.empty() || std::ranges::count(aliases, alias) == 0) {
+      out += text.substr(0, end + 1);
+    } else if (const auto value = provide(settings, alias, reference)) {
+      for (const char c : *value) {
+        if (in_jaas_quotes && (c == '\\' || c == '"' || c == '\'')) out += '\\';
+        out += c;
+      }
+    } else {
+      return fail(Errc::kUsage,
+                  fmt::format("{}: {}", text.substr(0, end + 1), value.error().message()));
+    }
+    text.remove_prefix(end + 1);
+  }
+  return out += text;
+}
+
+}  // namespace
+
+Result<std::string> read_config_once(const std::string& path) {
+  static std::map<std::string, std::string> cache;  // only the main thread reads settings
+  if (const auto at = cache.find(path); at != cache.end()) return at->second;
+  // Standard input may be a socket, which cannot be opened again.
+  const int fd = path == "/dev/stdin" ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+                                      : ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY);
+  if (fd < 0) return fail(system_error(errno, fmt::format("cannot open '{}'", path)));
+  auto text = read_config_stream(fd, path);
+  ::close(fd);
+  if (text) cache.emplace(path, *text);
+  return text;
+}
+
+Result<void> expand_placeholders(Settings& settings,
+                                 const std::function<bool(std::string_view)>& needed) {
+  const std::string* const declared = settings.find(kProviders);
+  if (declared == nullptr) return {};
+  const auto aliases = comma_separated(*declared);
+  Properties all = settings.properties;
+  all.emplace_back("bootstrap.servers", settings.servers);
+  Settings out;
+  for (const auto& [name, text] : all) {
+    if (name.starts_with(kProviders)) continue;
+    const bool quoted = name == "sasl.jaas.config" && parse_jaas(text).well_formed;
+    auto value = needed(name) ? expand_value(settings, aliases, text, quoted) : text;
+    if (!value) {
+      const auto origin = std::ranges::find(settings.origins, name, &Properties::value_type::first);
+      return fail(Errc::kUsage, fmt::format("{}property {}: {}",
+                                            origin == settings.origins.end() ? "" : origin->second,
+                                            name, value.error().message()));
+    }
+    out.set(name, std::move(*value));
+  }
+  out.origins = std::move(settings.origins);
+  settings = std::move(out);
+  return {};
+}
+
+std::string redact_secrets(std::string line) {
+  const std::string text = lower(line);
+  for (std::size_t at = 0; (at = text.find('=', at + 1)) != std::string::npos;) {
+    const std::string_view name(text.data(), text.find_last_not_of(' ', at - 1) + 1);
+    for (const std::string_view end : {"password", "passphrase", "secret", "token", "token.command",
+                                       "key.pem", "jaas.config", "user.info"})
+      if (name.ends_with(end)) return line.replace(at + 1, std::string::npos, " [redacted]");
+  }
+  return line;
+}
+
+}  // namespace spool::remote

@@ -1,0 +1,191 @@
+#include "client/token_source.h"
+
+#include <algorithm>
+#include <charconv>
+#include <map>
+#include <mutex>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "base/printable.h"
+#include "client/cluster/retry.h"
+#include "io/posix_fs.h"
+#include "net/http_client.h"
+#include "net/json_members.h"
+#include "net/msk_token.h"
+#include "net/secret_command.h"
+
+namespace spool::client {
+namespace {
+
+/// Assumed for a token that does not say when it expires.
+constexpr std::int64_t kOpaqueTokenMs = 60'000;
+constexpr std::int64_t kTokenLifeMaxS = 86'400;
+constexpr std::size_t kTokenBytesMax = std::size_t{1} << 20;
+constexpr std::size_t kIssuerMessageMax = 300;
+constexpr int kIssuerAttempts = 3;
+constexpr std::int64_t kIssuerBackoffMs = 200;
+
+struct FetchedToken {
+  std::string value;
+  std::int64_t lifetime_ms = 0;
+};
+
+/// By the system clock, which unlike the steady one runs on while a laptop sleeps.
+struct CachedToken {
+  std::string value;
+  std::int64_t fetched_ms = 0;
+  std::int64_t lifetime_ms = 0;
+};
+
+struct TokenCache {
+  std::mutex mutex;  ///< also held while a token is fetched, so that connections share it
+  std::map<TokenSource, CachedToken> tokens;
+};
+
+TokenCache& token_cache() {
+  // Never destroyed: a thread of librdkafka may log in while the process exits.
+  static TokenCache* const cache = std::make_unique<TokenCache>().release();
+  return *cache;
+}
+
+std::string decode_base64url(std::string_view text) {
+  constexpr std::string_view kDigits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  std::string out;
+  std::size_t bits = 0;
+  for (std::size_t i = 0; i < text.size() && kDigits.find(text[i]) != std::string_view::npos; ++i) {
+    bits = bits << 6U | kDigits.find(text[i]);
+    if (i % 4 != 0) out += static_cast<char>(bits >> (6 - 2 * (i % 4)));
+  }
+  return out;
+}
+
+std::optional<std::int64_t> seconds_in(const std::string& field) {
+  std::int64_t n = 0;
+  const bool good = std::from_chars(field.data(), field.data() + field.size(), n).ec == std::errc();
+  return good && n >= 0 ? std::optional(n) : std::nullopt;
+}
+
+/// `text` is a token, or a JSON object that has one. The error continues a sentence on its source.
+Result<FetchedToken> read_token(std::string text) {
+  auto members = net::json_members(text);
+  if (!members.empty()) text.clear();
+  for (const char* name : {"access_token", "accessToken", "token"})
+    if (text.empty()) text = members[name];
+  auto seconds = seconds_in(members["expires_in"]);
+  text.erase(text.find_last_not_of(" \t\r\n") + 1);
+  if (text.empty()) return fail(Errc::kUnreachable, "gave no token");
+  if (!std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; }))
+    return fail(Errc::kUnreachable, "gave something other than one token");
+  const std::string payload = decode_base64url(std::string_view(text).substr(text.find('.') + 1));
+  if (const auto expires = seconds_in(net::json_members(payload)["exp"]); expires && !seconds)
+    seconds = *expires - SystemClock().now().value() / 1000 - 1;
+  return FetchedToken{std::move(text),
+                      seconds ? std::min(*seconds, kTokenLifeMaxS) * 1000 : kOpaqueTokenMs};
+}
+
+/// The issuer's own words, without the secret that it may have repeated.
+std::string issuer_complaint(const net::HttpResponse& response, const std::string& secret) {
+  auto members = net::json_members(response.body);
+  std::string out;
+  for (const char* name : {"error", "error_description"})
+    if (const std::string& text = members[name];
+        !text.empty() && text.find(secret) == std::string::npos)
+      out += ": " + printable(text.substr(0, kIssuerMessageMax));
+  return out;
+}
+
+Result<std::string> ask_issuer(const TokenSource& source, const std::function<bool()>& give_up) {
+  net::HttpOptions options;
+  options.timeout_ms = static_cast<int>(source.timeout_ms);
+  options.response_bytes_max = kTokenBytesMax;
+  options.ca_file = source.ca_file;
+  if (give_up) options.cancelled = give_up;
+  const std::string form = "grant_type=client_credentials" +
+                           (source.scope.empty() ? "" : "&scope=" + net::url_escape(source.scope));
+  const net::HttpRequest request{
+      "POST",
+      source.place,
+      {"Accept: application/json", "Content-Type: application/x-www-form-urlencoded"},
+      form,
+      source.client_id,
+      source.client_secret};
+  net::HttpClient http(options);
+  const std::int64_t end = steady_ms() + source.timeout_ms;
+  for (int attempt = 1;; ++attempt) {
+    auto response = http.send(request);
+    if (response && response->status / 100 == 2) return std::move(response->body);
+    const bool passing = response ? response->status >= 500 || response->status == 429
+                                  : response.error().code == Errc::kUnreachable;
+    if (passing && attempt < kIssuerAttempts && steady_ms() < end) {
+      TRY(remote::back_off(attempt * kIssuerBackoffMs, give_up));
+      continue;
+    }
+    if (!response)
+      return fail(response.error().code, "cannot be reached: " + response.error().message());
+    return fail(Errc::kUnreachable,
+                fmt::format("{} client '{}' (HTTP {}){}", passing ? "failed for" : "refused",
+                            source.client_id, response->status,
+                            issuer_complaint(*response, source.client_secret)));
+  }
+}
+
+/// Without the login or query that a URL may have.
+std::string shown_url(std::string url) {
+  url.resize(std::min(url.find('?'), url.size()));
+  if (const std::size_t at = url.rfind('@'); at != std::string::npos) url.erase(0, at + 1);
+  return url;
+}
+
+Result<FetchedToken> fetch_token(const TokenSource& source, const std::function<bool()>& give_up) {
+  using Kind = TokenSource::Kind;
+  if (source.kind == Kind::kMsk) {
+    TRY_ASSIGN(auto made,
+               net::msk_token({source.place, source.aws_region, source.aws_profile}, give_up));
+    return FetchedToken{std::move(made.token), made.lifetime_ms};
+  }
+  std::string who = "sasl.oauthbearer.token.command";
+  Result<std::string> text;
+  if (source.kind == Kind::kCommand) {
+    text = net::run_secret_command(source.place, source.timeout_ms, give_up);
+  } else if (source.kind == Kind::kFile) {
+    who = "the token file";
+    text = read_file(posix_fs(), source.place, kTokenBytesMax);
+    if (!text) text.error().context.insert(0, "is unreadable: ");
+  } else {
+    who = fmt::format("the issuer at {}", shown_url(source.place));
+    text = ask_issuer(source, give_up);
+  }
+  auto token = text ? read_token(std::move(*text)) : fail(text.error());
+  if (token || token.error().code == Errc::kCancelled) return token;
+  return fail(Errc::kUnreachable,
+              fmt::format("cannot get an OAuth token: {} {}", who, token.error().message()));
+}
+
+}  // namespace
+
+Result<std::string> TokenSource::token(const std::function<bool()>& give_up) const {
+  const std::lock_guard guard(token_cache().mutex);
+  CachedToken& cached = token_cache().tokens[*this];
+  const std::int64_t now = SystemClock().now().value();
+  // A login then has at least a third of the lifetime left.
+  if (now >= cached.fetched_ms && now - cached.fetched_ms < cached.lifetime_ms * 2 / 3)
+    return cached.value;
+  auto fetched = fetch_token(*this, give_up);
+  if (fetched) {
+    cached = {std::move(fetched->value), now, fetched->lifetime_ms};
+  } else if (SystemClock().now().value() - cached.fetched_ms >= cached.lifetime_ms) {
+    return fail(fetched.error());
+  }
+  return cached.value;
+}
+
+void TokenSource::forget(const std::string& refused) const {
+  const std::lock_guard guard(token_cache().mutex);
+  if (CachedToken& cached = token_cache().tokens[*this]; cached.value == refused) cached = {};
+}
+
+}  // namespace spool::client

@@ -1,0 +1,37 @@
+#pragma once
+/// OAuth bearer tokens for brokers and schema registries. All connections of a process share one
+/// token for each source, and get a new one before it expires.
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "base/result.h"
+
+namespace spool::client {
+
+struct TokenSource {
+  enum class Kind : std::uint8_t { kOidc, kFile, kCommand, kMsk };
+  Kind kind = Kind::kOidc;
+  std::string place;  ///< the issuer's URL, the file, the command, or a broker's host
+  std::int64_t timeout_ms = 10'000;
+
+  // For OIDC client credentials.
+  std::string client_id;
+  std::string client_secret;
+  std::string scope;
+  std::string ca_file;
+
+  std::string aws_profile;
+  std::string aws_region;
+
+  auto operator<=>(const TokenSource&) const = default;
+
+  /// Errc::kUnreachable names the cause, but no secret. `give_up` may be empty. Any thread.
+  [[nodiscard]] Result<std::string> token(const std::function<bool()>& give_up) const;
+  /// After a server has refused the token: the next one is fetched anew.
+  void forget(const std::string& refused) const;
+};
+
+}  // namespace spool::client

@@ -1,0 +1,237 @@
+#!/usr/bin/env python3
+# ctest: long
+"""OAUTHBEARER, MSK IAM and --connect-to against an issuer and a broker that enforces short sessions."""
+
+import base64
+import json
+import os
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from urllib.parse import parse_qs, urlsplit
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
+from fault_proxy import API_VERSIONS, Disconnect, FaultProxy  # noqa: E402
+from ports import free_ports  # noqa: E402
+from schema_registry import Registry  # noqa: E402
+from secure_broker import Broker, certificate, until  # noqa: E402
+
+SPOOL = os.environ["SPOOL"]
+SECRET = "s3cret-of-the-app"
+MODULE = "org.apache.kafka.common.security.oauthbearer"
+SASL = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
+SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
+
+
+class IssuerHandler(BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.server.form = parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
+        login = base64.b64decode(self.headers["Authorization"].split()[1]).decode()
+        if login == f"app:{SECRET}":
+            self.server.issued += 1
+            status, answer = 200, {"access_token": f"token-number-{self.server.issued}",
+                                   "expires_in": self.server.seconds}
+        else:
+            status, answer = 401, {"error": "invalid_client", "error_description": f"not {login}"}
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(answer).encode())
+
+    def log_message(self, *_):
+        pass
+
+
+class Gate:
+    """Lets a connection in by a token, and closes it if its session has expired, as Kafka does."""
+
+    def __init__(self):
+        self.session_ms = 600_000
+        self.connection = threading.local()
+        self.fields = {}
+        self.renewed = set()  # the tokens of renewals
+
+    def __call__(self, request):
+        ends = getattr(self.connection, "ends", None)
+        if request.key == SASL_HANDSHAKE:
+            return request.correlation + struct.pack(">hih", 0, 1, 11) + b"OAUTHBEARER"
+        if request.key == SASL_AUTHENTICATE:
+            assert request.version == 2
+            fields = request.body[request.body.index(b"n,,\1") + 4:].decode().split("\1\1")[0]
+            self.fields = dict(field.split("=", 1) for field in fields.split("\1"))
+            refusal = b'{"status":"invalid_token"}' if "forged" in self.fields["auth"] else b""
+            self.connection.ends = None if refusal else time.monotonic() + self.session_ms / 1000
+            if ends is not None:
+                self.renewed.add(self.fields["auth"])
+            return (request.correlation + b"\0\0\0\0" + bytes([len(refusal) + 1]) + refusal +
+                    struct.pack(">q", self.session_ms) + b"\0")
+        if time.monotonic() > ends if ends else request.key != API_VERSIONS:
+            raise Disconnect
+        return request.forward()
+
+
+class OAuth(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="spool-oauth.")))
+        self.environ = {k: v for k, v in os.environ.items() if not k.startswith(("SPOOL_", "AWS_", "XDG_"))}
+        self.environ.update(HOME=str(self.root), no_proxy="*")
+        self.issuer = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), IssuerHandler))
+        self.issuer.issued, self.issuer.seconds = 0, 600
+        threading.Thread(target=self.issuer.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(self.issuer.shutdown)
+        self.url = f"http://127.0.0.1:{self.issuer.server_port}/token"
+
+    def gate(self):
+        proxy = FaultProxy()
+        broker = self.enterContext(Broker(str(self.root / "log"), "--listen", "127.0.0.1:0", "--advertise",
+                                          proxy.address))
+        proxy.broker_port, proxy.fault = broker.port, Gate()
+        self.address = proxy.address
+        return proxy.fault
+
+    def java(self, secret=SECRET, url=None):
+        return (f"{SASL}sasl.oauthbearer.token.endpoint.url={url or self.url}\n"
+                f"sasl.login.callback.handler.class={MODULE}.OAuthBearerLoginCallbackHandler\n"
+                f'sasl.jaas.config={MODULE}.OAuthBearerLoginModule required clientId="app" clientSecret="{secret}" '
+                'scope="read write" extension_logicalCluster="lkc-1";\n')
+
+    def argv(self, config, *words):
+        (self.root / "config").write_text(f"bootstrap.servers={self.address}\n{config}")
+        return [SPOOL, "--command-config", "config", *words]
+
+    def spool(self, config, *words, text="", status=0):
+        done = subprocess.run(self.argv(config, *words), cwd=self.root, env=self.environ, input=text, text=True,
+                              capture_output=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, status, done.stderr)
+        for secret in ("s3cret", "token-number", "forged"):
+            self.assertNotIn(secret, done.stderr)
+        return done.stderr if status else done.stdout
+
+    def test_every_kind_of_command_with_both_spellings(self):
+        gate = self.gate()
+        librdkafka = (f"{SASL}sasl.oauthbearer.method=oidc\nsasl.oauthbearer.token.endpoint.url={self.url}\n"
+                      f"sasl.oauthbearer.client.id=app\nsasl.oauthbearer.client.secret={SECRET}\n"
+                      "sasl.oauthbearer.scope=read write\nsasl.oauthbearer.extensions=logicalCluster=lkc-1\n")
+        for topic, config in (("java", self.java()), ("librdkafka", librdkafka)):
+            before = self.issuer.issued
+            self.spool(config, "produce", topic, "-v", text="a\n")
+            self.assertEqual(self.issuer.issued, before + 1, "all connections share a token")
+            self.assertEqual(self.issuer.form, {"grant_type": ["client_credentials"], "scope": ["read write"]})
+            self.assertEqual(gate.fields["logicalCluster"], "lkc-1")
+            self.spool(config, "produce", topic, "--transaction", text="b\n")
+            self.spool(config, "topics", "alter", topic, "-c", "retention.ms=-1")
+            self.assertEqual(self.spool(config, "consume", topic, "-g", topic), "a\nb\n")
+            self.spool(config, "replay", topic, "--verbatim", "--to-dir", "copy")
+
+    def test_connections_outlive_their_tokens(self):
+        gate = self.gate()
+        gate.session_ms, self.issuer.seconds = 1500, 1
+        self.spool(self.java(), "topics", "create", "t")
+        options = {"cwd": self.root, "env": self.environ}
+        with (self.root / "out").open("w") as out:
+            reader = subprocess.Popen(self.argv(self.java(), "consume", "t", "-f", "-g", "g"), stdout=out, **options)
+        self.addCleanup(reader.wait)
+        self.addCleanup(reader.kill)
+        wanted = []
+
+        def write():
+            # So much at once makes produce use the native client, with several requests under way.
+            wanted.extend(f"{len(wanted)} {n:>400}\n" for n in range(100))
+            writer.stdin.write("".join(wanted[-100:]).encode())
+            writer.stdin.flush()
+            time.sleep(0.1)  # a slow producer
+            return len(gate.renewed) >= 8
+
+        with subprocess.Popen([*reader.args[:3], "produce", "t"], stdin=subprocess.PIPE, **options) as writer:
+            until(write)
+        self.assertEqual(writer.returncode, 0)
+        until(lambda: (self.root / "out").stat().st_size >= sum(map(len, wanted)))
+        self.assertTrue((self.root / "out").read_text() == "".join(wanted))
+
+    def test_token_commands_and_files(self):
+        gate = self.gate()
+        (self.root / "token").write_text("from-a-file\n")
+        for source, token in (("token.command=echo plain", "plain"),
+                              ("""token.command=echo '{"accessToken": "of-az"}'""", "of-az"),
+                              (f"token.endpoint.url=file://{self.root}/token", "from-a-file")):
+            self.spool(f"{SASL}sasl.oauthbearer.{source}\n", "topics", "list")
+            self.assertEqual(gate.fields["auth"], f"Bearer {token}")
+
+    def test_msk_by_either_of_its_files(self):
+        gate = self.gate()
+        self.environ.update(AWS_ACCESS_KEY_ID="AKID", AWS_SECRET_ACCESS_KEY=SECRET, AWS_REGION="eu-west-1")
+        iam = "software.amazon.msk.auth.iam"
+        for config in (f"sasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config={iam}.IAMLoginModule required;\n"
+                       f"sasl.client.callback.handler.class={iam}.IAMClientCallbackHandler\n",
+                       f"sasl.mechanism=OAUTHBEARER\nsasl.jaas.config={MODULE}.OAuthBearerLoginModule required;\n"
+                       f"sasl.login.callback.handler.class={iam}.IAMOAuthBearerLoginCallbackHandler\n"):
+            gate.fields = {}
+            self.spool("security.protocol=SASL_PLAINTEXT\n" + config, "topics", "list")
+            url = urlsplit(base64.urlsafe_b64decode(gate.fields["auth"].split()[1] + "==").decode())
+            self.assertEqual(url.netloc, "kafka.eu-west-1.amazonaws.com")
+            self.assertTrue(parse_qs(url.query)["X-Amz-Credential"][0].startswith("AKID/"))
+
+    def test_failures_name_their_cause(self):
+        self.gate()
+        command = f"{SASL}sasl.oauthbearer.token.command="
+        for config, status, cause in (
+                (self.java(secret="s3cret-mistyped"), 7, "refused client 'app' (HTTP 401): invalid_client"),
+                (self.java(url=f"http://127.0.0.1:{free_ports(1)[0]}/token"), 7, "cannot be reached"),
+                (command + "sleep 600\nsasl.oauthbearer.token.command.timeout.ms=200\n", 7, "within 200 ms"),
+                (command + "echo s3cret; exit 3\n", 7, "exited with status 3"),
+                (command + "echo Please log in\n", 7, "other than one token"),
+                (command + "echo forged-token\n", 7, "invalid_token"),
+                (self.java(secret=""), 2, "client id or secret is missing"),
+                (self.java().replace("scope=", "awsRoleArn="), 2, "credential_process"),
+                (SASL, 2, "no source of tokens")):
+            self.assertIn(cause, self.spool(config, "consume", "t", status=status))
+
+    def test_the_registry_uses_the_same_tokens(self):
+        self.gate()
+        registry = self.enterContext(Registry(authorization="Bearer token-number-1"))
+        registry.add("t-value", '"int"')
+        inherit = f"schema.registry.url={registry.url}\nbearer.auth.credentials.source=SASL_OAUTHBEARER_INHERIT\n"
+        self.spool(self.java() + inherit, "produce", "t", "--value-schema", "registry", text="7\n")
+        registry.authorization = "Bearer token-number-2"
+        own = (f"schema.registry.url={registry.url}\nbearer.auth.credentials.source=OAUTHBEARER\n"
+               f"bearer.auth.issuer.endpoint.url={self.url}\nbearer.auth.client.id=app\n"
+               f"bearer.auth.client.secret={SECRET}\n")
+        self.assertEqual(self.spool(own, "-d", "log", "consume", "t", "--value-schema", "registry"), "7\n")
+
+    def test_a_port_forward(self):
+        # The certificate has the names localhost and 127.0.0.1, and the broker listens at neither.
+        advertised = f"localhost:{free_ports(1)[0]}"
+        pem = certificate(str(self.root / "broker"))
+        broker = self.enterContext(Broker(str(self.root / "log"), "--listen", "127.0.0.2:0", "--advertise", advertised,
+                                          "--tls-cert", pem + ".pem", "--tls-key", pem + ".key"))
+        self.address = f"127.0.0.2:{broker.port}"
+        tls = f"security.protocol=SSL\nssl.ca.location={pem}.pem\n"
+        said = self.spool(tls + "ssl.endpoint.identification.algorithm=none\n", "produce", "t", text="a\n", status=7)
+        self.assertIn(f"advertises {advertised}, which cannot be reached", said)
+        self.spool(tls, "produce", "t", "--connect-to", f"{advertised}={self.address}", text="a\n")
+        routed = f"{tls}connect.to={advertised}={self.address}\n"
+        self.assertEqual(self.spool(routed, "consume", "t", "-g", "g"), "a\n")
+        self.spool(routed, "topics", "alter", "t", "-c", "retention.ms=-1")
+        self.assertIn("certificate", self.spool(tls, "topics", "list", "--connect-to", f"other.invalid={self.address}",
+                                                status=7))
+        self.assertIn("ADVERTISED=ACTUAL", self.spool(tls, "topics", "list", "--connect-to", "one", status=2))
+
+    def test_an_advertised_name_that_does_not_exist_here(self):
+        broker = self.enterContext(Broker(str(self.root / "log"), "--listen", "127.0.0.1:0", "--advertise",
+                                          "kafka-0.invalid:9092"))
+        self.address = f"127.0.0.1:{broker.port}"
+        routed = f"connect.to=kafka-0.invalid:9092={self.address}\n"
+        self.spool(routed, "produce", "t", text="a\n")
+        self.assertEqual(self.spool(routed, "consume", "t", "-g", "g"), "a\n")
+
+
+if __name__ == "__main__":
+    if os.environ.get("SPOOL_SANITIZE") == "thread":
+        print("SKIP: librdkafka has not been built for the thread sanitizer")
+        sys.exit(77)
+    unittest.main(warnings="ignore")
