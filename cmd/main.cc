@@ -2,6 +2,7 @@
 #include <exception>
 
 #include "cli/context.h"
+#include "cli/secret_process.h"
 #include "commands.h"
 
 int main(int argc, char** argv) {
@@ -12,5 +13,6 @@ int main(int argc, char** argv) {
     const spool::Error error = spool::current_exception_error();
     std::_Exit(spool::report_fatal(error));
   });
+  spool::net::run_secret_command = spool::run_secret_process;
   return spool::run_program(argc, argv);
 }

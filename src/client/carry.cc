@@ -13,6 +13,7 @@ namespace {
 
 /// Each side is read no further while so much waits for the other one.
 constexpr std::size_t kWaitingMax = std::size_t{1} << 20;
+constexpr int kStalledMs = 2000;
 constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
 
 /// Appends what is there. False when the other side has ended, or is gone.
@@ -44,25 +45,30 @@ std::size_t whole_frames(const Buffer& buffer) {
 
 }  // namespace
 
-void Connection::carry(int other) {
+Result<void> Connection::carry(int other) {
   Buffer up;    // to the server
   Buffer down;  // from it
   Buffer plain;
   in_.consume_front(std::exchange(in_used_, 0));
   // Another login can only go between two frames.
   const bool framed = login_due_ms_ != 0;
-  const auto ready = [&](const Buffer& buffer) { return framed ? whole_frames(buffer) : buffer.size(); };
+  const auto ready = [&](const Buffer& buffer) {
+    return framed ? whole_frames(buffer) : buffer.size();
+  };
+  // What the other end sent before it closed is still delivered: acks=0 waits for no reply.
+  bool closed = false;
+  Result<void> login;
   for (bool ended = false; !ended || !down.empty();) {
-    std::array<pollfd, 2> p{{{fd_, 0, 0}, {other, 0, 0}}};
-    if (ended) p[0].fd = -1;
+    if (closed && (ended || (up.empty() && ready(plain) == 0))) return login;
+    std::array<pollfd, 2> p{{{ended ? -1 : fd_, 0, 0}, {closed ? -1 : other, 0, 0}}};
     if (down.size() < kWaitingMax) p[0].events |= POLLIN;
     if (!up.empty() || ready(plain) > 0) p[0].events |= POLLOUT;
     if (!ended && up.size() + ready(plain) < kWaitingMax) p[1].events |= POLLIN;
     if (!down.empty()) p[1].events |= POLLOUT;
-    if (::poll(p.data(), p.size(), -1) < 0 && errno != EINTR) return;
+    const int events = ::poll(p.data(), p.size(), closed ? kStalledMs : -1);
+    if (events == 0 || (events < 0 && errno != EINTR)) return login;
     constexpr short kReadable = POLLIN | POLLHUP | POLLERR;
-    // If that end is closed, nobody is left who would read a reply.
-    if ((p[1].revents & kReadable) != 0 && !ended && !read_more(other, plain)) return;
+    if ((p[1].revents & kReadable) != 0 && !ended) closed = !read_more(other, plain);
     if ((p[0].revents & kReadable) != 0) {
       if (tls_) {
         secret_.clear();
@@ -73,11 +79,13 @@ void Connection::carry(int other) {
     }
     const std::size_t requests = ended ? 0 : ready(plain);
     const bool due = login_due();
-    // After a failure librdkafka connects again, which reports the cause.
-    if (requests > 0 && due && up.empty()) ended = !log_in_again(down);
+    if (requests > 0 && due && up.empty()) {
+      login = log_in_again(down);
+      ended = !login;
+    }
     if (requests > 0 && !ended && (!due || up.empty())) {
       if (!tls_) up.append(plain.bytes().first(requests));
-      if (tls_ && !tls_->send(plain.bytes().first(requests))) return;
+      if (tls_ && !tls_->send(plain.bytes().first(requests))) return login;
       plain.consume_front(requests);
     }
     const std::size_t replies = ready(in_);
@@ -85,8 +93,9 @@ void Connection::carry(int other) {
     in_.consume_front(replies);
     if (tls_) tls_->take(up);
     if (!ended && !write_some(fd_, up)) ended = true;
-    if (!write_some(other, down)) return;
+    if (closed || !write_some(other, down)) down.clear();
   }
+  return login;
 }
 
 }  // namespace spool::client

@@ -24,6 +24,9 @@ namespace spool::client {
 namespace {
 
 constexpr std::int64_t kSliceMs = 100;
+constexpr std::int64_t kRenewalGraceMs = 2000;
+/// A login waits behind the earlier requests, such as a long fetch.
+constexpr std::int64_t kRenewalWaitMs = 60'000;
 /// Other requests, ours and librdkafka's, count up from 1.
 constexpr std::int32_t kLoginCorrelationId = INT32_MAX - 8;
 constexpr std::size_t kReadBytes = std::size_t{64} << 10;
@@ -68,9 +71,16 @@ Result<void> Connection::probe(const net::Address& address, Options options) {
 Result<void> Connection::begin_session() {
   login_due_ms_ = 0;
   const std::int64_t began = steady_ms();
-  TRY_ASSIGN(const std::int64_t lifetime_ms, log_in(*this, *options_.login, options_.give_up));
+  TRY_ASSIGN(const std::int64_t lifetime_ms,
+             log_in(*this, *options_.login, [this] { return gives_up(); }));
   if (lifetime_ms > 0) login_due_ms_ = began + lifetime_ms / 4 * 3;
   return {};
+}
+
+/// The requests that follow a signal, such as the last commit, may need another login first.
+bool Connection::gives_up() const {
+  if (earlier_ != nullptr && steady_ms() - renewing_since_ms_ < kRenewalGraceMs) return false;
+  return options_.give_up && options_.give_up();
 }
 
 bool Connection::login_due() const {
@@ -81,6 +91,7 @@ bool Connection::login_due() const {
 /// Replies to earlier requests come first; they are appended to `earlier`.
 Result<void> Connection::log_in_again(Buffer& earlier) {
   earlier_ = &earlier;
+  renewing_since_ms_ = steady_ms();
   auto waiting = std::exchange(waiting_, {});
   const std::int32_t asked = std::exchange(asked_, kLoginCorrelationId);
   auto done = begin_session();
@@ -104,8 +115,9 @@ Result<void> Connection::log_in_between() {
 }
 
 net::Address Connection::actual_address() const {
-  for (const auto& [advertised, actual] : options_.routes)
-    if (advertised.host == address_.host && (advertised.port == 0 || advertised.port == address_.port))
+  for (const auto& [advertised, actual, bootstrap] : options_.routes)
+    if (advertised.host == address_.host &&
+        (advertised.port == 0 || advertised.port == address_.port))
       return {actual.host, actual.port != 0 ? actual.port : address_.port};
   return address_;
 }
@@ -135,14 +147,14 @@ tl::unexpected<Error> Connection::lost(int sys_errno) {
 /// Another try would end in the same way, as one at a port where nobody listens does.
 tl::unexpected<Error> Connection::bad_tls(const Error& why) {
   (void)lost(0);
-  return fail(Errc::kUnreachable,
-              fmt::format("the server at {}: {}", described(), why.context));
+  return fail(Errc::kUnreachable, fmt::format("the server at {}: {}", described(), why.context));
 }
 
 Result<void> Connection::wait(short events) {
-  const std::int64_t end = steady_ms() + options_.timeout_ms;
+  const std::int64_t end =
+      steady_ms() + std::max(options_.timeout_ms, earlier_ != nullptr ? kRenewalWaitMs : 0);
   for (;;) {
-    if (options_.give_up && options_.give_up())
+    if (gives_up())
       return fail(Errc::kCancelled,
                   "the server at " + net::format_address(address_) + " does not answer");
     const std::int64_t left = end - steady_ms();
@@ -196,9 +208,12 @@ Result<void> Connection::connect() {
 
 Result<void> Connection::begin_tls() {
   // The near end of a port forward, given as the bootstrap address, has its broker's certificate.
-  const auto is_near_end = [&](const Route& r) { return r.actual.host == address_.host && r.actual.port == address_.port; };
+  const auto is_near_end = [&](const Route& r) {
+    return r.bootstrap && r.actual.host == address_.host && r.actual.port == address_.port;
+  };
   const auto route = std::ranges::find_if(options_.routes, is_near_end);
-  tls_ = options_.tls->dial(route != options_.routes.end() ? route->advertised.host : address_.host);
+  tls_ =
+      options_.tls->dial(route != options_.routes.end() ? route->advertised.host : address_.host);
   TRY(write_secret());
   while (!tls_->ready()) {
     TRY(read_secret());

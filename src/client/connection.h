@@ -38,6 +38,7 @@ inline constexpr std::int16_t kNewest = INT16_MAX;
 struct Route {
   net::Address advertised;
   net::Address actual;
+  bool bootstrap = false;  ///< `actual` is a bootstrap address, and stands for `advertised` in TLS
 };
 
 /// One thread at a time. Errc::kUnreachable when the server cannot be reached or has gone: nothing
@@ -51,8 +52,8 @@ class Connection {
     /// Errc::kCancelled. May be empty.
     std::function<bool()> give_up = {};
     std::shared_ptr<net::TlsClient> tls = {};  ///< empty: the bytes go as they are
-    std::optional<Login> login = {};  ///< one by a token is repeated before it expires
-    std::vector<Route> routes = {};   ///< the first that matches counts
+    std::optional<Login> login = {};           ///< one by a token is repeated before it expires
+    std::vector<Route> routes = {};            ///< the first that matches counts
   };
 
   /// On return the server has said what it speaks, and has let us in.
@@ -96,7 +97,8 @@ class Connection {
 
   /// Gives on what comes from here to the socket `other`, and the other way round, until one of
   /// them ends; for who speaks the protocol himself. Instead of all else, once no reply is due.
-  void carry(int other);
+  /// The error is that of a further login.
+  [[nodiscard]] Result<void> carry(int other);
 
   /// The version that a request goes in; -1 where the server does not know it.
   [[nodiscard]] std::int16_t version_of(kafka::ApiKey key) const;
@@ -116,6 +118,7 @@ class Connection {
   [[nodiscard]] net::Address actual_address() const;
   [[nodiscard]] std::string described() const;
   [[nodiscard]] Result<void> begin_session();
+  [[nodiscard]] bool gives_up() const;
   [[nodiscard]] bool login_due() const;
   [[nodiscard]] Result<void> log_in_again(Buffer& earlier);
   [[nodiscard]] Result<void> log_in_between();
@@ -141,8 +144,9 @@ class Connection {
   std::map<kafka::ApiKey, std::int16_t> versions_;
   std::int32_t asked_ = 0;
   std::int64_t login_due_ms_ = 0;  ///< by the steady clock; 0: never
-  Buffer* earlier_ = nullptr;      ///< during log_in_again(): takes the replies to other requests
-  Buffer lent_;  ///< a response from before log_in_between() borrows from it
+  std::int64_t renewing_since_ms_ = 0;
+  Buffer* earlier_ = nullptr;  ///< during log_in_again(): takes the replies to other requests
+  Buffer lent_;                ///< a response from before log_in_between() borrows from it
   std::deque<Asked> waiting_;
   wire::Output out_;
   Buffer in_;

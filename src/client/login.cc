@@ -64,7 +64,8 @@ Result<void> agree(Connection& server, const Login& login) {
 }
 
 /// One message there and one back.
-Result<std::string> answer_to(Connection& server, std::string_view text, std::int64_t* lifetime_ms = nullptr) {
+Result<std::string> answer_to(Connection& server, std::string_view text,
+                              std::int64_t* lifetime_ms = nullptr) {
   kafka::SaslAuthenticateRequest request;
   request.auth_bytes = as_bytes(text);
   TRY_ASSIGN(const auto told, server.call<kafka::SaslAuthenticateResponse>(request));
@@ -85,15 +86,20 @@ Result<void> prove(Connection& server, Scram& scram) {
 }
 
 /// RFC 7628. A server that refuses the token answers with a JSON object that says why.
-Result<std::int64_t> present_token(Connection& server, const Login& login, const std::function<bool()>& give_up) {
+Result<std::int64_t> present_token(Connection& server, const Login& login,
+                                   const std::function<bool()>& give_up) {
   TRY_ASSIGN(const std::string token, login.bearer->source.token(give_up));
   TRY(agree(server, login));
   std::int64_t lifetime_ms = 0;
-  const auto answer = answer_to(server, fmt::format("n,,\1auth=Bearer {}\1{}\1", token, login.bearer->extensions), &lifetime_ms);
+  const auto answer =
+      answer_to(server, fmt::format("n,,\1auth=Bearer {}\1{}\1", token, login.bearer->extensions),
+                &lifetime_ms);
   if (answer && answer->empty()) return lifetime_ms;
   login.bearer->source.forget(token);
-  Error error = answer ? refused(server, "it refused the token: " + *answer).value() : answer.error();
-  for (std::size_t at = 0; token.size() > kTokenShown.size() && (at = error.context.find(token, at)) != std::string::npos;)
+  Error error =
+      answer ? refused(server, "it refused the token: " + *answer).value() : answer.error();
+  for (std::size_t at = 0; token.size() > kTokenShown.size() &&
+                           (at = error.context.find(token, at)) != std::string::npos;)
     error.context.replace(at, token.size(), kTokenShown);
   return fail(std::move(error));
 }
@@ -104,7 +110,8 @@ bool knows_mechanism(std::string_view name) {
   return find_mechanism(name) != nullptr;
 }
 
-Result<std::int64_t> log_in(Connection& server, const Login& login, const std::function<bool()>& give_up) {
+Result<std::int64_t> log_in(Connection& server, const Login& login,
+                            const std::function<bool()>& give_up) {
   if (login.bearer) return present_token(server, login, give_up);
   const Mechanism* const mechanism = find_mechanism(login.mechanism);
   if (mechanism == nullptr)

@@ -29,6 +29,7 @@ struct Login {
 
 /// Before anything else is asked but for what the server speaks. Errc::kUnreachable says why it
 /// does not let us in. Returns the milliseconds for which a token lets us in; 0 for no limit.
-[[nodiscard]] Result<std::int64_t> log_in(Connection& server, const Login& login, const std::function<bool()>& give_up);
+[[nodiscard]] Result<std::int64_t> log_in(Connection& server, const Login& login,
+                                          const std::function<bool()>& give_up);
 
 }  // namespace spool::client

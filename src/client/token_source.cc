@@ -38,6 +38,7 @@ struct CachedToken {
   std::string value;
   std::int64_t fetched_ms = 0;
   std::int64_t lifetime_ms = 0;
+  std::int64_t renew_ms = 0;
 };
 
 struct TokenCache {
@@ -92,8 +93,9 @@ std::string issuer_complaint(const net::HttpResponse& response, const std::strin
   auto members = net::json_members(response.body);
   std::string out;
   for (const char* name : {"error", "error_description"})
-    if (const std::string& text = members[name];
-        !text.empty() && text.find(secret) == std::string::npos)
+    if (const std::string& text = members[name]; !text.empty() &&
+                                                 text.find(secret) == std::string::npos &&
+                                                 text.find("Basic ") == std::string::npos)
       out += ": " + printable(text.substr(0, kIssuerMessageMax));
   return out;
 }
@@ -171,14 +173,17 @@ Result<std::string> TokenSource::token(const std::function<bool()>& give_up) con
   const std::lock_guard guard(token_cache().mutex);
   CachedToken& cached = token_cache().tokens[*this];
   const std::int64_t now = SystemClock().now().value();
-  // A login then has at least a third of the lifetime left.
-  if (now >= cached.fetched_ms && now - cached.fetched_ms < cached.lifetime_ms * 2 / 3)
-    return cached.value;
+  if (now >= cached.fetched_ms && now < cached.renew_ms) return cached.value;
   auto fetched = fetch_token(*this, give_up);
   if (fetched) {
-    cached = {std::move(fetched->value), now, fetched->lifetime_ms};
-  } else if (SystemClock().now().value() - cached.fetched_ms >= cached.lifetime_ms) {
-    return fail(fetched.error());
+    // A login then has at least a third of the lifetime left.
+    cached = {std::move(fetched->value), now, fetched->lifetime_ms,
+              now + fetched->lifetime_ms * 2 / 3};
+  } else {
+    const std::int64_t failed = SystemClock().now().value();
+    const std::int64_t left = cached.fetched_ms + cached.lifetime_ms - failed;
+    if (left <= 0) return fail(fetched.error());
+    cached.renew_ms = failed + left / 2;
   }
   return cached.value;
 }

@@ -14,8 +14,14 @@ namespace spool::net {
 /// longer than `timeout_ms`; the message has neither the command nor its output, and continues a
 /// sentence such as "the token command ". Errc::kCancelled once `give_up`, which may be empty, is
 /// true. Any thread.
-[[nodiscard]] Result<std::string> run_secret_command(const std::string& command,
-                                                     std::int64_t timeout_ms,
-                                                     const std::function<bool()>& give_up);
+using SecretCommandRunner = Result<std::string> (*)(const std::string& command,
+                                                    std::int64_t timeout_ms,
+                                                    const std::function<bool()>& give_up);
+
+/// The program replaces this before it starts a thread.
+inline SecretCommandRunner run_secret_command =
+    [](const std::string&, std::int64_t, const std::function<bool()>&) -> Result<std::string> {
+  return fail(Errc::kUnreachable, "cannot be run, because libspool starts no processes");
+};
 
 }  // namespace spool::net

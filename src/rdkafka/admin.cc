@@ -50,6 +50,7 @@ std::string group_name(const std::string& group) {
 template <class Request>
 auto admin_request(Client& client, const Request& request) -> decltype(request()) {
   TRY(client.reach());
+  TRY(client.reach_advertised());
   return with_retries(client.options(), request);
 }
 
@@ -176,7 +177,6 @@ Result<Configs> Admin::topic_configs(const std::string& topic) {
 Result<void> Admin::create_topic(const NewTopic& topic, bool try_only) {
   TRY(client_.reach());
   const bool existed = client_.metadata(topic.name).has_value();
-  TRY(client_.reach_advertised());
   const auto applied = [&](const Error& error) { return !existed && error.code == Errc::kExists; };
   return admin_change(client_, applied, [&]() -> Result<void> {
     std::array<char, 256> why{};

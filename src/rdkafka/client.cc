@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <netdb.h>
 #include <set>
+#include <span>
 #include <thread>
 
 #include <fmt/format.h>
@@ -276,6 +277,7 @@ Result<void> Client::begin_tunnel(rd_kafka_conf_t* conf) {
 Client::~Client() {
   if (tunnel_) tunnel_->end();
   if (handle_ != nullptr) rd_.destroy_flags(handle_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
+  tunnel_.reset();  // its threads report to the members that are destroyed before it
 }
 
 void Client::on_error(rd_kafka_t* /*handle*/, int code, const char* reason, void* opaque) {
@@ -310,6 +312,8 @@ void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
       refusal_ = Error{
           Errc::kUnreachable, 0,
           fmt::format("cannot reach the cluster at '{}': {}", options_.settings.servers, why)};
+      if (why.find("mismatch") != std::string::npos)
+        refusal_->context += "; through a port forward, use --connect-to";
       if (dropped) refusal_->context += "; if it requires TLS or SASL, check security.protocol";
       return;
     }
@@ -337,6 +341,14 @@ void Client::note_alive() {
 }
 
 namespace {
+
+std::vector<Node> nodes_of(const rd_kafka_metadata_t& raw) {
+  std::vector<Node> out;
+  for (const rd_kafka_metadata_broker_t& b :
+       std::span(raw.brokers, static_cast<std::size_t>(raw.broker_cnt)))
+    out.push_back({b.id, b.host, b.port});
+  return out;
+}
 
 TopicMeta topic_meta(const rd_kafka_metadata_topic_t& raw) {
   TopicMeta out{raw.topic, {}};
@@ -413,6 +425,17 @@ std::int32_t Client::controller() {
 }
 
 Result<void> Client::reach_advertised() {
+  const rd_kafka_metadata_t* raw = nullptr;
+  // If the bootstrap address does not answer either, the cluster is simply down.
+  if (reached_advertised_ ||
+      rd_.metadata(handle_, 0, nullptr, &raw, kLastTryMs) != RD_KAFKA_RESP_ERR_NO_ERROR)
+    return {};
+  nodes_ = nodes_of(*raw);
+  rd_.metadata_destroy(raw);
+  return reach_nodes();
+}
+
+Result<void> Client::reach_nodes() {
   if (reached_advertised_) return {};
   std::string problem = check_advertised(options_, nodes_, Unreached::kAll);
   reached_advertised_ = problem.empty();
@@ -438,8 +461,7 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
   if (!asked) return fail(asked.error());
   Metadata out;
   std::optional<Error> problem;
-  for (int i = 0; i < raw->broker_cnt; ++i)
-    out.nodes.push_back({raw->brokers[i].id, raw->brokers[i].host, raw->brokers[i].port});
+  nodes_ = out.nodes = nodes_of(*raw);
   for (int i = 0; i < raw->topic_cnt; ++i) {
     const rd_kafka_metadata_topic_t& t = raw->topics[i];
     // A partition without a leader is an error of the topic, too, and no reason to know nothing.
@@ -450,7 +472,6 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
     out.topics.push_back(topic_meta(t));
   }
   rd_.metadata_destroy(raw);
-  nodes_ = out.nodes;
   if (problem && problem->code == Errc::kNotFound)
     return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", *topic));
   if (problem) return fail(std::move(*problem));
@@ -461,7 +482,7 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
   std::sort(out.nodes.begin(), out.nodes.end(),
             [](const Node& a, const Node& b) { return a.id < b.id; });
   // Topics can be listed through the bootstrap address alone, but work on one needs its brokers.
-  const auto reached = reach_advertised();
+  const auto reached = reach_nodes();
   if (topic) TRY(reached);
   if (!reached && options_.tell && is_new_warning(reached.error().context))
     options_.tell(reached.error().context);

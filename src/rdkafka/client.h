@@ -67,7 +67,7 @@ class Client {
   /// Makes sure that a server was reached; cheap when one was. Errc::kUnreachable with the reason
   /// when none is, or none that lets us in.
   [[nodiscard]] Result<void> reach();
-  /// After metadata(): Errc::kUnreachable if no broker accepts connections at its own address.
+  /// Errc::kUnreachable if the cluster answers, but no broker at the address that it advertises.
   [[nodiscard]] Result<void> reach_advertised();
   /// Empty, or -1, where the cluster does not say.
   [[nodiscard]] std::string cluster_id();
@@ -99,6 +99,7 @@ class Client {
   Client(const Rdkafka& rd, Options options) : rd_(rd), options_(std::move(options)) {}
   [[nodiscard]] Result<void> start(Role role,
                                    const std::function<void(rd_kafka_conf_t*)>& configure);
+  [[nodiscard]] Result<void> reach_nodes();
   [[nodiscard]] Result<void> begin_tunnel(rd_kafka_conf_t* conf);
   [[nodiscard]] Result<void> until_answered(const std::function<rd_kafka_resp_err_t(int)>& once,
                                             int wait_ms, int max_wait_ms);

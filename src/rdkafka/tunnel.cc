@@ -58,8 +58,10 @@ int Tunnel::connect(int socket, std::string_view server) {
     return true;
   });
   Carrier& carrier = carriers_.emplace_back();
-  carrier.thread = std::thread([connection = std::move(*reached), other, &carrier] {
-    connection->carry(other);
+  carrier.thread = std::thread([this, connection = std::move(*reached), other, &carrier] {
+    if (const auto done = connection->carry(other);
+        !done && !ending_ && done.error().code != Errc::kCancelled)
+      failed_(done.error());
     ::close(other);
     carrier.ended = true;
   });

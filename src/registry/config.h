@@ -8,8 +8,8 @@
 
 #include "base/result.h"
 #include "client/config/settings.h"
-#include "net/http_client.h"
 #include "client/token_source.h"
+#include "net/http_client.h"
 
 namespace spool::registry {
 

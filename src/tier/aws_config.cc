@@ -24,8 +24,7 @@ std::string AwsConfig::bucket_url(const std::string& bucket) const {
                                : fmt::format("https://{}/{}", host, bucket);
 }
 
-Result<AwsConfig> load_aws_config(const net::AwsVariables& variable,
-                                  const std::function<bool()>& give_up) {
+Result<AwsConfig> load_aws_place(const net::AwsVariables& variable) {
   AwsConfig config;
   for (const auto& [name, out] : {std::pair{"AWS_MAX_ATTEMPTS", &config.max_attempts},
                                   std::pair{"SPOOL_S3_TIMEOUT_MS", &config.timeout_ms}}) {
@@ -40,9 +39,15 @@ Result<AwsConfig> load_aws_config(const net::AwsVariables& variable,
   config.region_from_config_file = profile.region_from_config_file();
   TRY_ASSIGN(config.endpoint, profile.endpoint("s3"));
   config.ca_bundle = variable("AWS_CA_BUNDLE");
+  return config;
+}
+
+Result<AwsConfig> load_aws_config(const net::AwsVariables& variable,
+                                  const std::function<bool()>& give_up) {
+  TRY_ASSIGN(AwsConfig config, load_aws_place(variable));
   // Existing stores rely on keys in the credentials file, whatever else the profile sets.
   net::AwsCredentials& keys = config;
-  TRY_ASSIGN(keys, profile.credentials({config.region, true, give_up}));
+  TRY_ASSIGN(keys, net::AwsProfile(variable).credentials({config.region, true, give_up}));
   return config;
 }
 

@@ -22,6 +22,8 @@ struct AwsConfig : net::AwsCredentials {
   [[nodiscard]] std::string bucket_url(const std::string& bucket) const;
 };
 
+/// All but the credentials.
+[[nodiscard]] Result<AwsConfig> load_aws_place(const net::AwsVariables& variable);
 /// May block to renew credentials. Fails as net::AwsProfile::credentials() does.
 [[nodiscard]] Result<AwsConfig> load_aws_config(const net::AwsVariables& variable,
                                                 const std::function<bool()>& give_up = {});

@@ -152,6 +152,13 @@ Result<AwsConfig> S3Client::config(const ObjectStore::Cancelled& cancelled) {
   return config_ && config_->expires_ms > SystemClock().now().value() ? *config_ : loaded;
 }
 
+AwsConfig S3Client::place() {
+  // A cancelled load still succeeds for credentials that need no fetching.
+  if (auto loaded = config([] { return true; })) return *loaded;
+  const std::lock_guard lock(mutex_);
+  return config_ ? *config_ : load_aws_place(net::environment_variable).value_or(AwsConfig());
+}
+
 Result<net::HttpResponse> S3Client::send_pooled(const net::HttpRequest& request,
                                                 const AwsConfig& settings) {
   net::HttpOptions options;

@@ -49,6 +49,8 @@ class S3Client {
   /// Reads the AWS files on every call, so that rotated credentials take effect. Returns the
   /// previous settings, until their credentials expire, while the files are unusable.
   [[nodiscard]] Result<AwsConfig> config(const ObjectStore::Cancelled& cancelled);
+  /// Where requests go, without waiting for credentials.
+  [[nodiscard]] AwsConfig place();
 
  private:
   Result<net::HttpResponse> send_pooled(const net::HttpRequest& request, const AwsConfig& settings);

@@ -18,8 +18,7 @@ class S3Store final : public ObjectStore {
       : bucket_(bucket), root_(prefix.empty() ? "" : prefix + "/"), client_(bucket) {}
 
   std::string endpoint() override {
-    // This is only for messages, so it does not wait for credentials.
-    const AwsConfig config = client_.config([] { return true; }).value_or(AwsConfig());
+    const AwsConfig config = client_.place();
     return config.endpoint.empty() ? config.bucket_url(bucket_) : config.endpoint;
   }
 

@@ -188,8 +188,19 @@ class OAuth(unittest.TestCase):
                 (command + "echo forged-token\n", 7, "invalid_token"),
                 (self.java(secret=""), 2, "client id or secret is missing"),
                 (self.java().replace("scope=", "awsRoleArn="), 2, "credential_process"),
+                (self.java() + "sasl.oauthbearer.scpoe=x\n", 2, "unknown property sasl.oauthbearer.scpoe"),
+                (self.java() + "sasl.usernme=x\n", 2, "sasl.usernme"),
                 (SASL, 2, "no source of tokens")):
             self.assertIn(cause, self.spool(config, "consume", "t", status=status))
+
+    def test_a_token_command_ends_with_spool(self):
+        self.gate()
+        config = f"{SASL}sasl.oauthbearer.token.command=touch started; sleep 600\n"
+        with subprocess.Popen(self.argv(config, "topics", "list"), cwd=self.root, env=self.environ,
+                              stderr=subprocess.PIPE) as process:
+            until((self.root / "started").exists)
+            process.kill()
+            self.assertEqual(process.communicate(timeout=60)[1], b"", "the command shares this pipe")
 
     def test_the_registry_uses_the_same_tokens(self):
         self.gate()
@@ -211,11 +222,14 @@ class OAuth(unittest.TestCase):
                                           "--tls-cert", pem + ".pem", "--tls-key", pem + ".key"))
         self.address = f"127.0.0.2:{broker.port}"
         tls = f"security.protocol=SSL\nssl.ca.location={pem}.pem\n"
-        said = self.spool(tls + "ssl.endpoint.identification.algorithm=none\n", "produce", "t", text="a\n", status=7)
-        self.assertIn(f"advertises {advertised}, which cannot be reached", said)
+        unrouted = tls + "ssl.endpoint.identification.algorithm=none\n"
+        for command in ("produce", "t"), ("groups", "list"):
+            said = self.spool(unrouted, *command, "--timeout", "4s", text="a\n", status=7)
+            self.assertIn(f"advertises {advertised}, which cannot be reached", said)
         self.spool(tls, "produce", "t", "--connect-to", f"{advertised}={self.address}", text="a\n")
         routed = f"{tls}connect.to={advertised}={self.address}\n"
         self.assertEqual(self.spool(routed, "consume", "t", "-g", "g"), "a\n")
+        self.assertIn(f"advertises {advertised}", self.spool(unrouted, "consume", "t", status=7))
         self.spool(routed, "topics", "alter", "t", "-c", "retention.ms=-1")
         self.assertIn("certificate", self.spool(tls, "topics", "list", "--connect-to", f"other.invalid={self.address}",
                                                 status=7))

@@ -87,6 +87,8 @@ def line_of(rng, record):
     fields = [("partition", partition), ("timestamp", time), ("key", to_json(rng, key)),
               ("value", to_json(rng, value)),
               ("headers", [[n.decode(), to_json(rng, v)] for n, v in headers])]
+    if time >= 10**15:
+        fields.append(("offset", 0))  # outside a dump these would be microseconds or nanoseconds
     if rng.random() < 0.5:
         rng.shuffle(fields)
     text = json.dumps(dict(fields), ensure_ascii=rng.random() < 0.5)

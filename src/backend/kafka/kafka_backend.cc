@@ -109,6 +109,7 @@ Result<std::map<TopicPartition, Offset>> KafkaBackend::list_offsets(
     }
     TRY_ASSIGN(remote::Client* const asking, client(stable));
     TRY(asking->reach());
+    TRY(asking->reach_advertised());
     TRY_ASSIGN(auto found, asking->list_offsets(wanted));
     out.merge(found);
   }

@@ -6,23 +6,27 @@
 
 #include <fmt/format.h>
 
+#include "base/clock.h"
+#include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 
 namespace spool::remote {
 
-std::string check_advertised(const ClientOptions& options, const std::vector<Node>& nodes, Unreached report) {
-  constexpr std::int64_t kConnectMs = 3000;
+std::string check_advertised(const ClientOptions& options, const std::vector<Node>& nodes,
+                             Unreached report) {
+  constexpr std::int64_t kRetryMs = 100;
+  const std::int64_t limit_ms = options.reach_ms / 2;
+  const std::int64_t end = steady_ms() + limit_ms;
   constexpr std::size_t kProbesMax = 16;
   std::vector<net::Address> addresses;
   for (const Node& node : nodes) {
     addresses.push_back({node.host, static_cast<std::uint16_t>(node.port)});
-    const std::string listed = fmt::format(",{},", net::format_address(addresses.back()));
-    if (report == Unreached::kAll && fmt::format(",{},", options.settings.servers).find(listed) != std::string::npos) return {};
+    if (report == Unreached::kAll && is_bootstrap(options.settings, addresses.back())) return {};
   }
   addresses.resize(std::min(addresses.size(), kProbesMax));
   std::atomic<bool> enough = false;
   client::Connection::Options connecting;
-  connecting.timeout_ms = kConnectMs;
+  connecting.timeout_ms = limit_ms;
   connecting.routes = read_routes(options.settings).value_or(connecting.routes);
   connecting.give_up = [&] { return enough || (options.give_up && options.give_up()); };
   std::vector<std::future<Result<void>>> probes;
@@ -30,6 +34,9 @@ std::string check_advertised(const ClientOptions& options, const std::vector<Nod
   for (const net::Address& address : addresses)
     probes.push_back(std::async(std::launch::async, [&] {
       auto reached = client::Connection::probe(address, connecting);
+      // A proxy or a port forward may be restarting.
+      while (!reached && steady_ms() < end && back_off(kRetryMs, connecting.give_up))
+        reached = client::Connection::probe(address, connecting);
       if (reached && report == Unreached::kAll) enough = true;
       return reached;
     }));
@@ -37,8 +44,11 @@ std::string check_advertised(const ClientOptions& options, const std::vector<Nod
   for (std::size_t i = 0; i < probes.size(); ++i) {
     const auto reached = probes[i].get();
     if (reached || reached.error().code != Errc::kUnreachable || !out.empty()) continue;
-    out = fmt::format("the cluster answers at '{0}', but broker {1} advertises {2}, which cannot be reached ({3}); through a port forward, use --connect-to {2}=HOST:PORT",
-        options.settings.servers, nodes[i].id, net::format_address(addresses[i]), reached.error().message());
+    out = fmt::format(
+        "the cluster answers at '{0}', but broker {1} advertises {2}, which cannot be reached "
+        "({3}); through a port forward, use --connect-to {2}=HOST:PORT",
+        options.settings.servers, nodes[i].id, net::format_address(addresses[i]),
+        reached.error().message());
   }
   return enough ? std::string() : out;
 }

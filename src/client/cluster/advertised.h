@@ -13,8 +13,9 @@ enum class Unreached : std::uint8_t {
   kAny,
 };
 
-/// Tries to connect to the addresses that the brokers advertise, for three seconds. Returns a
+/// Tries to connect to the addresses that the brokers advertise, for half of `reach_ms`. Returns a
 /// message that names one that cannot be reached, or an empty string.
-[[nodiscard]] std::string check_advertised(const ClientOptions& options, const std::vector<Node>& nodes, Unreached report);
+[[nodiscard]] std::string check_advertised(const ClientOptions& options,
+                                           const std::vector<Node>& nodes, Unreached report);
 
 }  // namespace spool::remote

@@ -8,8 +8,8 @@
 
 #include "client/cluster/retry.h"
 #include "client/config/java_config.h"
-#include "net/openssl.h"
 #include "client/config/oauth_config.h"
+#include "net/openssl.h"
 
 namespace spool::remote {
 
@@ -83,8 +83,8 @@ Result<bool> take_property(const std::string& name, const std::string& value, Se
   } else {
     // These apply only to other mechanisms, to Windows, or together with ssl.engine.location.
     return name.starts_with("sasl.kerberos.") ||
-           name.find("sasl.oauthbearer.") != std::string::npos ||
-           name == "connect.to" || name == "https.ca.location" ||  // read elsewhere
+           name.find("sasl.oauthbearer.") != std::string::npos || name == "connect.to" ||
+           name == "https.ca.location" ||  // read elsewhere
            name == "ssl.ca.certificate.stores" || name == "ssl.engine.id";
   }
   return true;
@@ -120,7 +120,8 @@ bool is_disconnect(std::string_view reason) {
 
 bool is_of_security(std::string_view name) {
   return name == "security.protocol" || name.starts_with("ssl.") || name.starts_with("sasl.") ||
-         name.starts_with("enable.sasl") || name.starts_with("enable.ssl") || name == "connect.to" || name == "https.ca.location";
+         name.starts_with("enable.sasl") || name.starts_with("enable.ssl") ||
+         name == "connect.to" || name == "https.ca.location";
 }
 
 std::optional<std::string> unsupported_security(const Settings& settings) {
@@ -156,6 +157,11 @@ Result<client::Connection::Options> own_connections(const ClientOptions& options
   return out;
 }
 
+bool is_bootstrap(const Settings& settings, const net::Address& address) {
+  const std::string listed = fmt::format(",{},", net::format_address(address));
+  return fmt::format(",{},", settings.servers).find(listed) != std::string::npos;
+}
+
 Result<std::vector<client::Route>> read_routes(const Settings& settings) {
   const auto address_of = [](const std::string& text) -> Result<net::Address> {
     const bool has_port = text.find(':') != std::string::npos && !text.ends_with(']');
@@ -168,9 +174,12 @@ Result<std::vector<client::Route>> read_routes(const Settings& settings) {
     const std::size_t equals = item.find('=');
     const auto advertised = address_of(item.substr(0, equals));
     const auto actual = address_of(item.substr(equals + 1));
-    if (equals == std::string::npos || !advertised || !actual || advertised->host.empty() || actual->host.empty() || advertised->local || actual->local)
-      return fail(Errc::kUsage, fmt::format("--connect-to and connect.to take ADVERTISED=ACTUAL, each HOST or HOST:PORT, not '{}'", item));
-    out.push_back({*advertised, *actual});
+    if (equals == std::string::npos || !advertised || !actual || advertised->host.empty() ||
+        actual->host.empty() || advertised->local || actual->local)
+      return fail(Errc::kUsage, fmt::format("--connect-to and connect.to take ADVERTISED=ACTUAL, "
+                                            "each HOST or HOST:PORT, not '{}'",
+                                            item));
+    out.push_back({*advertised, *actual, is_bootstrap(settings, *actual)});
   }
   return out;
 }
@@ -178,7 +187,12 @@ Result<std::vector<client::Route>> read_routes(const Settings& settings) {
 bool needs_native_connections(const Settings& settings) {
   if (settings.find("connect.to") != nullptr) return true;
   const auto security = read_security(settings);
-  if (!security) return false;
+  // With a token, own_connections() names the property; librdkafka would blame its own build.
+  if (!security)
+    return settings.find("sasl.mechanism") != nullptr &&
+           *settings.find("sasl.mechanism") == "OAUTHBEARER" &&
+           read_token_login(settings).value_or(std::nullopt) &&
+           security.error().context.starts_with("sasl.");
   const Tls& tls = security->files;
   return security->login.bearer || tls.tls13_only || tls.ciphers.starts_with("TLS_") ||
          tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");

@@ -26,6 +26,7 @@ namespace spool::remote {
 /// certificate chain, IANA cipher names or a minimum TLS version.
 [[nodiscard]] bool needs_native_connections(const Settings& settings);
 
+[[nodiscard]] bool is_bootstrap(const Settings& settings, const net::Address& address);
 /// Of the property connect.to. Errc::kUsage.
 [[nodiscard]] Result<std::vector<client::Route>> read_routes(const Settings& settings);
 

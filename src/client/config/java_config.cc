@@ -8,9 +8,9 @@
 #include "base/keystore_formats.h"
 #include "base/properties.h"
 #include "base/text_file.h"
+#include "client/config/oauth_config.h"
 #include "io/posix_fs.h"
 #include "net/keystore.h"
-#include "client/config/oauth_config.h"
 
 namespace spool::remote {
 namespace {

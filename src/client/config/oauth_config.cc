@@ -32,6 +32,27 @@ constexpr auto kJaasOauthOptions = std::to_array<std::pair<std::string_view, std
     {"awsMaxBackOffTimeMs", ""},
 });
 
+/// Behind kOauthPrefix, separated by spaces. A name that ends with a dot is a prefix. Those from
+/// `clock.` on concern the validation of tokens, which is the broker's.
+constexpr std::string_view kOauthNames =
+    " assertion. aws.profile aws.region client.credentials. client.id client.secret config"
+    " extensions grant.type header.urlencode jwt. metadata. method scope token.command"
+    " token.command.timeout.ms token.endpoint.url clock. expected. jwks. scope.claim.name sub. ";
+
+Result<void> check_oauth_names(const Settings& settings) {
+  const auto listed = [](std::string_view n) {
+    return kOauthNames.find(fmt::format(" {} ", n)) != std::string_view::npos;
+  };
+  for (const auto& [name, value] : settings.properties) {
+    if (!name.starts_with(kOauthPrefix)) continue;
+    const std::string rest = name.substr(kOauthPrefix.size());
+    if (!listed(rest) && !listed(rest.substr(0, rest.find('.') + 1)) &&
+        !listed(rest.substr(0, rest.rfind("client."))))
+      return fail(Errc::kUsage, fmt::format("unknown property {}; see spool(1)", name));
+  }
+  return {};
+}
+
 std::string property_of(const Settings& settings, std::string_view name) {
   const std::string* const value = settings.find(name);
   return value == nullptr ? std::string() : *value;
@@ -43,19 +64,26 @@ std::string oauth_property(const Settings& settings, std::string_view name) {
 
 /// As in Java, a property takes precedence over an option of the login module.
 void set_oauth_default(Settings& settings, std::string_view name, const std::string& value) {
-  if (!value.empty() && oauth_property(settings, name).empty()) settings.set(fmt::format("{}{}", kOauthPrefix, name), value);
+  if (!value.empty() && oauth_property(settings, name).empty())
+    settings.set(fmt::format("{}{}", kOauthPrefix, name), value);
 }
 
 Result<void> translate_jaas_options(const JaasEntry& jaas, Settings& settings) {
   constexpr std::string_view kExtension = "extension_";
   std::string extensions;
   for (const auto& [option, value] : jaas.options) {
-    const auto* const known = std::ranges::find(kJaasOauthOptions, option, [](const auto& o) { return o.first; });
+    const auto* const known =
+        std::ranges::find(kJaasOauthOptions, option, [](const auto& o) { return o.first; });
     if (option.starts_with(kExtension)) {
       extensions += fmt::format("{}={},", option.substr(kExtension.size()), value);
     } else if (known == kJaasOauthOptions.end()) {
-      const std::string_view advice = option.starts_with("aws") ? "use a profile with credential_process" : option.starts_with("ssl.") ? "set https.ca.location" : "use sasl.oauthbearer.token.command";
-      return fail(Errc::kUsage, fmt::format("the option {} of sasl.jaas.config is not supported: {}", option, advice));
+      const std::string_view advice =
+          option.starts_with("aws")    ? "use a profile with credential_process"
+          : option.starts_with("ssl.") ? "set https.ca.location"
+                                       : "use sasl.oauthbearer.token.command";
+      return fail(
+          Errc::kUsage,
+          fmt::format("the option {} of sasl.jaas.config is not supported: {}", option, advice));
     } else if (!known->second.empty()) {
       set_oauth_default(settings, known->second, value);
     }
@@ -71,8 +99,12 @@ Result<std::string> read_extensions(const std::string& list) {
   for (std::string item; std::getline(items >> std::ws, item, ',');) {
     const std::size_t equals = item.find('=');
     const std::string name = lower(item.substr(0, equals));
-    if (equals == std::string::npos || name.empty() || name == "auth" || !std::ranges::all_of(name, [](char c) { return c >= 'a' && c <= 'z'; }) || !std::ranges::all_of(item, [](char c) { return c >= ' ' && c <= '~'; }))
-      return fail(Errc::kUsage, "sasl.oauthbearer.extensions must be NAME=VALUE,... with only letters in each name");
+    if (equals == std::string::npos || name.empty() || name == "auth" ||
+        !std::ranges::all_of(name, [](char c) { return c >= 'a' && c <= 'z'; }) ||
+        !std::ranges::all_of(item, [](char c) { return c >= ' ' && c <= '~'; }))
+      return fail(
+          Errc::kUsage,
+          "sasl.oauthbearer.extensions must be NAME=VALUE,... with only letters in each name");
     out += item + '\x01';
   }
   return out;
@@ -81,9 +113,12 @@ Result<std::string> read_extensions(const std::string& list) {
 /// Whether a property asks for a grant that only librdkafka may have.
 bool names_other_grant(const Settings& settings) {
   const std::string grant = oauth_property(settings, "grant.type");
-  return (!grant.empty() && grant != "client_credentials") || std::ranges::any_of(settings.properties, [](const auto& p) {
-    return p.first.starts_with("sasl.oauthbearer.assertion.") || (p.first == "sasl.oauthbearer.metadata.authentication.type" && p.second != "none");
-  });
+  return (!grant.empty() && grant != "client_credentials") ||
+         std::ranges::any_of(settings.properties, [](const auto& p) {
+           return p.first.starts_with("sasl.oauthbearer.assertion.") ||
+                  (p.first == "sasl.oauthbearer.metadata.authentication.type" &&
+                   p.second != "none");
+         });
 }
 
 Result<void> read_issuer(const Settings& settings, client::TokenSource& source) {
@@ -99,9 +134,13 @@ Result<void> read_issuer(const Settings& settings, client::TokenSource& source) 
   source.ca_file = property_of(settings, "https.ca.location");
   if (source.ca_file == "probe") source.ca_file.clear();
   if (!source.place.starts_with("https://") && !source.place.starts_with("http://"))
-    return fail(Errc::kUsage, "sasl.oauthbearer.token.endpoint.url must be the issuer's http or https URL");
+    return fail(Errc::kUsage,
+                "sasl.oauthbearer.token.endpoint.url must be the issuer's http or https URL");
   if (source.client_id.empty() || source.client_secret.empty())
-    return fail(Errc::kUsage, "the OAuth client id or secret is missing: put clientId=\"...\" clientSecret=\"...\" in sasl.jaas.config, or set sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret");
+    return fail(
+        Errc::kUsage,
+        "the OAuth client id or secret is missing: put clientId=\"...\" clientSecret=\"...\" in "
+        "sasl.jaas.config, or set sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret");
   if (lower(oauth_property(settings, "header.urlencode")) != "true") return {};
   source.client_id = net::url_escape(source.client_id);
   source.client_secret = net::url_escape(source.client_secret);
@@ -115,10 +154,18 @@ Result<void> translate_oauth(Settings& settings) {
   const bool command = !oauth_property(settings, "token.command").empty();
   const bool sasl = lower(property_of(settings, "security.protocol")).starts_with("sasl");
   if (command && (!sasl || mechanism != "OAUTHBEARER"))
-    return fail(Errc::kUsage, "sasl.oauthbearer.token.command requires security.protocol=SASL_SSL or SASL_PLAINTEXT, and sasl.mechanism=OAUTHBEARER");
+    return fail(Errc::kUsage,
+                "sasl.oauthbearer.token.command requires security.protocol=SASL_SSL or "
+                "SASL_PLAINTEXT, and sasl.mechanism=OAUTHBEARER");
+  if (!oauth_property(settings, "client.secret").empty() && lower(mechanism) == "oauthbearer" &&
+      (!sasl || mechanism != "OAUTHBEARER"))
+    return fail(Errc::kUsage,
+                "an OIDC login requires security.protocol=SASL_SSL or SASL_PLAINTEXT, and "
+                "sasl.mechanism=OAUTHBEARER in capitals");
   if (!sasl || (mechanism != "OAUTHBEARER" && mechanism != "AWS_MSK_IAM")) return {};
   const JaasEntry jaas = parse_jaas(property_of(settings, "sasl.jaas.config"));
-  const std::string classes = property_of(settings, "sasl.login.callback.handler.class") + property_of(settings, "sasl.client.callback.handler.class");
+  const std::string classes = property_of(settings, "sasl.login.callback.handler.class") +
+                              property_of(settings, "sasl.client.callback.handler.class");
   // MSK's IAM listeners take the same signature by either mechanism.
   if (mechanism == "AWS_MSK_IAM" || classes.find(".iam.IAM") != std::string::npos) {
     settings.set("sasl.mechanism", "OAUTHBEARER");
@@ -127,12 +174,22 @@ Result<void> translate_oauth(Settings& settings) {
   for (const std::string name : {"client.id", "client.secret"})
     set_oauth_default(settings, name, oauth_property(settings, "client.credentials." + name));
   // A file for librdkafka may also have a login for Java, which it has never needed.
-  const bool for_librdkafka = !oauth_property(settings, "config").empty() || (lower(oauth_property(settings, "method")) == "oidc" && !oauth_property(settings, "client.secret").empty());
-  if (const auto done = translate_jaas_options(jaas, settings); !done && !for_librdkafka && !command) return done;
-  if (!oauth_property(settings, "token.endpoint.url").empty() && oauth_property(settings, "config").empty()) set_oauth_default(settings, "method", "oidc");
+  const bool for_librdkafka = !oauth_property(settings, "config").empty() ||
+                              (lower(oauth_property(settings, "method")) == "oidc" &&
+                               !oauth_property(settings, "client.secret").empty());
+  if (const auto done = translate_jaas_options(jaas, settings);
+      !done && !for_librdkafka && !command)
+    return done;
+  if (!oauth_property(settings, "token.endpoint.url").empty() &&
+      oauth_property(settings, "config").empty())
+    set_oauth_default(settings, "method", "oidc");
   TRY_ASSIGN(const auto login, read_token_login(settings));
-  if (login || names_other_grant(settings) || !oauth_property(settings, "config").empty()) return {};
-  return fail(Errc::kUsage, "sasl.mechanism=OAUTHBEARER has no source of tokens, and spool cannot run Java's login classes: set sasl.oauthbearer.token.endpoint.url or sasl.oauthbearer.token.command");
+  if (login) return check_oauth_names(settings);
+  if (names_other_grant(settings) || !oauth_property(settings, "config").empty()) return {};
+  return fail(
+      Errc::kUsage,
+      "sasl.mechanism=OAUTHBEARER has no source of tokens, and spool cannot run Java's login "
+      "classes: set sasl.oauthbearer.token.endpoint.url or sasl.oauthbearer.token.command");
 }
 
 Result<std::optional<client::TokenLogin>> read_token_login(const Settings& settings) {
@@ -142,12 +199,15 @@ Result<std::optional<client::TokenLogin>> read_token_login(const Settings& setti
   const std::string method = lower(oauth_property(settings, "method"));
   if (const std::string command = oauth_property(settings, "token.command"); !command.empty()) {
     if (method == "oidc" || method == "aws_msk_iam")
-      return fail(Errc::kUsage, "sasl.oauthbearer.token.command cannot be combined with an OIDC or MSK login");
+      return fail(Errc::kUsage,
+                  "sasl.oauthbearer.token.command cannot be combined with an OIDC or MSK login");
     source.kind = Kind::kCommand;
     source.place = command;
     std::int32_t ms = kTokenCommandMs;
-    if (const std::string text = oauth_property(settings, "token.command.timeout.ms"); !text.empty() && (!number(text, ms) || ms < 1))
-      return fail(Errc::kUsage, "sasl.oauthbearer.token.command.timeout.ms must be a positive number");
+    if (const std::string text = oauth_property(settings, "token.command.timeout.ms");
+        !text.empty() && (!number(text, ms) || ms < 1))
+      return fail(Errc::kUsage,
+                  "sasl.oauthbearer.token.command.timeout.ms must be a positive number");
     source.timeout_ms = ms;
   } else if (method == "aws_msk_iam") {
     source.kind = Kind::kMsk;

@@ -1,4 +1,4 @@
-#include "net/secret_command.h"
+#include "cli/secret_process.h"
 
 #include <array>
 #include <cerrno>
@@ -12,20 +12,26 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "cli/context.h"
 
-namespace spool::net {
+namespace spool {
 namespace {
 
 constexpr std::size_t kSecretBytesMax = std::size_t{1} << 20;
 constexpr int kSecretTickMs = 10;
 
+/// If spool dies, descriptor 3 ends without a line, and the command's process group is killed.
+constexpr const char* kGuardedShell =
+    R"((read -r _ <&3 || kill -9 0) >/dev/null 2>&1 & exec sh -c "$1" 3<&-)";
+
 /// 0, or an errno.
-int spawn_shell(std::string command, int output, pid_t& pid) {
+int spawn_secret_shell(std::string command, int output, int lifeline, pid_t& pid) {
   posix_spawn_file_actions_t files;
   posix_spawnattr_t attributes;
   ::posix_spawn_file_actions_init(&files);
   ::posix_spawnattr_init(&attributes);
   ::posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+  ::posix_spawn_file_actions_adddup2(&files, lifeline, 3);
   ::posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
   // The caller may be a thread of librdkafka, which blocks all signals.
   sigset_t signals;
@@ -37,7 +43,9 @@ int spawn_shell(std::string command, int output, pid_t& pid) {
       &attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
   std::string shell = "sh";
   std::string flag = "-c";
-  const std::array<char*, 4> argv{shell.data(), flag.data(), command.data(), nullptr};
+  std::string script = kGuardedShell;
+  const std::array<char*, 6> argv{shell.data(), flag.data(),    script.data(),
+                                  shell.data(), command.data(), nullptr};
   const int problem = ::posix_spawn(&pid, "/bin/sh", &files, &attributes, argv.data(), environ);
   ::posix_spawn_file_actions_destroy(&files);
   ::posix_spawnattr_destroy(&attributes);
@@ -66,19 +74,24 @@ Result<int> collect_output(pid_t pid, int input, std::int64_t timeout_ms,
 
 }  // namespace
 
-Result<std::string> run_secret_command(const std::string& command, std::int64_t timeout_ms,
+Result<std::string> run_secret_process(const std::string& command, std::int64_t timeout_ms,
                                        const std::function<bool()>& give_up) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0)
     return fail(system_error(errno, "could not be started"));
+  std::array<int, 2> lifeline{-1, -1};
   pid_t pid = 0;
-  const int problem = spawn_shell(command, ends[1], pid);
+  const int problem = ::pipe2(lifeline.data(), O_CLOEXEC) != 0
+                          ? errno
+                          : spawn_secret_shell(command, ends[1], lifeline[0], pid);
   ::close(ends[1]);
   (void)::fcntl(ends[0], F_SETFL, O_NONBLOCK);
   std::string out;
   const auto status = problem == 0 ? collect_output(pid, ends[0], timeout_ms, give_up, out)
                                    : fail(system_error(problem, "could not be started"));
-  ::close(ends[0]);
+  (void)write_all(lifeline[1], "\n");
+  for (const int fd : {ends[0], lifeline[0], lifeline[1]})
+    ::close(fd);
   if (problem == 0 && !status) {
     ::kill(-pid, SIGKILL);
     while (::waitpid(pid, nullptr, 0) < 0 && errno == EINTR) {
@@ -92,4 +105,4 @@ Result<std::string> run_secret_command(const std::string& command, std::int64_t 
   return out;
 }
 
-}  // namespace spool::net
+}  // namespace spool
