@@ -114,7 +114,7 @@ def test_compression_levels(root):
     Path(root, "in").write_text("x\n")
     count = 0
     for level in ("zstd:22", "zstd:-1", "zstd:-131072", "zstd:12", "lz4:17", "gzip:9"):
-        for how in ((), ("--transaction",), ("--report",), (f"--resume=state{count}",)):
+        for how in ((), ("--transaction",), ("--report",), (f"--resume={root}/state{count}",)):
             err = run("produce", "t", root + "/in", "-b", address, "-z", level, *how)[1]
             equal((level, how, "using zstd level" in err),
                   (level, how, bool(how) and level.startswith("zstd") and level != "zstd:12"))
