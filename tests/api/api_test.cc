@@ -692,7 +692,8 @@ TEST_P(ApiThreads, AForkedChildHasNeitherHandlesNorLocks) {
 TEST_P(ApiThreads, RefusedMemoryIsAnError) {
   if (std::getenv("ASAN_OPTIONS") != nullptr || std::getenv("TSAN_OPTIONS") != nullptr)
     GTEST_SKIP() << "a sanitizer reserves more memory than any limit";
-  const std::string value(std::size_t{40} << 20, 'v');
+  // More than the 64 MiB that glibc reserves for a thread's heap, which no limit takes back.
+  const std::string value(std::size_t{66} << 20, 'v');
   OK(spool_topic_create(dir_, "t", 1, List{"max.message.bytes=99000000"}));
   rlimit usual{};
   ::getrlimit(RLIMIT_AS, &usual);

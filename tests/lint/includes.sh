@@ -52,13 +52,13 @@ BEGIN {
 	cmd = lib "src/backend cmd cmd/endpoint cmd/files cmd/schema "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory src/tier "
-	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/client src/rdkafka "
+	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/client src/rdkafka src/net "
 	may["cmd/schema"] = cmd "src/registry "
 	may["cmd/serve"] = cmd quorum "src/net src/security src/broker "
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }
 function layer(path) {
-	if (path ~ /^cmd\/cli\/endpoint\./) return "cmd/endpoint"
+	if (path ~ /^cmd\/cli\/(endpoint|secret_process)\./) return "cmd/endpoint"
 	if (path ~ /^cmd\/schema\//) return "cmd/schema"
 	if (path ~ /^cmd\/serve\//) return "cmd/serve"
 	if (path ~ /^cmd\/(topics\/topics_(compact|repair|tier|verify)|replay\/replay_verbatim)\./) return "cmd/files"
