@@ -5,6 +5,7 @@
 import base64
 import json
 import os
+import ssl
 import struct
 import subprocess
 import sys
@@ -39,9 +40,11 @@ class IssuerHandler(BaseHTTPRequestHandler):
                                    "expires_in": self.server.seconds}
         else:
             status, answer = 401, {"error": "invalid_client", "error_description": f"not {login}"}
+        body = json.dumps(answer).encode()
         self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        self.wfile.write(json.dumps(answer).encode())
+        self.wfile.write(body)
 
     def log_message(self, *_):
         pass
@@ -127,6 +130,40 @@ class OAuth(unittest.TestCase):
             self.spool(config, "topics", "alter", topic, "-c", "retention.ms=-1")
             self.assertEqual(self.spool(config, "consume", topic, "-g", topic), "a\nb\n")
             self.spool(config, "replay", topic, "--verbatim", "--to-dir", "copy")
+
+    def test_other_spellings_and_an_issuer_with_its_own_ca(self):
+        gate = self.gate()
+        strimzi = (f'{SASL}sasl.jaas.config={MODULE}.OAuthBearerLoginModule required oauth.client.id="app" '
+                   f'oauth.client.secret="{SECRET}" oauth.token.endpoint.uri="{self.url}";\n')
+        kafka_4 = (f"{SASL}sasl.oauthbearer.client.credentials.client.id=app\n"
+                   f"sasl.oauthbearer.client.credentials.client.secret={SECRET}\n"
+                   f"sasl.oauthbearer.token.endpoint.url={self.url}\n")
+        for number, config in enumerate((strimzi, kafka_4), 1):
+            self.spool(config, "topics", "list")
+            self.assertEqual(gate.fields["auth"], f"Bearer token-number-{number}")
+
+        pem = certificate(str(self.root / "issuer"))
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(pem + ".pem", pem + ".key")
+        issuer = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), IssuerHandler))
+        issuer.socket = tls.wrap_socket(issuer.socket, server_side=True)
+        issuer.issued, issuer.seconds = 10, 600
+        threading.Thread(target=issuer.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(issuer.shutdown)
+        config = self.java(url=f"https://127.0.0.1:{issuer.server_port}/token")
+        self.assertIn("certificate", self.spool(config, "topics", "list", status=7))
+        self.spool(f"{config}https.ca.location={pem}.pem\n", "topics", "list")
+        self.assertEqual(gate.fields["auth"], "Bearer token-number-11")
+
+    def test_msk_with_a_profile_and_a_region(self):
+        gate = self.gate()
+        (self.root / ".aws").mkdir()
+        (self.root / ".aws/credentials").write_text(f"[ops]\naws_access_key_id=OPS\naws_secret_access_key={SECRET}\n")
+        self.spool("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=AWS_MSK_IAM\n"
+                   'sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required awsProfileName="ops";\n'
+                   "sasl.oauthbearer.aws.region=ap-south-1\n", "topics", "list")
+        url = urlsplit(base64.urlsafe_b64decode(gate.fields["auth"].split()[1] + "==").decode())
+        self.assertRegex(parse_qs(url.query)["X-Amz-Credential"][0], r"^OPS/\d+/ap-south-1/")
 
     def test_connections_outlive_their_tokens(self):
         gate = self.gate()
