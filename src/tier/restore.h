@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "log/check/repair.h"
+#include "log/remote_log.h"
 #include "store/store.h"
 
 namespace spool::tier {
