@@ -8,14 +8,11 @@
 
 #include "backend/signals.h"
 #include "consume/read_range.h"
-#include "format/pattern.h"
 #include "io/posix_fs.h"
 
 namespace spool {
 namespace {
 
-constexpr int kMissingRetryMs = 250;  ///< for a missing topic, or a partition without a leader
-constexpr int kListTopicsMs = 1000;
 constexpr int kOthersPollMs = 100;  ///< between checks of what other members have committed
 /// In a rebalance, a downstream process that stalls this long is not waited for.
 constexpr int kRevokeStallMs = 20'000;
@@ -28,7 +25,8 @@ Subscription::Subscription(Consumer& consumer, const ConsumeOptions& options, Co
       options_(options),
       group_(options.group),
       committer_(committer),
-      began_(SystemClock().now()) {}
+      began_(SystemClock().now()),
+      finder_(consumer, options, std::bind_front(&Subscription::add_partitions, this)) {}
 
 std::vector<PartitionReader*> Subscription::readers(const std::string& topic) {
   std::vector<PartitionReader*> out;
@@ -79,7 +77,7 @@ bool Subscription::all_finished() const {
 
 Result<std::vector<TopicInfo>> Subscription::topics_with_configs() {
   std::vector<TopicInfo> out;
-  for (const auto& [name, topic] : topics_)
+  for (const auto& [name, topic] : finder_.topics())
     TRY(consumer_.load_config(out.emplace_back(topic)));
   return out;
 }
@@ -113,7 +111,7 @@ void Subscription::reassign(int id) {
 
 Result<void> Subscription::open(ConsumedPartition& p, Offset from) {
   p.rewound = false;
-  p.topic_partitions = topics_.at(p.at().topic).partitions.size();
+  p.topic_partitions = finder_.topics().at(p.at().topic).partitions.size();
   const bool turns = options_.follow || group_.exec;
   return p.open(from, turns ? Access::kInterleaved : Access::kSequential, p.topic_partitions);
 }
@@ -133,80 +131,17 @@ void Subscription::note_waiting() {
   if (what != nullptr) waiting_.emplace(fmt::format("group '{}' {}", *group_.name, what));
 }
 
-bool Subscription::survives_deletion(const std::string& topic) const {
-  return options_.retry || (options_.follow && std::ranges::count(options_.topics, topic) == 0);
-}
-
-bool Subscription::named_topic_missing() const {
-  return !std::ranges::all_of(options_.topics, [&](const auto& t) { return topics_.contains(t); });
-}
-
-bool Subscription::awaits_topics() const {
-  return named_topic_missing() || (options_.include && options_.follow);
-}
-
-Result<void> Subscription::discover() {
-  next_discovery_ms_ = steady_ms() + kMissingRetryMs;
-  for (const std::string& name : options_.topics)
-    TRY(discover_topic(name, options_.retry));
-  if (options_.include) TRY(discover_matching());
-  discovered_ = true;
-  return {};
-}
-
-Result<void> Subscription::discover_topic(const std::string& name, bool may_be_missing) {
-  const auto known = topics_.find(name);
-  if (known != topics_.end() && options_.partitions) return {};
-  const auto topic = consumer_.find_topic(name);
-  if (known != topics_.end()) {
-    // Reading reports a topic that was deleted or cannot be reached.
-    if (!topic || (topic->id && known->second.id && topic->id != known->second.id) ||
-        topic->partitions.size() <= known->second.partitions.size())
-      return {};
-  } else if (!topic) {
-    if (topic.error().code == Errc::kNotFound && may_be_missing) return {};
-    return fail(topic.error());
-  }
-  return add_partitions(*topic);
-}
-
-Result<void> Subscription::discover_matching() {
-  TRY_ASSIGN(const Regex pattern, Regex::compile_whole(*options_.include, "--include"));
-  const auto all = consumer_.list_topics();
-  // Listing is costly on a large cluster: a millisecond more for each topic.
-  next_discovery_ms_ = steady_ms() + kListTopicsMs + (all ? std::ssize(*all) : 0);
-  if (!all && discovered_ && !draining_ && all.error().code == Errc::kUnreachable) return {};
-  TRY(all);
-  for (const TopicInfo& topic : *all) {
-    // The command would read its own output for ever.
-    const bool written = topic.name == group_.to || topic.name == group_.dead_letter;
-    if (written || is_internal_topic(topic.name) || !pattern.matches(topic.name)) continue;
-    const auto known = topics_.find(topic.name);
-    if (known == topics_.end() || topic.partitions.size() > known->second.partitions.size())
-      TRY(discover_topic(topic.name, true));
-  }
-  if (discovered_ || !topics_.empty()) return {};
-  const std::string none = fmt::format(
-      "no topic matches '{}'{}", *options_.include,
-      options_.partitions ? " and has a partition that -p names" : " (the whole name must match)");
-  if (!options_.follow) return fail(Errc::kNotFound, none);
-  consumer_.options.notice(none + "; waiting for one");
-  return {};
-}
-
-Result<void> Subscription::add_partitions(const TopicInfo& topic) {
-  TRY_ASSIGN(const auto chosen, choose_partitions(topic, options_));
-  if (chosen.empty() && options_.include) return {};
-  topics_[topic.name] = topic;
+Result<void> Subscription::add_partitions(const TopicInfo& topic,
+                                          const std::vector<PartitionId>& chosen) {
   std::vector<ConsumedPartition*> added;
   for (const PartitionId partition : chosen) {
     ConsumedPartition*& p = index_[{topic.name, partition}];
     if (p != nullptr) continue;
     added.push_back(p = &partitions_.emplace_back(consumer_, topic, partition));
-    p->original = !discovered_;
-    p->appeared = discovered_ && options_.include;
+    p->original = !finder_.discovered();
+    p->appeared = finder_.discovered() && options_.include;
     p->explicit_start =
-        !discovered_ && (start_is_given(options_, partition) || options_.scans_first());
+        !finder_.discovered() && (start_is_given(options_, partition) || options_.scans_first());
     if (!group_.name) p->state = State::kAssigned;
   }
   TRY(resolve(added));
@@ -218,7 +153,7 @@ Result<void> Subscription::add_partitions(const TopicInfo& topic) {
 
 /// -n and --last-per-key need all partitions at once.
 bool Subscription::may_defer() const {
-  return options_.follow && !draining_ && (discovered_ || !options_.scans_first());
+  return options_.follow && !draining_ && (finder_.discovered() || !options_.scans_first());
 }
 
 void Subscription::note_unavailable(ConsumedPartition& p) {
@@ -232,7 +167,7 @@ void Subscription::note_unavailable(ConsumedPartition& p) {
 Result<void> Subscription::resolve(const std::vector<ConsumedPartition*>& partitions) {
   RangeQuery query;
   query.offsets = {group_.name ? !options_.follow : group_.commits(), may_defer()};
-  if (discovered_) query.began = began_;
+  if (finder_.discovered()) query.began = began_;
   for (const bool explicit_start : {true, false}) {
     std::vector<PartitionReader*> some;
     for (ConsumedPartition* p : partitions)
@@ -266,17 +201,18 @@ Result<void> Subscription::on_deleted(std::string topic, const Error& error) {
     return true;
   });
   consumer_.unsubscribe(topic);
-  topics_.erase(topic);
-  next_discovery_ms_ = 0;
+  finder_.forget(topic);
   const std::lock_guard guard(mutex_);
   topic_ids_.erase(topic);
   return {};
 }
 
 Result<void> Subscription::poll() {
-  TRY_ASSIGN(const bool changed, consumer_.poll());
-  if (!draining_ && (changed || (steady_ms() >= next_discovery_ms_ && awaits_topics())))
-    TRY(discover());
+  if (draining_) {
+    TRY(consumer_.poll());
+  } else {
+    TRY(finder_.poll());
+  }
   TRY(poll_group());
   for (ConsumedPartition& p : partitions_)
     if (p.rewound && p.owned()) TRY(open(p, p.delivered));
@@ -290,10 +226,10 @@ Result<void> Subscription::poll_group() {
   drop_lost(change->lost);
   for (const TopicPartition& at : change->assigned) {
     if (!index_.contains(at)) {  // the group has seen a new partition first
-      TopicInfo grown = topics_.at(at.topic);
+      TopicInfo grown = finder_.topics().at(at.topic);
       while (grown.partitions.back() < at.partition)
         grown.partitions.push_back(grown.partitions.back() + 1);
-      TRY(add_partitions(grown));
+      TRY(finder_.add(grown));
     }
     index_.at(at)->state = State::kAssigned;
     next_start_ms_ = 0;
@@ -439,7 +375,7 @@ Result<void> Subscription::stop_following() {
   next_start_ms_ = 0;
   for (const std::string& topic : consumer_.deleted_topics(true))
     TRY(on_deleted(topic, topic_deleted(topic)));
-  TRY(discover());
+  TRY(finder_.discover(true));
   std::vector<PartitionReader*> all;
   for (ConsumedPartition& p : partitions_)
     all.push_back(&p);
@@ -455,7 +391,7 @@ Result<bool> Subscription::exhausted() {
   for (const ConsumedPartition& p : partitions_)
     if (p.state != State::kUnassigned && (p.state != State::kReading || !p.finished || p.rewound))
       return false;
-  if ((named_topic_missing() || topics_.empty()) && !draining_) return false;
+  if ((finder_.named_topic_missing() || finder_.topics().empty()) && !draining_) return false;
   const auto others = in_state(State::kUnassigned);
   if (others.empty()) return true;
   if (draining_) return consumer_.fully_assigned();
@@ -492,8 +428,8 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
 }
 
 void Subscription::prepare_wait(WaitSet& wait) {
-  consumer_.prepare_wait(wait);
-  if (awaits_topics() || has_assigned()) wait.at_most(kMissingRetryMs);
+  finder_.prepare_wait(wait);
+  if (has_assigned()) wait.at_most(kMissingRetryMs);
   if (std::ranges::any_of(partitions_, [](const auto& p) { return p.rewound && p.owned(); }))
     wait.at_most(0);
   if (!group_.name) return;

@@ -15,6 +15,7 @@
 #include "consume/commit_rule.h"
 #include "consume/consume_options.h"
 #include "consume/offsets_file.h"
+#include "consume/topic_finder.h"
 
 namespace spool {
 
@@ -59,7 +60,9 @@ class Subscription {
   /// The topics that exist, in the order of reading.
   [[nodiscard]] std::vector<std::string> topic_names() const;
   /// Whether the command continues if the topic is deleted.
-  [[nodiscard]] bool survives_deletion(const std::string& topic) const;
+  [[nodiscard]] bool survives_deletion(const std::string& topic) const {
+    return finder_.survives_deletion(topic);
+  }
   /// Null unless the partition is owned.
   [[nodiscard]] ConsumedPartition* find(const TopicPartition& at);
   [[nodiscard]] ConsumedPartition* find(int id);
@@ -83,7 +86,7 @@ class Subscription {
   void reassign(int id);
 
   /// Looks for the topics, and for partitions that they have gained.
-  [[nodiscard]] Result<void> discover();
+  [[nodiscard]] Result<void> discover() { return finder_.discover(); }
   /// Applies the backend's news: new data, added and deleted topics, rebalances.
   [[nodiscard]] Result<void> poll();
   [[nodiscard]] Result<void> poll_group();
@@ -111,11 +114,8 @@ class Subscription {
  private:
   using State = ConsumedPartition::State;
 
-  [[nodiscard]] Result<void> discover_topic(const std::string& name, bool may_be_missing);
-  [[nodiscard]] Result<void> discover_matching();
-  [[nodiscard]] bool named_topic_missing() const;
-  [[nodiscard]] bool awaits_topics() const;
-  [[nodiscard]] Result<void> add_partitions(const TopicInfo& topic);
+  [[nodiscard]] Result<void> add_partitions(const TopicInfo& topic,
+                                            const std::vector<PartitionId>& chosen);
   [[nodiscard]] Result<void> resolve(const std::vector<ConsumedPartition*>& partitions);
   [[nodiscard]] Result<void> check_deleted();
   [[nodiscard]] Result<PartitionOffsets> committed(const std::vector<ConsumedPartition*>& wanted,
@@ -137,16 +137,14 @@ class Subscription {
   const GroupOptions& group_;
   Committer& committer_;
   const TimestampMs began_;
-  std::map<std::string, TopicInfo> topics_;  ///< those that exist
+  TopicFinder finder_;
   std::list<ConsumedPartition> partitions_;  ///< in the order of reading
   std::map<TopicPartition, ConsumedPartition*> index_;
   PartitionOffsets delivered_before_;
-  bool discovered_ = false;  ///< what is found from now on is new, and is read from its start
-  bool draining_ = false;    ///< after stop_following()
-  bool urgent_ = false;      ///< as in the last rebalance
+  bool draining_ = false;  ///< after stop_following()
+  bool urgent_ = false;    ///< as in the last rebalance
   std::int64_t revoking_progress_ms_ = 0;
   std::int64_t revoking_left_ = 0;
-  std::int64_t next_discovery_ms_ = 0;
   std::int64_t next_start_ms_ = 0;
   std::int64_t next_others_ms_ = 0;
   std::optional<LongWait> waiting_;
