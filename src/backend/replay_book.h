@@ -24,6 +24,10 @@ class ReplayBook {
   /// To be saved atomically with the positions of the next saving().
   virtual void set_notes(std::vector<std::string> notes) = 0;
 
+  /// For --include: a target that the file lacks is added, and a source that was deleted and
+  /// created again starts over.
+  virtual void accept_new_topics() = 0;
+
   /// Where to go on with a source that an earlier run knew.
   [[nodiscard]] virtual std::optional<Offset> known(const std::string& topic,
                                                     PartitionId partition) = 0;

@@ -60,7 +60,7 @@ tl::unexpected<Error> other_topic(const std::string& path, const std::string& to
 Result<PartitionRule> agree_on_rule(ReplayProgress& progress, bool loaded, const std::string& path,
                                     const TopicInfo& topic, const PartitionRule& wanted) {
   auto* target = progress.target(topic.name);
-  if (target == nullptr && loaded && !progress.targets.empty())
+  if (target == nullptr && loaded && !progress.targets.empty() && !progress.accepts_new_topics)
     return fail(Errc::kConflict,
                 fmt::format("'{}' belongs to a {} into topic '{}', not '{}': use another file",
                             path, progress.job(), progress.targets.front().topic, topic.name));
@@ -93,8 +93,13 @@ std::optional<Offset> ReplayResume::known(const std::string& topic, PartitionId 
 Result<std::size_t> ReplayResume::add_source(const TopicInfo& topic, PartitionId partition,
                                              Offset start) {
   if (auto* source = progress_.source(topic.name, partition)) {
-    if (!is_noted(source->id, topic.id)) return other_topic(path_, topic.name);
-    return static_cast<std::size_t>(source - progress_.sources.data());
+    const auto number = static_cast<std::size_t>(source - progress_.sources.data());
+    if (is_noted(source->id, topic.id)) return number;
+    if (!progress_.accepts_new_topics) return other_topic(path_, topic.name);
+    by_producer_.erase(source->producer_id);
+    *source = {topic.name, topic.id, partition, new_producer_id(), start};
+    by_producer_.emplace(source->producer_id, number);
+    return number;
   }
   const std::int64_t id = new_producer_id();
   progress_.sources.push_back({topic.name, topic.id, partition, id, start});

@@ -42,6 +42,7 @@ class ReplayResume {
 
   [[nodiscard]] const ReplayProgress& progress() const { return progress_; }
   void set_notes(std::vector<std::string> notes) { progress_.notes = std::move(notes); }
+  void accept_new_topics() { progress_.accepts_new_topics = true; }
 
   /// Whether the file knew a source: then replaying goes on at the offset given.
   [[nodiscard]] std::optional<Offset> known(const std::string& topic, PartitionId partition);

@@ -22,6 +22,10 @@ std::string_view command_of(ResumeKind kind) {
   return kind == ResumeKind::kReplay ? "replay" : "produce";
 }
 
+std::string_view first_line_of(ResumeKind kind) {
+  return kind == ResumeKind::kReplay ? "spool replay 2" : "spool produce 1";
+}
+
 std::string id_text(const std::optional<Uuid>& id) {
   return id ? id->text() : "-";
 }
@@ -58,6 +62,7 @@ class ResumeFields {
     if (!parsed) return std::nullopt;
     return *parsed;
   }
+  ReplayProgress::End end() { return {std::string(text()), partition(), Offset(number())}; }
   std::string_view rest() { return std::exchange(rest_, {}); }
   bool keep() {
     const std::string_view field = text();
@@ -88,10 +93,7 @@ bool parse_line(std::string_view line, ReplayProgress& out) {
     t.keep = f.keep();
     t.partitions = f.partition().value();
   } else if (what == "end") {
-    auto& e = out.ends.emplace_back();
-    e.topic = f.text();
-    e.partition = f.partition();
-    e.offset = Offset(f.number());
+    out.ends.push_back(f.end());
   } else if (what == "count") {
     out.count = f.number();
   } else if (what == "note") {
@@ -102,15 +104,12 @@ bool parse_line(std::string_view line, ReplayProgress& out) {
     out.transactional_id = f.text();
   } else if (what == "open") {
     auto& o = out.open.emplace(ReplayProgress::Open{});
-    o.record.topic = f.text();
-    o.record.partition = f.partition();
-    o.record.offset = Offset(f.number());
+    o.record = f.end();
     o.count = f.number();
   } else if (what == "then" && out.open) {
-    auto& n = out.open->next.emplace_back();
-    n.topic = f.text();
-    n.partition = f.partition();
-    n.offset = Offset(f.number());
+    out.open->next.push_back(f.end());
+  } else if (what == "then-end" && out.open) {
+    out.open->ends.push_back(f.end());
   } else {
     return false;
   }
@@ -149,7 +148,7 @@ bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
 }
 
 std::string format_progress(const ReplayProgress& progress) {
-  std::string out = fmt::format("spool {} 1\n", command_of(progress.kind));
+  std::string out = fmt::format("{}\n", first_line_of(progress.kind));
   for (const auto& s : progress.sources)
     out += fmt::format("source {} {} {} {} {}\n", s.topic, id_text(s.id), s.partition.value(),
                        s.producer_id, s.next.value());
@@ -169,6 +168,8 @@ std::string format_progress(const ReplayProgress& progress) {
                        o.record.offset.value(), o.count);
     for (const auto& n : o.next)
       out += fmt::format("then {} {} {}\n", n.topic, n.partition.value(), n.offset.value());
+    for (const auto& e : o.ends)
+      out += fmt::format("then-end {} {} {}\n", e.topic, e.partition.value(), e.offset.value());
     for (const std::string& note : o.notes)
       out += fmt::format("then-note {}\n", note);
   }
@@ -187,13 +188,14 @@ Result<ReplayProgress> parse_progress(std::string_view text, const std::string& 
   std::string_view rest = *body;
   ReplayProgress out;
   out.kind = kind;
-  const std::string first_line = fmt::format("spool {} 1", command_of(kind));
+  const std::string version_1 = fmt::format("spool {} 1", command_of(kind));
   for (bool first = true; !rest.empty(); first = false) {
     const std::size_t end = rest.find('\n');
     if (end == std::string_view::npos) return bad();
     const std::string_view line = rest.substr(0, end);
     rest.remove_prefix(end + 1);
-    if (first ? line != first_line : !parse_line(line, out)) return bad();
+    if (first ? line != version_1 && line != first_line_of(kind) : !parse_line(line, out))
+      return bad();
   }
   return out;
 }

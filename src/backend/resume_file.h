@@ -1,7 +1,7 @@
 #pragma once
 /// What `replay --resume FILE` and `produce --resume FILE` remember. Text:
 ///
-///   spool replay 1
+///   spool replay 2
 ///   source TOPIC ID PARTITION PRODUCER OFFSET     all below OFFSET is in the target
 ///   target TOPIC ID keep|hash PARTITIONS          by which rule records found their partition
 ///   end TOPIC PARTITION OFFSET                    of the target, when OFFSETs above held
@@ -9,16 +9,18 @@
 ///   note TEXT                                     of the command's own, valid with those OFFSETs
 ///   xxh3 HEX
 ///
-/// Where the target is a cluster there are no ends, but
+/// Where the target is a cluster, an end follows the last record that was stored, and there are
 ///
 ///   transactions ID                               the transactional id of all runs
 ///   open TOPIC PARTITION OFFSET N                 a record of the last transaction: N are in,
 ///   then TOPIC PARTITION OFFSET                   and all below OFFSET of this source,
+///   then-end TOPIC PARTITION OFFSET               and this replaces an end,
 ///   then-note TEXT                                and these replace the notes
 ///
-/// The last 3 are written before that transaction is committed: whether it was is seen by whether
+/// The last 4 are written before that transaction is committed: whether it was is seen by whether
 /// the record is there for those who read committed ones.
 ///
+/// Version 1 of replay's file has no notes, and no ends for a cluster.
 /// The first line of produce's file is `spool produce 1`. Its sources are files, which are numbered
 /// as partitions, and an OFFSET counts the records of a file.
 ///
@@ -68,6 +70,7 @@ struct ReplayProgress {
     std::int64_t count = 0;  ///< as ReplayProgress::count, if it was committed
     std::vector<End> next;   ///< of sources
     std::vector<std::string> notes = {};
+    std::vector<End> ends = {};
   };
   ResumeKind kind = ResumeKind::kReplay;
   std::vector<Source> sources;
@@ -76,7 +79,8 @@ struct ReplayProgress {
   std::int64_t count = 0;
   std::string transactional_id;  ///< empty: the target is a directory
   std::optional<Open> open;
-  std::vector<std::string> notes;  ///< lines of printable ASCII
+  std::vector<std::string> notes;   ///< lines of printable ASCII
+  bool accepts_new_topics = false;  ///< not saved; see ReplayBook
 
   /// Whether the run that wrote this was killed, or failed.
   [[nodiscard]] bool unfinished() const;

@@ -321,7 +321,7 @@ void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
     told = fmt::format("all brokers are unreachable, retrying{}{}", problem_.empty() ? "" : ": ",
                        problem_);
   }
-  if (options_.tell) options_.tell(told);
+  options_.tell_outage(told);
 }
 
 std::optional<Error> Client::refusal() {

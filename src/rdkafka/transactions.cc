@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "client/cluster/native_transactions.h"
 #include "client/cluster/servers.h"
-#include "kafka/messages/coordinator.h"
 #include "kafka/messages/txn_admin.h"
 #include "rdkafka/partition_list.h"
 
@@ -93,19 +93,7 @@ void wait_until_shown(const Client::Options& options, const std::string& id) {
   asking.give_up = [&] { return steady_ms() > end || (options.give_up && options.give_up()); };
   const auto connecting = own_connections(asking, "transactions are looked at");
   if (!connecting) return;
-  const auto any = connect_any(options.settings, *connecting);
-  if (!any) return;
-  kafka::FindCoordinatorRequest find;
-  find.key = id;
-  find.key_type = kafka::kTransactionKey;
-  find.coordinator_keys.push_back(id);
-  const auto found = (*any)->call<kafka::FindCoordinatorResponse>(find);
-  if (!found) return;
-  net::Address address{std::string(found->host), static_cast<std::uint16_t>(found->port)};
-  if (!found->coordinators.empty())
-    address = {std::string(found->coordinators.front().host),
-               static_cast<std::uint16_t>(found->coordinators.front().port)};
-  const auto coordinator = client::Connection::open(address, *connecting);
+  const auto coordinator = connect_to_coordinator(options.settings, *connecting, id);
   kafka::DescribeTransactionsRequest describe;
   describe.transactional_ids.push_back(id);
   while (coordinator && !asking.give_up()) {

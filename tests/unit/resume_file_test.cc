@@ -59,6 +59,7 @@ TEST(ResumeFile, KeepsATransactionThatMayHaveBeenCommitted) {
   p.transactional_id = "spool-replay-x";
   p.open = ReplayProgress::Open{
       {"copy", PartitionId(2), Offset(7)}, 34, {{"clicks", PartitionId(0), Offset(20)}}};
+  p.open->ends = {{"copy", PartitionId(2), Offset(8)}};
   const auto back = parse_progress(with_checksum(format_progress(p)), "f");
   ASSERT_TRUE(back);
   EXPECT_EQ(back->transactional_id, "spool-replay-x");
@@ -67,6 +68,8 @@ TEST(ResumeFile, KeepsATransactionThatMayHaveBeenCommitted) {
   EXPECT_EQ(back->open->record.partition, PartitionId(2));
   EXPECT_EQ(back->open->record.offset, Offset(7));
   EXPECT_EQ(back->open->count, 34);
+  ASSERT_EQ(back->open->ends.size(), 1U);
+  EXPECT_EQ(back->open->ends[0].offset, Offset(8));
   ASSERT_EQ(back->open->next.size(), 1U);
   EXPECT_EQ(back->open->next[0].topic, "clicks");
   EXPECT_EQ(back->open->next[0].offset, Offset(20));
@@ -79,7 +82,7 @@ TEST(ResumeFile, RefusesEverythingElse) {
   std::vector<std::string> bad{
       "",
       "notes\n",
-      with_checksum("spool replay 2\ncount 1\n"),
+      with_checksum("spool replay 3\ncount 1\n"),
       with_checksum("spool replay 1\nsource t - 0 1\n"),
       with_checksum("spool replay 1\nsource t - 0 1 2 3\n"),
       with_checksum("spool replay 1\nsource t - 0 1 -2\n"),

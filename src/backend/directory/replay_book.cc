@@ -27,6 +27,7 @@ class DirectoryBook final : public ReplayBook {
 
   const ReplayProgress& progress() const override { return resume_.progress(); }
   void set_notes(std::vector<std::string> notes) override { resume_.set_notes(std::move(notes)); }
+  void accept_new_topics() override { resume_.accept_new_topics(); }
   std::optional<Offset> found(std::size_t source) const override { return resume_.found(source); }
   std::optional<Offset> known(const std::string& topic, PartitionId partition) override {
     return resume_.known(topic, partition);

@@ -50,6 +50,10 @@ void ClusterBook::settle(bool committed) {
   if (!open || !committed) return;
   for (const ReplayProgress::End& n : open->next)
     if (auto* const source = progress_.source(n.topic, n.partition)) source->next = n.offset;
+  for (const ReplayProgress::End& e : open->ends) {
+    auto* const known = progress_.end(e.topic, e.partition);
+    (known != nullptr ? *known : progress_.ends.emplace_back()) = e;
+  }
   progress_.count = open->count;
   progress_.notes = open->notes;
 }
@@ -73,7 +77,10 @@ std::optional<Offset> ClusterBook::known(const std::string& topic, PartitionId p
 Result<std::size_t> ClusterBook::add_source(const TopicInfo& topic, PartitionId partition,
                                             Offset start) {
   if (auto* const source = progress_.source(topic.name, partition)) {
-    if (!is_noted(source->id, topic.id)) return other_topic(path_, topic.name);
+    if (!is_noted(source->id, topic.id)) {
+      if (!progress_.accepts_new_topics) return other_topic(path_, topic.name);
+      *source = {topic.name, topic.id, partition, 0, start};
+    }
     return static_cast<std::size_t>(source - progress_.sources.data());
   }
   progress_.sources.push_back({topic.name, topic.id, partition, 0, start});  // no producer id
@@ -87,13 +94,15 @@ Result<PartitionRule> ClusterBook::add_target(std::size_t number, const Partitio
 
 Result<void> ClusterBook::note(const Positions& next, bool ended) {
   const std::int64_t count = count_before_ + target_.added();
-  TRY_ASSIGN(auto record, target_.open_record());
+  TRY_ASSIGN(auto ends, target_.open_ends());
   if (ended)
     for (auto& target : progress_.targets)
       target.partitions = 0;
-  if (record) {
+  if (!ends.empty()) {
     auto& open = progress_.open.emplace(ReplayProgress::Open{});
-    open.record = std::move(*record);
+    // The last of its partition, which compaction keeps longest.
+    open.record = {ends.front().topic, ends.front().partition, ends.front().offset - 1};
+    if (progress_.kind == ResumeKind::kReplay) open.ends = std::move(ends);
     open.count = count;
     open.notes = notes_;
     for (const auto& [source, offset] : next)

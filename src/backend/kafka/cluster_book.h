@@ -16,8 +16,8 @@ class TransactionalTarget {
  public:
   virtual ~TransactionalTarget() = default;
   [[nodiscard]] virtual const TopicInfo& topic(std::size_t number) const = 0;
-  /// A record of the open transaction; unset when there is none.
-  [[nodiscard]] virtual Result<std::optional<ReplayProgress::End>> open_record() = 0;
+  /// Where the records of the open transaction end; empty when there is none.
+  [[nodiscard]] virtual Result<std::vector<ReplayProgress::End>> open_ends() = 0;
   /// Records given to it by this run.
   [[nodiscard]] virtual std::int64_t added() const = 0;
 };
@@ -43,6 +43,7 @@ class ClusterBook final : public ReplayBook {
 
   const ReplayProgress& progress() const override { return progress_; }
   void set_notes(std::vector<std::string> notes) override { notes_ = std::move(notes); }
+  void accept_new_topics() override { progress_.accepts_new_topics = true; }
   std::optional<Offset> found(std::size_t) const override { return std::nullopt; }
   std::optional<Offset> known(const std::string& topic, PartitionId partition) override;
   Result<std::size_t> add_source(const TopicInfo& topic, PartitionId partition,

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/consumer.h"
 #include "backend/kafka/cluster_book.h"
 #include "backend/kafka/kafka_producer.h"
 #include "backend/replay_target.h"
@@ -49,54 +50,119 @@ class ClusterTarget final : public ReplayTarget, private TransactionalTarget {
   std::int64_t bytes() const override { return bytes_; }
 
  private:
-  Result<void> begin();
+  Result<void> open_writers();
+  Result<void> begin(std::size_t number, PartitionId partition);
+  Result<void> fence();
+  Result<void> note_failure(Result<void> done);
   Result<void> all_acknowledged();
   Result<void> store(const Then& then);
   Result<bool> was_committed(const ReplayProgress::End& record);
-  Result<std::optional<ReplayProgress::End>> open_record() override;
+  Result<std::vector<ReplayProgress::End>> open_ends() override;
   std::int64_t added() const override { return added_; }
 
   KafkaBackend& backend_;
+  /// With --resume one of these two coordinates, depending on the client that sends.
+  std::unique_ptr<remote::NativeTransactions> native_;
+  std::optional<remote::Transactions> transactions_;
   KafkaProducer producer_;
   std::vector<TopicInfo> topics_;
   std::vector<TopicProducer*> writers_;  ///< one for each topic, from the first record on
   ClusterBook* book_ = nullptr;          ///< with --resume; the replay owns it
-  std::optional<remote::Transactions> transactions_;
-  bool open_ = false;     ///< a transaction is open
-  bool unsaved_ = false;  ///< the resume file does not record the last commit yet
-  std::optional<ReplayProgress::End> acknowledged_;  ///< a record of the open transaction
-  std::optional<Error> failed_;                      ///< of the first failed sync
+  bool open_ = false;                    ///< a transaction is open
+  bool unsaved_ = false;                 ///< the resume file does not record the last commit yet
+  TimestampMs opened_;  ///< the last transaction; by a clock that runs during a suspend
+  std::vector<std::vector<bool>> included_;  ///< in the open transaction, by topic and partition
+  PartitionOffsets ends_;                    ///< of the open transaction's acknowledged records
+  std::optional<Error> failed_;              ///< the first failure
   std::int64_t added_ = 0;
   std::int64_t bytes_ = 0;
   std::int64_t unsynced_bytes_ = 0;
 };
 
-/// With --resume, begins a transaction unless one is open.
-Result<void> ClusterTarget::begin() {
-  if (book_ == nullptr || open_) return {};
-  if (!transactions_) TRY(transactions_.emplace(producer_.transactions()).init());
-  TRY(transactions_->begin());
-  open_ = true;
-  acknowledged_.reset();
+/// Ends the transaction of an earlier run, and prevents its further ones.
+Result<void> ClusterTarget::fence() {
+  remote::Producer::Options config = producer_.config();
+  config.transactional_id = book_->transactional_id();
+  if (producer_.may_send_natively(0)) {
+    TRY_ASSIGN(native_, remote::NativeTransactions::open(config.client, config.transactional_id));
+    return {};
+  }
+  TRY_ASSIGN(const auto fencing, remote::Producer::open(config));
+  return remote::Transactions(*fencing).init();
+}
+
+Result<void> ClusterTarget::open_writers() {
+  if (book_ != nullptr && producer_.may_send_natively(topics_.size())) {
+    if (!native_) TRY(fence());
+    producer_.send_in(*native_);
+  } else if (book_ != nullptr) {
+    native_.reset();
+    remote::Producer::Options& config = producer_.config();
+    config.transactional_id = book_->transactional_id();
+    config.report = true;
+    config.on_delivered = [this](const remote::Delivered* d) {
+      if (d != nullptr && d->offset >= Offset(0))
+        ends_[{std::string(d->topic), d->partition}] = d->offset + 1;
+    };
+  }
+  for (const TopicInfo& topic : topics_) {
+    TRY_ASSIGN(TopicProducer* const writer, producer_.add_topic(topic));
+    writers_.push_back(writer);
+  }
+  if (book_ == nullptr || native_) return {};
+  return transactions_.emplace(producer_.transactions()).init();
+}
+
+/// With --resume, makes the partition part of a transaction.
+Result<void> ClusterTarget::begin(std::size_t number, PartitionId partition) {
+  if (!open_) {
+    if (transactions_) TRY(transactions_->begin());
+    open_ = true;
+    opened_ = SystemClock().now();
+    ends_.clear();
+    included_.assign(topics_.size(), {});
+  }
+  std::vector<bool>& included = included_[number];
+  const auto at = static_cast<std::size_t>(partition.value());
+  if (at >= included.size()) included.resize(at + 1);
+  if (native_ && !included[at]) native_->include(topics_[number].name, partition);
+  included[at] = true;
   return {};
+}
+
+/// The first failure is the last word: nobody knows then what is stored, so that nothing may be
+/// noted any more.
+Result<void> ClusterTarget::note_failure(Result<void> done) {
+  if (done) return done;
+  Error& error = done.error();
+  // A broker that has timed out the transaction or forgotten the producer takes a new one. Its
+  // answer is the same if a second process has the transactional id, which is no outage.
+  const bool expired = SystemClock().now() - opened_ >= remote::kTransactionTimeoutMs;
+  if (backend_.options().on_outage && error.sys_errno == 0 &&
+      (error.code == Errc::kIo || (error.code == Errc::kConflict && open_ && expired)))
+    error.code = Errc::kUnreachable;
+  failed_ = error;
+  return done;
 }
 
 Result<void> ClusterTarget::add(std::size_t number, PartitionId partition,
                                 const OutgoingRecord& record) {
-  while (writers_.size() < topics_.size()) {
-    TRY_ASSIGN(TopicProducer* const writer, producer_.add_topic(topics_[writers_.size()]));
-    writers_.push_back(writer);
-  }
+  if (writers_.empty()) TRY(note_failure(open_writers()));
   const ProducerRecord contents = record.contents();
   if (contents.bytes() > writers_[number]->record_bytes_max())
     return fail(record_too_large(record, topics_[number].name));
-  TRY(begin());
-  if (!writers_[number]->send(partition, contents))
-    return producer_.failed() ? producer_.finish() : fail(Errc::kCancelled, "cancelled");
+  if (book_ != nullptr)
+    if (auto begun = begin(number, partition); !begun) return note_failure(std::move(begun));
+  if (!writers_[number]->send(partition, contents)) {
+    if (producer_.failed()) return book_ != nullptr ? sync_now({}) : producer_.finish();
+    // The record may be in a batch all the same, so no checkpoint may follow.
+    const Result<void> cancelled = fail(Errc::kCancelled, "cancelled");
+    return book_ != nullptr ? note_failure(cancelled) : cancelled;
+  }
   const auto size = static_cast<std::int64_t>(contents.bytes() + kRecordOverhead);
   ++added_;
   bytes_ += size;
-  if (transactions_) unsynced_bytes_ += size;
+  if (open_) unsynced_bytes_ += size;
   return {};
 }
 
@@ -107,7 +173,8 @@ Result<void> ClusterTarget::flush() {
   if (!open_) TRY(close());
   producer_.poll();
   producer_.flush_native();
-  return producer_.failed() ? producer_.finish() : Result<void>();
+  if (!producer_.failed()) return {};
+  return book_ != nullptr ? sync_now({}) : producer_.finish();
 }
 
 Result<void> ClusterTarget::all_acknowledged() {
@@ -116,7 +183,7 @@ Result<void> ClusterTarget::all_acknowledged() {
   std::int64_t stored = 0;
   for (TopicProducer* const writer : writers_)
     stored += writer->acknowledged();
-  const std::string count = transactions_
+  const std::string count = book_ != nullptr
                                 ? std::string("the open transaction is aborted")
                                 : fmt::format("{} of {} records were acknowledged", stored, added_);
   return fail(done.error().code == Errc::kCancelled ? Errc::kUnreachable : done.error().code,
@@ -124,15 +191,13 @@ Result<void> ClusterTarget::all_acknowledged() {
 }
 
 Result<void> ClusterTarget::sync_beside(Then then) {
-  return transactions_ || then ? sync_now(std::move(then)) : flush();
+  return open_ || then ? sync_now(std::move(then)) : flush();
 }
 
-/// The first failure is the last word: nobody knows then what is stored, so that nothing may be
-/// noted any more.
 Result<void> ClusterTarget::sync_now(Then then) {
   if (failed_) return fail(*failed_);
-  auto done = store(then);
-  if (!done) failed_ = done.error();
+  auto done = note_failure(store(then));
+  open_ = false;
   return done;
 }
 
@@ -143,14 +208,15 @@ Result<void> ClusterTarget::store(const Then& then) {
   if (!writers_.empty()) done = all_acknowledged();
   if (done && then) done = then();
   if (!open_) return done;
-  open_ = false;
   // Without `then` nobody knows how far this run is.
   if (!done || !then) {
-    const auto aborted = transactions_->abort();  // else the cluster does it, after a while
+    // Otherwise the next run does it, or the cluster after a while.
+    if (!done && done.error().code == Errc::kUnreachable) return done;
+    const auto aborted = native_ ? native_->abort() : transactions_->abort();
     return done ? aborted : done;
   }
   // From here on the file says how to find out whether it was committed.
-  TRY(transactions_->commit());
+  TRY(native_ ? native_->commit() : transactions_->commit());
   book_->settle(true);
   unsaved_ = true;
   return {};
@@ -161,9 +227,13 @@ Result<void> ClusterTarget::close() {
 }
 
 /// For the book, when all is acknowledged.
-Result<std::optional<ReplayProgress::End>> ClusterTarget::open_record() {
-  if (!open_) return std::optional<ReplayProgress::End>();
-  if (acknowledged_) return acknowledged_;
+Result<std::vector<ReplayProgress::End>> ClusterTarget::open_ends() {
+  std::vector<ReplayProgress::End> out;
+  if (!open_) return out;
+  if (native_) ends_ = producer_.take_native_ends();
+  for (const auto& [at, end] : ends_)
+    out.push_back({at.topic, at.partition, end});
+  if (!out.empty()) return out;
   return fail(Errc::kUnreachable,
               "the cluster did not report the offsets of the last records, so their transaction "
               "was aborted; run again to copy them");
@@ -211,22 +281,12 @@ Result<bool> ClusterTarget::was_committed(const ReplayProgress::End& record) {
 Result<std::unique_ptr<ReplayBook>> ClusterTarget::open_book(const std::string& path,
                                                              ResumeKind kind) {
   TRY_ASSIGN(auto book, ClusterBook::open(posix_fs(), path, kind, *this));
-  remote::Producer::Options& config = producer_.config();
-  config.transactional_id = book->transactional_id();
-  if (book->loaded()) {  // fences the previous run and ends its transaction
-    TRY_ASSIGN(const auto fencing, remote::Producer::open(config));
-    TRY(remote::Transactions(*fencing).init());
-  }
+  book_ = book.get();
+  if (book->loaded()) TRY(fence());
   if (book->open_transaction()) {
     TRY_ASSIGN(const bool committed, was_committed(book->open_transaction()->record));
     book->settle(committed);
   }
-  config.report = true;
-  config.on_delivered = [this](const remote::Delivered* d) {
-    if (d != nullptr && !acknowledged_ && d->offset >= Offset(0))
-      acknowledged_ = {std::string(d->topic), d->partition, d->offset};
-  };
-  book_ = book.get();
   return book;
 }
 

@@ -81,6 +81,9 @@ Result<std::shared_ptr<remote::RawTopic>> KafkaBackend::native_topic(const std::
   options.tell = [this](const std::string& text) {
     if (native_required_ && options_.tell) options_.tell(text);
   };
+  options.on_outage = [this](const std::string& text) {
+    if (native_required_) options_.tell_outage(text);
+  };
   options.give_up = [this] {
     return (options_.give_up && options_.give_up()) || steady_ms() > native_deadline_ms_;
   };

@@ -150,6 +150,8 @@ Result<std::vector<TopicInfo>> KafkaConsumer::metadata_of(const std::optional<st
 }
 
 Result<TopicInfo> KafkaConsumer::find_topic(const std::string& name) {
+  // The native client remembers a topic's partitions, and would not show new ones.
+  if (options.follow && topics_.contains(name)) return metadata(name);
   // A short read is over before librdkafka would have started.
   if (options.stored || (backend_.capabilities().fast_paths && !options.follow)) {
     backend_.set_native_optional();

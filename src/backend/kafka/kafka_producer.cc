@@ -51,6 +51,28 @@ class KafkaProducer::Topic final : public TopicProducer {
     if (handle_ != nullptr) sent_earlier_ += std::exchange(handle_, nullptr)->added;
   }
 
+  Result<void> open_native() {
+    const remote::Producer::Options& config = owner_.config_;
+    remote::LineProducer::Options o;
+    o.client = config.client;
+    if (config.codec) {
+      o.codec = *config.codec;
+      o.level = config.level;
+    }
+    o.message_bytes_max = message_limit(info_);
+    if (owner_.native_transactions_ != nullptr)
+      o.transaction = owner_.native_transactions_->for_producer();
+    TRY_ASSIGN(auto opened, remote::LineProducer::open(std::move(o), info_.name));
+    native_ = owner_.native_.emplace_back(std::move(opened)).get();
+    tried_native_ = true;
+    return {};
+  }
+  void take_native_ends(std::map<TopicPartition, Offset>& out) {
+    if (native_ == nullptr) return;
+    for (const auto& [partition, end] : native_->take_ends())
+      out[{info_.name, partition}] = end;
+  }
+
   bool send(PartitionId partition, const ProducerRecord& record) override {
     owner_.sending_.store(true, std::memory_order_relaxed);
     return options_.transactional ? hold(partition, record) : produce(partition, record);
@@ -130,23 +152,11 @@ class KafkaProducer::Topic final : public TopicProducer {
   /// If this fails, librdkafka continues and reports whatever is wrong with the cluster.
   bool switch_to_native() {
     if (std::exchange(tried_native_, true)) return native_ != nullptr;
-    const remote::Producer::Options& config = owner_.config_;
-    if (!owner_.backend_.capabilities().fast_paths || config.report || config.linger_ms ||
-        config.batch_bytes || config.acks.value_or("all") != "all" ||
-        !config.transactional_id.empty() || owner_.native_.size() >= kNativeProducersMax)
+    if (!owner_.may_send_natively(owner_.native_.size() + 1) ||
+        !owner_.config_.transactional_id.empty())
       return false;
     // Later records must not overtake those that librdkafka still has.
-    if (!owner_.rdkafka_->drain()) return false;
-    remote::LineProducer::Options o;
-    o.client = config.client;
-    if (config.codec) {
-      o.codec = *config.codec;
-      o.level = config.level;
-    }
-    o.message_bytes_max = message_limit(info_);
-    if (auto opened = remote::LineProducer::open(std::move(o), info_.name))
-      native_ = owner_.native_.emplace_back(std::move(*opened)).get();
-    return native_ != nullptr;
+    return owner_.rdkafka_->drain() && open_native();
   }
 
   KafkaProducer& owner_;
@@ -257,7 +267,24 @@ Result<TopicInfo> KafkaProducer::create_topic(const std::string& name) {
   return topic;
 }
 
+bool KafkaProducer::may_send_natively(std::size_t topics) const {
+  return backend_.capabilities().fast_paths && !config_.report && !config_.linger_ms &&
+         !config_.batch_bytes && config_.acks.value_or("all") == "all" &&
+         topics <= kNativeProducersMax;
+}
+
+std::map<TopicPartition, Offset> KafkaProducer::take_native_ends() {
+  std::map<TopicPartition, Offset> out;
+  for (const auto& topic : open_)
+    topic->take_native_ends(out);
+  return out;
+}
+
 Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
+  if (native_transactions_ != nullptr) {
+    TRY(open_.emplace_back(std::make_unique<Topic>(*this, topic))->open_native());
+    return open_.back().get();
+  }
   // librdkafka's size limits apply to all topics and are fixed when it is opened.
   const std::size_t limit = std::max<std::size_t>(message_limit(topic), 1);
   if (!rdkafka_ || limit > config_.message_bytes_max || limit < batch_bytes_max_) {
@@ -286,7 +313,7 @@ bool KafkaProducer::flush() {
 }
 
 bool KafkaProducer::failed() {
-  return !status_ || rdkafka_->failed() ||
+  return !status_ || (rdkafka_ && rdkafka_->failed()) ||
          std::ranges::any_of(native_, [](const auto& native) { return native->failed(); });
 }
 
@@ -296,7 +323,7 @@ Result<void> KafkaProducer::finish() {
   std::int64_t in_flight = -1;
   std::int64_t progress_ms = 0;
   const auto give_up = [&] {
-    std::int64_t left = rdkafka_->under_way();
+    std::int64_t left = rdkafka_ ? rdkafka_->under_way() : 0;
     for (const auto& native : native_)
       left += native->under_way();
     if (std::exchange(in_flight, left) != left) progress_ms = steady_ms();
@@ -304,7 +331,8 @@ Result<void> KafkaProducer::finish() {
   };
   for (const auto& native : native_)
     if (auto done = native->finish(give_up); status_) status_ = done;
-  if (auto done = rdkafka_->finish(give_up); status_) status_ = done;
+  if (rdkafka_)
+    if (auto done = rdkafka_->finish(give_up); status_) status_ = done;
   if (status_) return {};
   doubt_ = "the others may or may not be stored";
   if (status_.error().code == Errc::kCancelled && timeout_ms && pending_signal() == 0)

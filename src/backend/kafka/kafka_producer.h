@@ -10,6 +10,7 @@
 #include "backend/kafka/kafka_backend.h"
 #include "backend/producer.h"
 #include "client/cluster/line_producer.h"
+#include "client/cluster/native_transactions.h"
 #include "rdkafka/transactions.h"
 
 namespace spool {
@@ -20,7 +21,9 @@ class KafkaProducer final : public Producer {
   ~KafkaProducer() override;
 
   int wake_fd() const override { return rdkafka_->wake_fd(); }
-  void poll() override { rdkafka_->poll(); }
+  void poll() override {
+    if (rdkafka_) rdkafka_->poll();
+  }
   bool flush() override;
   bool failed() override;
   /// More records may follow if it succeeds.
@@ -49,6 +52,12 @@ class KafkaProducer final : public Producer {
   [[nodiscard]] Result<void> connect();
   /// For a caller that sets a transactional id in config() and streams its own transactions.
   [[nodiscard]] remote::Transactions transactions() { return remote::Transactions(*rdkafka_); }
+  /// Whether the native client may send to so many topics in librdkafka's place.
+  [[nodiscard]] bool may_send_natively(std::size_t topics) const;
+  /// Before add_topic(): the native client sends every record, in these transactions.
+  void send_in(remote::NativeTransactions& transactions) { native_transactions_ = &transactions; }
+  /// After finish(): where the records that the native client sent since the last call end.
+  [[nodiscard]] std::map<TopicPartition, Offset> take_native_ends();
   /// As flush(), but leaves librdkafka's batches to linger.ms.
   bool flush_native();
 
@@ -73,6 +82,7 @@ class KafkaProducer final : public Producer {
   std::unique_ptr<remote::Producer> rdkafka_;
   std::vector<std::unique_ptr<Topic>> open_;
   std::vector<std::unique_ptr<remote::LineProducer>> native_;
+  remote::NativeTransactions* native_transactions_ = nullptr;
   std::set<std::string> created_;
   client::HeldBatches held_;
   std::deque<HeldPartition> held_partitions_;

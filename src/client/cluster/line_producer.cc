@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "kafka/messages/produce.h"
+#include "record/marker.h"
 
 namespace spool::remote {
 
@@ -21,13 +22,13 @@ constexpr std::size_t kQueueMax = 4;
 constexpr std::size_t kOpenBatchBytesMax = std::size_t{8} << 20;
 constexpr std::int16_t kAllReplicas = -1;
 constexpr std::int32_t kReplicasMs = 30'000;
-/// As librdkafka's message.timeout.ms.
-constexpr std::int64_t kPatienceMs = 300'000;
 /// After this long without a write, the broker may have expired the producer's state.
 constexpr std::int64_t kProducerStateMs = 10'000;
 constexpr std::int64_t kPushMs = 5;
 constexpr std::int64_t kLineTickMs = 100;
 constexpr std::int16_t kLastVersionByName = 12;
+/// A later one asks for the transaction protocol with epoch bumps.
+constexpr std::int16_t kLastVersionOfPlainTransactions = 11;
 
 }  // namespace
 
@@ -41,7 +42,11 @@ Result<std::unique_ptr<LineProducer>> LineProducer::open(Options options,
     return self->give_up_ || (!self->opened_ && ask && ask());
   };
   TRY_ASSIGN(out->topic_, RawTopic::open(client, topic));
-  TRY_ASSIGN(out->producer_id_, out->topic_->producer_id());
+  if (const auto& transaction = out->options_.transaction) {
+    out->producer_id_ = transaction->producer_id;
+  } else {
+    TRY_ASSIGN(out->producer_id_, out->topic_->producer_id());
+  }
   if (out->options_.codec != Codec::kNone)
     out->compressor_.emplace(out->options_.codec, out->options_.level);
   out->opened_ = true;
@@ -110,7 +115,9 @@ bool LineProducer::add(PartitionId partition, TimestampMs timestamp,
 /// Waits for its turn. False when `give_up` says so, or something has failed: the caller keeps it.
 bool LineProducer::hand_over(PartitionId partition, std::unique_ptr<BatchBuilder>& builder,
                              const GiveUp& give_up) {
+  const auto ready = options_.transaction ? options_.transaction->before_send() : Result<void>();
   std::unique_lock guard(mutex_);
+  if (!ready && !failure_) failure_ = ready.error();
   while (!progress_.wait_for(guard, std::chrono::milliseconds(kLineTickMs),
                              [&] { return queue_.size() < kQueueMax || failure_; })) {
     guard.unlock();  // who is asked may ask how much is under way
@@ -138,6 +145,11 @@ bool LineProducer::failed() {
 std::int64_t LineProducer::under_way() {
   const std::lock_guard guard(mutex_);
   return added_ - acknowledged_;
+}
+
+std::map<PartitionId, Offset> LineProducer::take_ends() {
+  const std::lock_guard guard(mutex_);
+  return std::exchange(ends_, {});
 }
 
 bool LineProducer::wait_until_done(std::int64_t ms) {
@@ -213,10 +225,13 @@ std::optional<LineProducer::Batch> LineProducer::next_batch() {
 Result<void> LineProducer::seal(Batch& batch) {
   constexpr std::int64_t kSequences = std::int64_t{1} << 31;
   std::int32_t& next = sequences_[batch.partition];
-  batch.builder->set_producer(producer_id_, 0, next);
+  batch.builder->set_producer(
+      producer_id_, options_.transaction ? options_.transaction->epoch : std::int16_t{0}, next);
   next = static_cast<std::int32_t>((std::int64_t{next} + batch.builder->count()) % kSequences);
-  TRY_ASSIGN(batch.sealed,
+  TRY_ASSIGN(const MutableBytes sealed,
              batch.builder->seal(options_.codec, compressor_ ? &*compressor_ : nullptr));
+  if (options_.transaction) set_transactional(sealed);
+  batch.sealed = sealed;
   return {};
 }
 
@@ -229,16 +244,22 @@ Result<void> LineProducer::send(const Batch& batch) {
   topic.name = topic_->name();
   topic.topic_id = topic_->id().value_or(Uuid());
   topic.partition_data.push_back({batch.partition.value(), batch.sealed});
+  if (options_.transaction) {
+    request.transactional_id = options_.transaction->id;
+    return leader->send(request, kLastVersionOfPlainTransactions);
+  }
   return leader->send(request, topic_->id() ? client::kNewest : kLastVersionByName);
 }
 
 /// The answer to the oldest request: that of the oldest one to its server, too.
-Result<ErrorCode> LineProducer::receive(const Batch& batch) {
+Result<ErrorCode> LineProducer::receive(Batch& batch) {
   TRY_ASSIGN(client::Connection* const leader, topic_->leader(batch.partition));
   TRY_ASSIGN(const auto reply, leader->receive<kafka::ProduceResponse>());
   if (reply.responses.size() != 1 || reply.responses.front().partition_responses.size() != 1)
     return fail(Errc::kIo, "the broker's response is for the wrong partition");
-  return reply.responses.front().partition_responses.front().error_code;
+  const auto& told = reply.responses.front().partition_responses.front();
+  if (told.error_code == ErrorCode::kNone) batch.base_offset = Offset(told.base_offset);
+  return told.error_code;
 }
 
 /// Finds the leaders again, and sends all that was not answered in the same order: who has a batch
@@ -247,7 +268,7 @@ Result<void> LineProducer::send_again(const Error& why) {
   Error problem = why;
   for (;;) {
     if (problem.code != Errc::kUnreachable) return fail(problem);
-    TRY(topic_->look_again(problem, kPatienceMs));
+    TRY(topic_->look_again(problem, options_.client.write_patience_ms()));
     Result<void> went;
     for (const Batch& batch : sent_)
       if (went) went = send(batch);
@@ -262,6 +283,7 @@ void LineProducer::done(Batch batch) {
   batch.builder->reset();
   const std::lock_guard guard(mutex_);
   acknowledged_ += records;
+  if (batch.base_offset >= Offset(0)) ends_[batch.partition] = batch.base_offset + records;
   spare_.push_back(std::move(batch.builder));
   progress_.notify_all();
 }

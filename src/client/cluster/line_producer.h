@@ -30,11 +30,19 @@ namespace spool::remote {
 /// For one thread.
 class LineProducer {
  public:
+  struct Transaction {
+    std::string id;
+    std::int64_t producer_id = -1;
+    std::int16_t epoch = 0;
+    /// Called by the caller's thread before a batch leaves it.
+    std::function<Result<void>()> before_send;
+  };
   struct Options {
     ClientOptions client;  ///< settings and tell count
     Codec codec = Codec::kZstd;
     std::optional<int> level = 1;
     std::size_t message_bytes_max = 0;  ///< of the topic
+    std::optional<Transaction> transaction = {};
   };
 
   /// suits_own_connections() says whether it is for a cluster.
@@ -67,12 +75,15 @@ class LineProducer {
   [[nodiscard]] std::int64_t added() const { return added_; }
   /// Records that are not acknowledged.
   [[nodiscard]] std::int64_t under_way();
+  /// The offset after the last batch that each partition acknowledged since the last call.
+  [[nodiscard]] std::map<PartitionId, Offset> take_ends();
 
  private:
   struct Batch {
     PartitionId partition;
     std::unique_ptr<BatchBuilder> builder;
-    Bytes sealed;  ///< in the builder
+    Bytes sealed;            ///< in the builder
+    Offset base_offset{-1};  ///< if the broker has told it
   };
 
   using GiveUp = std::function<bool()>;
@@ -95,7 +106,7 @@ class LineProducer {
   [[nodiscard]] std::optional<Batch> next_batch();
   [[nodiscard]] Result<void> seal(Batch& batch);
   [[nodiscard]] Result<void> send(const Batch& batch);
-  [[nodiscard]] Result<kafka::ErrorCode> receive(const Batch& batch);
+  [[nodiscard]] Result<kafka::ErrorCode> receive(Batch& batch);
   [[nodiscard]] Result<void> send_again(const Error& why);
   void done(Batch batch);
 
@@ -119,6 +130,7 @@ class LineProducer {
   std::deque<Batch> queue_;
   std::vector<std::unique_ptr<BatchBuilder>> spare_;
   std::int64_t acknowledged_ = 0;
+  std::map<PartitionId, Offset> ends_;
   std::optional<Error> failure_;
   bool stop_ = false;
   std::thread thread_;

@@ -20,8 +20,6 @@ using kafka::ErrorCode;
 constexpr std::int64_t kPauseFirstMs = 20;
 constexpr std::int64_t kPauseMaxMs = 500;
 constexpr std::int32_t kIdTimeoutMs = 10'000;
-/// A change of leaders takes about so long, and is not worth a word.
-constexpr std::int64_t kTellAfterMs = 2000;
 /// A server that has just begun may not know all topics yet.
 constexpr std::int64_t kGoneAfterMs = 3000;
 /// DescribeConfigs: where a config that was set for the topic comes from.
@@ -158,7 +156,7 @@ Result<void> RawTopic::pause(const Error& why) {
   }
   if (!told_ && now - trouble_since_ms_ > kTellAfterMs) {
     told_ = true;
-    if (options_.tell) options_.tell(fmt::format("{}, trying again", why.message()));
+    options_.tell_outage(fmt::format("{}, trying again", why.message()));
   }
   TRY(wait(pause_ms_));
   pause_ms_ = std::min(2 * pause_ms_, kPauseMaxMs);

@@ -11,11 +11,14 @@
 
 namespace spool::remote {
 
+/// A change of leaders takes about so long, and is not worth a word.
+inline constexpr std::int64_t kTellAfterMs = 2000;
+
 /// Sleeps for `ms`. Errc::kCancelled as soon as `give_up`, which may be empty, returns true.
 [[nodiscard]] inline Result<void> back_off(std::int64_t ms, const std::function<bool()>& give_up) {
   for (const std::int64_t end = steady_ms() + ms; steady_ms() < end;) {
     if (give_up && give_up()) return fail(Errc::kCancelled, "cancelled");
-    (void)::poll(nullptr, 0, 20);
+    (void)::poll(nullptr, 0, static_cast<int>(std::min<std::int64_t>(ms, 20)));
   }
   return {};
 }
