@@ -8,6 +8,7 @@
 #include "backend/directory/directory_backend.h"
 #include "backend/kafka/kafka_backend.h"
 #include "cli/values.h"
+#include "client/cluster/servers.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
 #include "produce/produce_options.h"
@@ -23,10 +24,8 @@ std::optional<std::string> default_settings_file() {
   return std::nullopt;
 }
 
-Result<void> read_settings_file(const Args& args, remote::Settings& out) {
-  const auto given = args.value("command-config");
-  const bool overridden = args.has("profile") || args.has("dir") || args.has("bootstrap-server");
-  const auto profile = overridden ? args.value("profile") : environment("SPOOL_PROFILE");
+Result<void> read_settings_file(const std::optional<std::string>& given,
+                                const std::optional<std::string>& profile, remote::Settings& out) {
   const auto path = given ? given : default_settings_file();
   if (!path) {
     if (!profile) return {};
@@ -37,9 +36,7 @@ Result<void> read_settings_file(const Args& args, remote::Settings& out) {
   const bool may_lack = !given && !profile && !environment("SPOOL_CONFIG");
   if (!text && text.error().code == Errc::kNotFound && may_lack) return {};
   if (!text) return fail(Errc::kUsage, text.error().message());
-  auto done = remote::read_settings(*text, *path, profile, out);
-  if (!done && profile && !overridden) done.error().context += " (SPOOL_PROFILE is set)";
-  return done;
+  return remote::read_settings(*text, *path, profile, out);
 }
 
 bool names_schema(const Args& args) {
@@ -55,16 +52,11 @@ Result<NativeClient> read_native_client() {
               fmt::format("SPOOL_NATIVE_CLIENT must be auto, minimal or off, not '{}'", value));
 }
 
-/// The config file, then the environment, then -X.
-Result<remote::Settings> read_client_settings(const Args& args) {
-  remote::Settings settings;
-  TRY(read_settings_file(args, settings));
-  // The environment beats the default config file, but not one that the command line names.
-  const bool named =
-      args.has("profile") || (args.has("command-config") && !settings.servers.empty());
-  if (const auto set = environment("SPOOL_BOOTSTRAP_SERVER"); set && !named)
-    settings.servers = *set;
-  for (const std::string& text : args.list("property")) {
+/// Adds -X and --connect-to, and expands placeholders.
+Result<remote::Settings> complete_settings(const Args& args, remote::Settings settings,
+                                           const std::vector<std::string>& properties,
+                                           std::string_view servers_option) {
+  for (const std::string& text : properties) {
     TRY_ASSIGN(auto property, remote::parse_property(text));
     settings.set(std::move(property.first), std::move(property.second));
   }
@@ -74,11 +66,27 @@ Result<remote::Settings> read_client_settings(const Args& args) {
     settings.set("connect.to", fmt::format("{}", fmt::join(routes, ",")));
   }
   TRY(remote::expand_placeholders(settings, [&](std::string_view name) {
-    if (name == "bootstrap.servers") return !args.has("bootstrap-server");
+    if (name == "bootstrap.servers") return !args.has(servers_option);
     if (schema::is_registry_property(name)) return names_schema(args);
     return !name.starts_with("confluent.");  // skipped as Java-only
   }));
   return settings;
+}
+
+/// The config file, then the environment, then -X.
+Result<remote::Settings> read_client_settings(const Args& args) {
+  remote::Settings settings;
+  const bool overridden = args.has("profile") || args.has("dir") || args.has("bootstrap-server");
+  const auto profile = overridden ? args.value("profile") : environment("SPOOL_PROFILE");
+  auto read = read_settings_file(args.value("command-config"), profile, settings);
+  if (!read && profile && !overridden) read.error().context += " (SPOOL_PROFILE is set)";
+  TRY(read);
+  // The environment beats the default config file, but not one that the command line names.
+  const bool named =
+      args.has("profile") || (args.has("command-config") && !settings.servers.empty());
+  if (const auto set = environment("SPOOL_BOOTSTRAP_SERVER"); set && !named)
+    settings.servers = *set;
+  return complete_settings(args, std::move(settings), args.list("property"), "bootstrap-server");
 }
 
 Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
@@ -177,6 +185,8 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     client.tell = [quiet = common.quiet](const std::string& text) {
       if (!quiet) say(text);
     };
+    if (tell) client.tell = tell;
+    client.on_outage = on_outage;
     client.log = common.verbose;
     client.give_up = [] { return pending_signal() != 0; };
     if (common.timeout_ms) client.reach_ms = *common.timeout_ms;
@@ -206,13 +216,12 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
         return schema::is_registry_property(text.substr(0, text.find('=')));
       });
   const auto directory = [&]() -> Result<bool> {
-    if (!args.has("property") || names_schema(args) || args.has("to-bootstrap-server"))
-      return false;
+    if (!args.has("property") || names_schema(args) || names_target_cluster(args)) return false;
     return fail(Errc::kUsage, "schema registry properties require --value-schema or --key-schema");
   };
   if (args.has("dir")) {
     // How the target is reached, then.
-    if (args.has("to-bootstrap-server") && by != "bootstrap-server") return false;
+    if (names_target_cluster(args) && by != "bootstrap-server") return false;
     if (names_schema(args) && by != "bootstrap-server") by = {};
     if (by.empty() && cluster_property) by = "property";
     if (by.empty()) return directory();
@@ -228,7 +237,7 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
     return fail(Errc::kUsage,
                 fmt::format("{} and {} are both set: give -d or -b, or unset one", set[0], set[1]));
   if (!set.empty() && set[0] != "SPOOL_DIR") return true;
-  if (cluster_property && !args.has("to-bootstrap-server"))
+  if (cluster_property && !names_target_cluster(args))
     return fail(Errc::kUsage, "--property applies only to a cluster: give -b HOST:PORT");
   return directory();
 }
@@ -236,7 +245,7 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
 Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
   TRY(schema::configure_protobuf(args));
-  if (args.has("connect-to") && !on_cluster && !args.has("to-bootstrap-server"))
+  if (args.has("connect-to") && !on_cluster && !names_target_cluster(args))
     return fail(Errc::kUsage, "--connect-to applies only to a cluster: give -b HOST:PORT");
   for (const std::string_view name : {"subject", "schema-id"})
     if (args.has(name) && !args.has("value-schema"))
@@ -256,6 +265,39 @@ Result<Endpoint> cluster_endpoint(const Args& args, const std::optional<std::str
   TRY_ASSIGN(remote::Settings settings, read_client_settings(args));
   if (names_schema(args)) erase_registry_properties(settings);
   return endpoint_from(args, std::move(settings), servers);
+}
+
+bool names_target_cluster(const Args& args) {
+  return args.has("to-bootstrap-server") || args.has("to-profile") || args.has("to-command-config");
+}
+
+Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& source) {
+  const auto servers = args.value("to-bootstrap-server");
+  auto file = args.value("to-command-config");
+  if (!file && !args.has("to-profile")) return cluster_endpoint(args, servers);
+  if (!source.cluster && !names_schema(args))
+    for (const std::string_view name : {"profile", "command-config"})
+      if (args.has(name) && (file || name == "profile"))
+        return fail(Errc::kUsage, fmt::format("--{} is not used, because the source is a directory "
+                                              "and the target has its own properties",
+                                              name));
+  remote::Settings own;
+  TRY(read_settings_file(file ? file : args.value("command-config"), args.value("to-profile"),
+                         own));
+  // -X belongs to the source, if that is a cluster.
+  const auto properties = source.cluster ? std::vector<std::string>() : args.list("property");
+  TRY_ASSIGN(own, complete_settings(args, std::move(own), properties, "to-bootstrap-server"));
+  erase_registry_properties(own);
+  if (!servers && own.servers.empty())
+    return fail(Errc::kUsage,
+                "the target's properties have no bootstrap.servers: add that, or give "
+                "--to-bootstrap-server HOST:PORT");
+  return endpoint_from(args, std::move(own), servers);
+}
+
+bool is_refused_login(const Error& error) {
+  return error.context.find("SASL authentication") != std::string::npos &&
+         !remote::is_disconnect(error.context);
 }
 
 int print_properties() {

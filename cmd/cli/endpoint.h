@@ -2,6 +2,7 @@
 /// The directory or cluster that a command line names. This is the only part of cmd/ that knows
 /// both backends.
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,9 @@ struct Endpoint {
   PartitionerKind partitioner = PartitionerKind::kMurmur2;  ///< by the client properties
   schema::SerdeOptions schemas = {};
   schema::SerdeOptions result_schemas = {};  ///< for --to-value-schema
+  // For a cluster; see remote::ClientOptions. By default both go to stderr.
+  std::function<void(const std::string&)> tell = {};
+  std::function<void(const std::string&)> on_outage = {};
 
   [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
 };
@@ -35,6 +39,12 @@ struct Endpoint {
 /// The cluster at `servers`, or else the one that the client properties name.
 [[nodiscard]] Result<Endpoint> cluster_endpoint(const Args& args,
                                                 const std::optional<std::string>& servers);
+/// The cluster that replay writes to. --to-profile or --to-command-config give it properties of
+/// its own; otherwise it has those of the source.
+[[nodiscard]] Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& source);
+[[nodiscard]] bool names_target_cluster(const Args& args);
+/// Whether a broker refused the credentials, which has the same code as an outage.
+[[nodiscard]] bool is_refused_login(const Error& error);
 /// `-X list`. Returns the exit status.
 [[nodiscard]] int print_properties();
 

@@ -101,7 +101,6 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"consume", "-m", "--timeout DUR, as in --timeout 500ms"},
     {"consume", "--print-control-records", "--control"},
     {"consume", "--read-committed", "the default, which is read_committed"},
-    {"replay", "-f", "-F FMT, or -J for JSON"},
     {"serve users", "--password", "the prompt, stdin or --password-file FILE"},
     {"serve users", "--new-password", "the prompt, stdin or --password-file FILE"},
     {"serve users", "-p", "the prompt, stdin or --password-file FILE"},

@@ -311,10 +311,16 @@ constexpr auto kResetOffsets = std::to_array<OptionDef>({
 
 constexpr auto kReplay = std::to_array<OptionDef>({
     {"topic", 't', kList, "T", "topic to read, in addition to the arguments; repeatable"},
+    {"include", '\0', kValue, "REGEX", "also read all topics whose whole name matches"},
+    {"follow", 'f', kFlag, "", "keep forwarding new records at full speed, through outages"},
     {"to-topic", '\0', kValue, "T", "append to this topic, creating it if needed"},
     {"to-dir", '\0', kValue, "DIR", "append to topics in this directory, creating them if needed"},
     {"to-bootstrap-server", '\0', kValue, "LIST",
      "append to topics in this cluster: HOST:PORT,..."},
+    {"to-profile", '\0', kValue, "NAME", "as --profile, for the target cluster"},
+    {"to-command-config", '\0', kValue, "FILE", "as --command-config, for the target cluster"},
+    {"groups", '\0', kList, "G,...", "translate the offsets of these groups to the target"},
+    {"backlog", '\0', kFlag, "", "only print how many offsets are still to be copied; -J for JSON"},
     {"offset", 'o', kList, "SPEC",
      "start offset or range, such as 100:200; P=SPEC for one partition"},
     {"from", '\0', kValue, "X", "start at an offset or a time; 1h means an hour ago"},
@@ -409,7 +415,7 @@ constexpr auto kCommands = std::to_array<CommandDef>({
     {"reset-offsets", "-g G (-t T | --all-topics) [OPTIONS]",
      "reset a consumer group's committed offsets", kResetOffsets},
     {"replay", "TOPIC... [--to-topic T2] [--to-dir DIR | --to-bootstrap-server LIST] [OPTIONS]",
-     "print or copy a range of records at their original pace", kReplay},
+     "replay records at their original pace, or copy and forward topics", kReplay},
     {"serve", "[--listen HOST:PORT] [OPTIONS]",
      "run a broker that serves the directory to Kafka clients", kServe},
 });

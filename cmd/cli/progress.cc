@@ -64,6 +64,7 @@ std::string progress_line(std::int64_t bytes, std::int64_t records, const Progre
   if (known) text += fmt::format(", {}%", static_cast<int>(done * 100));
   text += fmt::format(", {}/s",
                       human_bytes(static_cast<std::int64_t>(static_cast<double>(bytes) / seconds)));
+  if (part.backlog) text += fmt::format(", backlog {}", *part.backlog);
   if (known && done > 0)
     text += fmt::format(
         ", {} left", human_seconds(static_cast<std::int64_t>(seconds * (1 - done) / done + 0.5)));

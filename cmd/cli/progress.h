@@ -3,6 +3,7 @@
 /// only after a second, cleared at the end.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "cli/options.h"
@@ -22,7 +23,8 @@ class Progress {
   /// What is done of how much there is to do, in any unit.
   struct Part {
     std::int64_t done = 0;
-    std::int64_t total = 0;  ///< 0: not known
+    std::int64_t total = 0;                    ///< 0: not known
+    std::optional<std::int64_t> backlog = {};  ///< for work without an end
   };
   /// Cheap when nothing is shown.
   void update(std::int64_t bytes, std::int64_t records, const Part& part);

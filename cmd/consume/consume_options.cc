@@ -184,8 +184,7 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
     if (!legal && topic.starts_with('^'))
       return fail(
           Errc::kUsage,
-          fmt::format("'{}' is not a topic name (for a pattern, use consume --include REGEX)",
-                      topic));
+          fmt::format("'{}' is not a topic name (for a pattern, use --include REGEX)", topic));
     TRY(legal);
   }
   TRY(exclusive(args, {"follow", "exit"}));

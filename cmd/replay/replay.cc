@@ -18,9 +18,7 @@ namespace spool {
 
 namespace {
 
-constexpr std::int64_t kNanosPerMs = 1'000'000;
-/// What was appended is synced, and the resume file renewed, so often; or after so much.
-constexpr std::int64_t kSyncEveryNs = 500 * kNanosPerMs;
+/// So much brings the next checkpoint forward.
 constexpr std::int64_t kCopySyncBytes = std::int64_t{32} << 20;
 /// A record that is due waits so long for others to share its batch, where the replay is late.
 constexpr std::int64_t kLingerNs = 2 * kNanosPerMs;
@@ -34,16 +32,26 @@ constexpr std::int64_t kRecordsPerLook = 256;
 Result<void> Replayer::work() {
   if (options_.resume) {
     TRY_ASSIGN(book_, target_->open_book(*options_.resume, ResumeKind::kReplay));
+    if (options_.read.include) book_->accept_new_topics();
   }
   TRY(add_sources());
   left_ = options_.read.count;
   if (target_ != nullptr) TRY(add_targets());
+  if (!options_.groups.empty()) {
+    const auto selects = [this](const PartitionReader& reader) -> Result<bool> {
+      TRY_ASSIGN(const RecordView* const selected, decoder_.select(reader));
+      return selected != nullptr;
+    };
+    TRY_ASSIGN(groups_,
+               GroupMover::open(*ends_.from, *ends_.to, options_, consumer_.options, selects));
+  }
   if (book_) {
+    if (!options_.verbatim) TRY(note_origins());
     // Before the first batch that could be found by it.
     TRY(target_->sync_now(saving(false)));
     if (left_) *left_ -= book_->count();
   }
-  begun_ = true;
+  begun_ = run_.begun = true;
   if (ends_.writer != nullptr && pacer_.paces() && !options_.verbatim) TRY(open_targets());
   last_record_ns_ = Pacer::now_ns();
   next_sync_ns_ = last_record_ns_ + kSyncEveryNs;
@@ -60,14 +68,20 @@ ReplayTarget::Then Replayer::saving(bool ended) {
 }
 
 void Replayer::show_progress() {
-  if (!progress_.enabled()) return;
+  if (!run_.progress.enabled()) return;
   Progress::Part part;
   for (const ReplaySource& s : sources_) {
+    if (options_.read.follow) {
+      const Offset end = std::min(s.fetcher->high_watermark, s.limit());
+      part.backlog = part.backlog.value_or(0) + (end - std::min(end, std::max(s.start, s.done)));
+      continue;
+    }
     const Offset stop = std::max(s.limit(), s.start);
     part.total += stop - s.start;
     part.done += std::min(std::max(s.done, s.start), stop) - s.start;
   }
-  progress_.update(target_ != nullptr ? target_->bytes() : output_.bytes(), records_, part);
+  run_.progress.update(target_ != nullptr ? run_.bytes + target_->bytes() : output_.bytes(),
+                       run_.records, part);
 }
 
 /// What is to be done from time to time.
@@ -76,10 +90,20 @@ Result<void> Replayer::look_after(std::int64_t now) {
   if (target_ == nullptr || !changed_) return {};
   if (now < next_sync_ns_ && target_->unsynced_bytes() < kCopySyncBytes) return {};
   if (!target_->may_sync()) return {};
-  TRY(push_out());
+  return checkpoint();
+}
+
+Result<void> Replayer::checkpoint() {
+  if (ends_.writer != nullptr || !book_) TRY(push_out());
+  TRY(sync_source());
   changed_ = false;
-  next_sync_ns_ = now + kSyncEveryNs;
-  return target_->sync_beside(saving(false));
+  unsettled_ = true;
+  synced_ns_ = Pacer::now_ns();
+  next_sync_ns_ = synced_ns_ + kSyncEveryNs;
+  TRY(target_->sync_beside(saving(false)));
+  for (ReplaySource& s : sources_)
+    if (std::exchange(s.first_unsaved, kNoLimit) != kNoLimit) stored_some_ = true;
+  return {};
 }
 
 /// Appends, or prints, what waits for company. False when the output takes nothing any more.
@@ -133,7 +157,7 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
     if (common_.timeout_ms) {
       const std::int64_t patience = last_record_ns_ + *common_.timeout_ms * kNanosPerMs - now;
       if (patience <= 0) {
-        timed_out_ = true;
+        run_.timed_out = true;
         return Flow::kStop;
       }
       left = std::min(left, patience);
@@ -149,7 +173,8 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
 /// False when the output takes nothing any more.
 Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, PartitionId partition) {
   if (target_ == nullptr) {
-    if (!print_record(record_context(source, record, records_), printer_, output_)) return false;
+    if (!print_record(record_context(source, record, run_.records), printer_, output_))
+      return false;
     return options_.read.unbuffered ? output_.flush() : output_.flush_if_full();
   }
   if (source.needs_key && !record.key)
@@ -172,9 +197,11 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
       TRY(target_->sync_now(saving(false)));
     }
   }
+  source.first_unsaved = std::min(source.first_unsaved, record.offset);
   auto added = target_->add(source.target, partition, out);
   if (added) return true;
-  if (added.error().code == Errc::kTooLarge)
+  // A broker's refusal, unlike this check, may be of an earlier record.
+  if (added.error().code == Errc::kTooLarge && target_->flush())
     return fail(Errc::kTooLarge, fmt::format("{}, offset {}: {}", source.name(),
                                              record.offset.value(), added.error().message()));
   return fail(added.error());
@@ -192,7 +219,7 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   if (wanted) {
     TRY_ASSIGN(const Flow flow, wait_until_due(record.timestamp));
     if (flow == Flow::kStop) return flow;
-    ++records_;
+    ++run_.records;
     if (left_) --*left_;
     TRY_ASSIGN(const bool good, emit(source, target_ == nullptr ? *selected : record, partition));
     if (!good) return Flow::kStop;
@@ -211,10 +238,20 @@ Result<void> Replayer::replay() {
   std::vector<PartitionReader*> readers;
   for (ReplaySource& s : sources_)
     readers.push_back(&s);
+  const bool follow = options_.read.follow;
   TimeMerge merge(readers);
+  turn_ = sources_.begin();
+  if (follow)
+    for (ReplaySource& s : sources_)
+      TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
   while (!full()) {
     if (pending_signal() != 0) return {};
-    TRY_ASSIGN(PartitionReader* const reader, merge.next());
+    TRY_ASSIGN(PartitionReader* const reader, follow ? next_in_turn() : merge.next());
+    if (reader == nullptr && follow) {
+      TRY_ASSIGN(const Flow flow, await_records());
+      if (flow == Flow::kStop) return {};
+      continue;
+    }
     if (reader == nullptr) {
       // The last records may have come from a new topic of the same name.
       if (const auto deleted = consumer_.deleted_topics(true); !deleted.empty())
@@ -233,10 +270,11 @@ Result<void> Replayer::replay() {
 Result<void> Replayer::copy() {
   ReplaySource* source = nullptr;
   VerbatimCopy* now_copying = nullptr;
+  const std::int64_t records_before = run_.records;
   VerbatimCopy copy(*ends_.store, *ends_.writer, [&]() -> Result<bool> {
     if (now_copying->end() > source->done) {
       source->done = now_copying->end();
-      records_ = now_copying->records();
+      run_.records = records_before + now_copying->records();
       changed_ = true;
       if (book_)
         book_->note_appended(target_name(source->at().topic), source->at().partition, source->done,
@@ -246,61 +284,85 @@ Result<void> Replayer::copy() {
     return pending_signal() == 0;
   });
   now_copying = &copy;
-  for (ReplaySource& s : sources_) {
-    source = &s;
-    // Retention may have removed records while earlier partitions were copied.
-    const bool from_log_start = s.start == s.fetcher->log_start;
-    TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
-    s.start = retained_from(consumer_, *s.fetcher, from_log_start ? s.fetcher->log_start : s.start);
-    const TopicInfo& to = target_->topic(s.target);
-    const bool rewritten = ends_.clone && s.info->id && to.id == s.info->id && to.config.compacts();
-    TRY_ASSIGN(const bool all, copy.copy(s, s.target, rewritten));
-    s.fetcher->close();
-    if (!all) return {};
-    s.finish();
-    s.done = std::max(s.done, copy.end());
+  const bool follow = options_.read.follow;
+  if (follow)
+    copy.on_gap = [&](Offset end) { (void)retained_from(consumer_, *source->fetcher, end); };
+  for (bool first = true;; first = false) {
+    if (follow) TRY(load_source_ends());
+    for (ReplaySource& s : sources_) {
+      source = &s;
+      if (follow) s.end = s.fetcher->last_stable;
+      if (!first && s.start >= s.end) continue;
+      auto all = copy_source(copy, s, first);
+      if (!all && follow && all.error().code == Errc::kDeleted) return drop_deleted(s.at().topic);
+      TRY(all);
+      if (!*all) return {};
+    }
+    ended_ = !follow;
+    if (ended_) return {};
+    TRY_ASSIGN(const Flow flow, await_records());
+    if (flow == Flow::kStop) return {};
   }
-  ended_ = true;
-  return {};
+}
+
+/// False if a signal ended it.
+Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool first) {
+  // Retention may have removed records while earlier partitions were copied.
+  const bool from_log_start = first && s.start == s.fetcher->log_start;
+  TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
+  s.start = retained_from(consumer_, *s.fetcher, from_log_start ? s.fetcher->log_start : s.start);
+  const TopicInfo& to = target_->topic(s.target);
+  const bool rewritten = ends_.clone && s.info->id && to.id == s.info->id && to.config.compacts();
+  TRY_ASSIGN(const bool all, copy.copy(s, s.target, rewritten || !first));
+  s.fetcher->close();
+  if (!all) return false;
+  s.finish();
+  s.done = std::max(s.done, copy.end());
+  if (options_.read.follow) s.start = std::max({s.start, s.end, s.done});
+  return true;
 }
 
 /// Stores what was taken. `good`: everything below ReplaySource::done was.
 Result<void> Replayer::store_rest(bool good) {
   if (good) TRY(target_->flush());
+  if (good) TRY(sync_source());
   TRY(target_->sync_now(good ? saving(ended_) : ReplayTarget::Then()));
   return target_->close();
 }
 
-/// The status of what failed. What a signal interrupted is no failure.
-int Replayer::report(const Result<void>& done) {
-  if (done || (pending_signal() != 0 && done.error().code == Errc::kCancelled)) return status::kOk;
-  if (done.error().code == Errc::kUsage) return usage_error("replay", done.error());
-  return report_error(done.error());
-}
-
-int Replayer::finish_output(const Result<void>& done) {
-  const bool written = output_.finish();
-  progress_.clear();
-  if (!done) return report(done);
-  return !written && pending_signal() == 0 ? report_unwritten(output_) : status::kOk;
-}
-
-int Replayer::finish(const Result<void>& done) {
-  int result = status::kOk;
-  if (target_ == nullptr) {
-    result = finish_output(done);
-  } else {
-    // What failed in reading does not touch what was read before; a writer that failed refuses.
-    const auto stored = store_rest(begun_);
-    progress_.clear();
-    result = report(done);
-    const bool same = !done && !stored && done.error().message() == stored.error().message();
-    if (!same) result = std::max(result, report(stored));
+/// A broker rejects a batch or a transaction, and does not say for which record.
+Error Replayer::with_first_unstored(Error error) const {
+  const ReplaySource* first = nullptr;
+  for (const ReplaySource& s : sources_) {
+    if (s.first_unsaved == kNoLimit) continue;
+    const PartitionId partition = s.at().partition;
+    const std::string place = fmt::format("{}-{}:", target_name(s.at().topic), partition.value());
+    if (first == nullptr || error.context.starts_with(place)) first = &s;
   }
-  if (!common_.quiet) printer_.report_failures();
-  return result != status::kOk
-             ? result
-             : read_status(options_.read, common_, ends_.damages, timed_out_, records_);
+  if (first == nullptr || !options_.read.follow || is_outage(error)) return error;
+  error.context = fmt::format("{}, offset {}: cannot forward: {}", first->name(),
+                              first->first_unsaved.value(), error.context);
+  return error;
+}
+
+Replayer::Outcome Replayer::run() {
+  auto done = work();
+  Outcome out;
+  if (target_ == nullptr) {
+    const bool written = output_.finish();
+    run_.progress.clear();
+    if (done && !written && pending_signal() == 0) out.status = report_unwritten(output_);
+    if (!done) out.errors.push_back(done.error());
+    return out;
+  }
+  // What failed in reading does not touch what was read before; a writer that failed refuses.
+  const auto stored = store_rest(begun_);
+  run_.bytes += target_->bytes();
+  if (done && stored && groups_ && pending_signal() == 0) done = move_groups();
+  if (!done && (stored || done.error().message() != stored.error().message()))
+    out.errors.push_back(done.error());
+  if (!stored) out.errors.push_back(with_first_unstored(stored.error()));
+  return out;
 }
 
 }  // namespace spool

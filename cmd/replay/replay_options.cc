@@ -1,10 +1,12 @@
 #include "replay/replay_options.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 
 #include <fmt/format.h>
 
+#include "cli/endpoint.h"
 #include "store/store.h"
 
 namespace spool {
@@ -28,9 +30,17 @@ Result<double> read_speed(const std::string& text) {
 }
 
 Result<void> check_target(const Args& args, const ReplayOptions& options) {
+  if (options.backlog) {
+    if (options.verbatim ? options.to_target() : options.resume.has_value()) return {};
+    return fail(Errc::kUsage, "--backlog requires --resume FILE, or --verbatim and its target");
+  }
   if (!options.to_target()) {
+    if (options.read.follow)
+      return fail(Errc::kUsage,
+                  "-f forwards to --to-topic, --to-dir or --to-bootstrap-server; to "
+                  "print new records use consume -f, and for a format -F FMT");
     for (const std::string_view name :
-         {"timestamps", "partitions", "origin-headers", "resume", "verbatim"})
+         {"timestamps", "partitions", "origin-headers", "resume", "verbatim", "groups"})
       if (args.has(name))
         return fail(
             Errc::kUsage,
@@ -64,19 +74,38 @@ Result<void> check_verbatim(const Args& args) {
   return {};
 }
 
+Result<void> read_groups(const Args& args, ReplayOptions& out) {
+  for (const std::string& list : args.list("groups")) {
+    const auto names = split(list, ',');
+    if (names.empty() || std::ranges::count(names, "") > 0)
+      return fail(Errc::kUsage,
+                  fmt::format("--groups takes names separated by commas, not '{}'", list));
+    for (const std::string_view name : names)
+      if (std::ranges::count(out.groups, name) == 0) out.groups.emplace_back(name);
+  }
+  const bool merges = out.to_topic && (out.read.topics.size() > 1 || out.read.include);
+  if (!out.groups.empty() && (merges || out.partitions == ReplayOptions::Partitions::kHash))
+    return fail(
+        Errc::kUsage,
+        fmt::format("--groups cannot translate offsets, because {} repartitions the records",
+                    merges ? "--to-topic with several topics" : "--partitions hash"));
+  return {};
+}
+
 }  // namespace
 
 Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   ReplayOptions out;
   TRY_ASSIGN(out.read, read_consume_options(args, now));
   out.to_topic = args.value("to-topic");
-  TRY(exclusive(args, {"to-dir", "to-bootstrap-server"}));
+  for (const std::string_view name : {"to-bootstrap-server", "to-profile", "to-command-config"})
+    TRY(exclusive(args, {"to-dir", name}));
   out.to_dir = args.value("to-dir");
-  out.to_servers = args.value("to-bootstrap-server");
+  out.to_cluster = names_target_cluster(args);
   if (out.to_topic) TRY(check_topic_name(*out.to_topic));
   if (out.to_dir && out.to_dir->empty())
     return fail(Errc::kUsage, "--to-dir needs a directory, not ''");
-  if (out.to_servers && out.to_servers->empty())
+  if (args.value("to-bootstrap-server") == "")
     return fail(Errc::kUsage, "--to-bootstrap-server needs HOST:PORT,.., not ''");
   if (const auto speed = args.value("speed")) {
     out.speed.reset();
@@ -84,6 +113,9 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
       TRY_ASSIGN(out.speed, read_speed(*speed));
     }
   }
+  if (out.read.follow && out.speed && args.has("speed"))
+    return fail(Errc::kUsage, "-f forwards at full speed and cannot be used with --speed");
+  if (out.read.follow) out.speed.reset();
   out.timestamps_now = args.value("timestamps") == "now";
   if (const auto partitions = args.value("partitions"))
     out.partitions =
@@ -92,18 +124,26 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   out.resume = args.value("resume");
   if (out.resume && out.resume->empty()) return fail(Errc::kUsage, "--resume needs a file, not ''");
   out.verbatim = args.has("verbatim");
+  out.backlog = args.has("backlog");
   TRY(check_target(args, out));
+  TRY(read_groups(args, out));
   if (out.verbatim) {
     TRY(check_verbatim(args));
-    if (out.to_servers)
+    if (out.to_cluster)
       return fail(Errc::kUsage,
                   "--verbatim cannot copy to a cluster, because brokers assign their own offsets; "
                   "use --to-dir DIR");
-    if (out.to_topic && out.read.topics.size() > 1)
+    if (out.read.follow &&
+        (out.read.until || std::ranges::any_of(out.read.for_partition, [](const OffsetSpec& s) {
+           return s.until.has_value();
+         })))
+      return fail(Errc::kUsage, "--verbatim -f keeps a backup without an end; omit -f or the end");
+    if (out.to_topic && (out.read.topics.size() > 1 || out.read.include))
       return fail(Errc::kUsage,
                   "--verbatim preserves offsets, so --to-topic accepts only one source topic");
     out.read.read_committed = false;  // whatever there is
   }
+  if (out.backlog) out.read.follow = false;
   return out;
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "consume/consume_options.h"
 
@@ -13,8 +14,8 @@ struct ReplayOptions {
   ConsumeOptions read;  ///< what to read and, without a target, how to print it
   std::optional<std::string> to_topic;
   std::optional<std::string> to_dir;
-  std::optional<std::string> to_servers;  ///< of a cluster
-  std::optional<double> speed = 1.0;      ///< unset: as fast as it goes
+  bool to_cluster = false;
+  std::optional<double> speed = 1.0;  ///< unset: as fast as it goes
   bool timestamps_now = false;
   enum class Partitions : std::uint8_t {
     kAuto,  ///< keep where the counts match, else hash
@@ -25,8 +26,10 @@ struct ReplayOptions {
   bool origin_headers = false;
   std::optional<std::string> resume;  ///< path of the file
   bool verbatim = false;
+  std::vector<std::string> groups;
+  bool backlog = false;
 
-  [[nodiscard]] bool to_target() const { return to_topic || to_dir || to_servers; }
+  [[nodiscard]] bool to_target() const { return to_topic || to_dir || to_cluster; }
 };
 
 /// Errc::kUsage.

@@ -1,19 +1,29 @@
-/// `spool replay`: opens the source and the target, each a directory or a cluster.
+/// `spool replay`: opens the source and the target, each a directory or a cluster, and under -f
+/// opens them again after an outage or a change of the topics.
+
+#include <cstdlib>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
 #include "cli/endpoint.h"
 #include "commands.h"
+#include "consume/read_end.h"
 #include "consume/read_range.h"
 #include "io/posix_fs.h"
+#include "replay/replay_backlog.h"
 #include "replay/replayer.h"
 #include "store/internal_topics.h"
 
 namespace spool {
 namespace {
 
-Result<void> check_renamed(const ReplayOptions& options) {
-  for (const std::string& topic : options.read.topics)
+Result<void> check_renamed(const ReplayOptions& options, const std::vector<std::string>& topics) {
+  if (options.read.include && !options.to_topic)
+    return fail(Errc::kUsage,
+                "the topics would be replayed into themselves: choose another "
+                "directory or cluster");
+  for (const std::string& topic : topics)
     if (options.to_topic.value_or(topic) == topic)
       return fail(Errc::kUsage, fmt::format("topic '{}' would be replayed into itself: choose "
                                             "another topic, directory or cluster",
@@ -39,72 +49,212 @@ Result<void> check_verbatim_from_cluster(const ReplayOptions& options) {
   for (const std::string& topic : options.read.topics)
     for (const std::string& name : {topic, options.to_topic.value_or(topic)})
       if (!check_not_state(name))
-        return fail(Errc::kUsage,
-                    fmt::format("cannot replay internal topic '{}'; copy group offsets with "
-                                "'groups export' and 'reset-offsets --from-file'",
-                                name));
+        return fail(
+            Errc::kUsage,
+            fmt::format("cannot replay internal topic '{}'; copy group offsets with --groups",
+                        name));
   return {};
 }
 
-/// The backend of --to-dir or --to-bootstrap-server.
-Result<std::unique_ptr<Backend>> open_destination(const Args& args, const ReplayOptions& options,
-                                                  const Endpoint& from, Backend& source) {
-  Endpoint to{from.common};
-  if (options.to_servers) {
-    TRY_ASSIGN(to, cluster_endpoint(args, *options.to_servers));
-  } else {
-    to.common.dir = *options.to_dir;
+/// Without --resume, -f and --groups need a checkpoint all the same, until the process ends.
+class TemporaryState {
+ public:
+  TemporaryState() = default;
+  ~TemporaryState() { remove(); }
+  TemporaryState(const TemporaryState&) = delete;
+  TemporaryState& operator=(const TemporaryState&) = delete;
+
+  Result<std::string> create() {
+    std::string path = environment("TMPDIR").value_or("/tmp") + "/spool-replay-XXXXXX";
+    const int fd = ::mkstemp(path.data());
+    if (fd < 0) return fail(system_error(errno, fmt::format("cannot create '{}'", path)));
+    ::close(fd);
+    return path_ = path;
   }
-  TRY_ASSIGN(auto destination, to.open(Intent::kCreate));
-  if (!from.cluster && !to.cluster) return destination;
+  void remove() {
+    if (!path_.empty()) ::unlink(std::exchange(path_, {}).c_str());
+  }
+
+ private:
+  std::string path_;
+};
+
+class ReplayCommand {
+ public:
+  ReplayCommand(const Args& args, Endpoint from, ReplayOptions& options, const Printer& printer)
+      : from_(std::move(from)),
+        options_(options),
+        printer_(printer),
+        run_{Progress(args, options.to_target() || stdout_is_file()), Outage(from_.common.quiet)} {}
+
+  Result<void> prepare(const Args& args);
+  int print_backlog();
+  int run();
+
+ private:
+  /// The source of one attempt.
+  struct Source {
+    std::unique_ptr<Backend> backend;
+    std::unique_ptr<Consumer> consumer;
+    std::optional<TopicFinder> finder;
+    ReplayEnds ends;
+  };
+  Result<void> open(Source& source);
+  Result<std::unique_ptr<Backend>> open_destination(const ReplayEnds& source);
+  Result<Replayer::Outcome> attempt(bool& outdated);
+  Result<std::vector<Backlog>> backlog();
+  bool outlasts(const std::vector<Error>& errors);
+
+  Endpoint from_;
+  std::optional<Endpoint> to_;  ///< unless the target is with the source
+  ReplayOptions& options_;
+  const Printer& printer_;
+  ReplayRun run_;
+  TemporaryState temporary_;
+};
+
+Result<void> ReplayCommand::prepare(const Args& args) {
+  if (options_.verbatim && from_.cluster) TRY(check_verbatim_from_cluster(options_));
+  if (options_.to_cluster && !options_.backlog) {
+    TRY_ASSIGN(to_, target_cluster_endpoint(args, from_));
+  } else if (options_.to_dir) {
+    to_.emplace(Endpoint{from_.common}).common.dir = *options_.to_dir;
+  }
+  if (options_.to_dir ? !from_.cluster && same_directory(from_.common.dir, *options_.to_dir)
+                      : options_.to_topic && !options_.to_cluster) {
+    TRY(check_renamed(options_, options_.read.topics));
+    options_.read.group.to = options_.to_topic;  // so that --include leaves it out
+  }
+  const bool follow = options_.read.follow;
+  if (!options_.resume && !options_.verbatim && (follow || !options_.groups.empty())) {
+    TRY_ASSIGN(options_.resume, temporary_.create());
+    if (follow)
+      run_.outage.say_once("without --resume, the next run cannot continue where this one stops");
+  }
+  if (!follow) return {};
+  for (Endpoint* const end : {&from_, to_ ? &*to_ : &from_}) {
+    if (!end->common.verbose) end->tell = std::bind_front(&Outage::say_once, &run_.outage);
+    end->on_outage = std::bind_front(&Outage::begin, &run_.outage);
+  }
+  return {};
+}
+
+Result<void> ReplayCommand::open(Source& source) {
+  const bool in_place = options_.to_topic && !to_ && !options_.backlog;
+  TRY_ASSIGN(source.backend, from_.open(in_place ? Intent::kWrite : Intent::kRead));
+  ConsumerOptions reading = consumer_options(options_.read, from_.common, printer_, run_.damages);
+  reading.stored = options_.verbatim;
+  reading.resumable = options_.resume || options_.read.follow;
+  if (options_.read.follow) reading.notice = std::bind_front(&Outage::say_once, &run_.outage);
+  TRY_ASSIGN(source.consumer, source.backend->consumer(reading));
+  const auto found = [this, &source](TopicInfo topic,
+                                     const std::vector<PartitionId>& partitions) -> Result<void> {
+    source.ends.outdated = source.finder->discovered();
+    if (source.ends.outdated) return {};
+    TRY_ASSIGN(const auto id, source.consumer->subscribe(topic, partitions));
+    if (from_.cluster) topic.id = id;
+    if (options_.to_target()) TRY(source.consumer->load_config(topic));
+    source.ends.topics.push_back(std::move(topic));
+    return {};
+  };
+  source.ends = {source.backend.get(), source.consumer.get(),
+                 &source.finder.emplace(*source.consumer, options_.read, found)};
+  source.ends.clone = options_.verbatim && from_.cluster;
+  return source.finder->discover();
+}
+
+Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnds& source) {
+  TRY_ASSIGN(auto destination, to_->open(Intent::kCreate));
+  if (!from_.cluster && !to_->cluster) return destination;
   // A directory that a node of the cluster serves has the cluster's topics.
   TRY_ASSIGN(const std::string id, destination->cluster_id());
-  if (!id.empty() && source.cluster_id().value_or("") == id) TRY(check_renamed(options));
+  if (id.empty() || source.from->cluster_id().value_or("") != id) return destination;
+  std::vector<std::string> names;
+  for (const TopicInfo& topic : source.topics)
+    names.push_back(topic.name);
+  TRY(check_renamed(options_, names));
   return destination;
 }
 
-Result<int> open_and_replay(const Args& args, const Endpoint& from, const ReplayOptions& options,
-                            const Printer& printer) {
-  const bool elsewhere = options.to_dir || options.to_servers;
-  const bool in_place = options.to_topic && !elsewhere;
-  if (options.verbatim && from.cluster) TRY(check_verbatim_from_cluster(options));
-  if (in_place ||
-      (options.to_dir && !from.cluster && same_directory(from.common.dir, *options.to_dir)))
-    TRY(check_renamed(options));
-  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from.schemas));
-
-  install_signals();
-  TRY_ASSIGN(const auto source, from.open(in_place ? Intent::kWrite : Intent::kRead));
-  std::int64_t damages = 0;
-  ConsumerOptions reading = consumer_options(options.read, from.common, printer, damages);
-  reading.stored = options.verbatim;
-  reading.resumable = options.resume.has_value();
-  TRY_ASSIGN(const auto consumer, source->consumer(reading));
-  ReplayEnds ends{*consumer, damages};
-  ends.clone = options.verbatim && from.cluster;
-  // Before anything is created at the destination.
-  for (const std::string& name : options.read.topics) {
-    TRY_ASSIGN(TopicInfo topic, consumer->find_topic(name));
-    TRY_ASSIGN(const auto partitions, choose_partitions(topic, options.read));
-    TRY_ASSIGN(const auto id, consumer->subscribe(topic, partitions));
-    if (from.cluster) topic.id = id;
-    if (options.to_target()) TRY(consumer->load_config(topic));
-    ends.topics.push_back(std::move(topic));
-  }
-
+Result<Replayer::Outcome> ReplayCommand::attempt(bool& outdated) {
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas));
+  // The source is checked before anything is created at the destination.
+  Source source;
+  TRY(open(source));
+  ReplayEnds& ends = source.ends;
+  if (!options_.groups.empty())
+    TRY(check_groups(*ends.from, ends.topics, options_, ends.consumer->options));
   std::unique_ptr<Backend> destination;
-  if (elsewhere) {
-    TRY_ASSIGN(destination, open_destination(args, options, from, *source));
+  if (to_) {
+    TRY_ASSIGN(destination, open_destination(ends));
   }
   std::unique_ptr<ReplayTarget> target;
-  if (options.to_target()) {
-    Backend& to = elsewhere ? *destination : *source;
-    target = to.replay_target({});
+  if (options_.to_target()) {
+    ends.to = to_ ? destination.get() : ends.from;
+    target = ends.to->replay_target({});
     ends.target = target.get();
-    ends.store = to.store();
+    ends.store = ends.to->store();
     ends.writer = target->directory();
   }
-  return Replayer(ends, options, from.common, printer, std::move(serdes), args).run();
+  auto outcome = Replayer(ends, run_, options_, from_.common, printer_, std::move(serdes)).run();
+  outdated = ends.outdated;
+  return outcome;
+}
+
+Result<std::vector<Backlog>> ReplayCommand::backlog() {
+  Source source;
+  TRY(open(source));
+  return read_backlog(source.ends, options_, from_.common);
+}
+
+int ReplayCommand::print_backlog() {
+  const auto all = backlog();
+  if (!all) return report_failure("replay", all.error());
+  if (options_.resume && !posix_fs().stat(*options_.resume))
+    run_.outage.say_once(fmt::format("'{}' does not exist yet", *options_.resume));
+  return spool::print_backlog(*all, options_.read.json);
+}
+
+/// Waits before the next attempt, if one may succeed.
+bool ReplayCommand::outlasts(const std::vector<Error>& errors) {
+  if (!options_.read.follow || !std::ranges::all_of(errors, is_outage)) return false;
+  if (pending_signal() != 0) return true;
+  const auto& timeout = from_.common.timeout_ms;
+  if (timeout && run_.outage.duration_ms() >= *timeout) return false;
+  run_.outage.begin(errors.front().message() + "; trying again");
+  if (run_.progress.enabled())
+    if (const auto all = backlog()) {
+      Progress::Part part{.backlog = 0};
+      for (const Backlog& b : *all)
+        *part.backlog += b.offsets();
+      run_.progress.update(run_.bytes, run_.records, part);
+    }
+  WaitSet wait;
+  wait.add(signal_fd());
+  wait.at_most(run_.outage.next_pause_ms());
+  wait.wait();
+  return true;
+}
+
+int ReplayCommand::run() {
+  Replayer::Outcome outcome;
+  for (bool again = true; again && pending_signal() == 0;) {
+    again = false;
+    auto attempted = attempt(again);
+    outcome = attempted ? std::move(*attempted) : Replayer::Outcome{{attempted.error()}};
+    if (outcome.errors.empty()) continue;
+    again = outlasts(outcome.errors);
+    if (again) outcome.errors.clear();
+  }
+  temporary_.remove();
+  run_.progress.clear();
+  int result = outcome.status;
+  for (const Error& error : outcome.errors)
+    if (pending_signal() == 0 || error.code != Errc::kCancelled)
+      result = std::max(result, report_failure("replay", error));
+  if (!from_.common.quiet) printer_.report_failures();
+  if (result != status::kOk) return result;
+  return read_status(options_.read, from_.common, run_.damages, run_.timed_out, run_.records);
 }
 
 }  // namespace
@@ -119,8 +269,11 @@ int run_replay(const Args& args) {
       options->verbatim ? from->cluster.has_value() : from->read_committed;
   const auto printer = Printer::make(options->read);
   if (!printer) return usage_error("replay", printer.error());
-  const auto result = open_and_replay(args, *from, *options, *printer);
-  return result ? *result : report_failure("replay", result.error());
+  ReplayCommand command(args, *from, *options, *printer);
+  if (const auto ready = command.prepare(args); !ready)
+    return report_failure("replay", ready.error());
+  install_signals();
+  return options->backlog ? command.print_backlog() : command.run();
 }
 
 }  // namespace spool

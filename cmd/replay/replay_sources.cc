@@ -3,8 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "base/clock.h"
 #include "consume/read_range.h"
-#include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
 #include "store/internal_topics.h"
 #include "store/shared_id.h"
@@ -15,27 +15,47 @@ namespace {
 
 /// With more partitions in the target than this, each is opened by its first record.
 constexpr std::size_t kOpenAheadMax = 256;
+/// How long added partitions may take to reach every broker.
+constexpr std::int64_t kGrowthMs = 10'000;
+constexpr int kGrowthPollMs = 20;
 
 }  // namespace
 
 Result<void> Replayer::add_sources() {
-  const auto resumed_at = [&](const ReplaySource& s) {
-    return book_ ? book_->known(s.at().topic, s.at().partition) : std::nullopt;
-  };
-  std::vector<PartitionReader*> fresh;
-  std::vector<PartitionReader*> resumed;
+  std::map<TopicPartition, std::optional<Uuid>> noted;
+  std::set<std::string> noted_topics;
+  if (book_)
+    for (const ReplayProgress::Source& source : book_->progress().sources) {
+      noted[{source.topic, source.partition}] = source.id;
+      noted_topics.insert(source.topic);
+    }
+  const ConsumeOptions& read = options_.read;
+  std::vector<PartitionReader*> positioned;  // by -o or --from
+  std::vector<PartitionReader*> others;
   for (const TopicInfo& topic : ends_.topics) {
-    TRY_ASSIGN(const auto partitions, choose_partitions(topic, options_.read));
+    TRY_ASSIGN(const auto partitions, choose_partitions(topic, read));
+    // What has appeared since a forwarder first ran is forwarded whole.
+    const bool later =
+        run_.begun ||
+        (read.follow && !noted.empty() &&
+         (noted_topics.contains(topic.name) || std::ranges::count(read.topics, topic.name) == 0));
     for (const PartitionId partition : partitions) {
       ReplaySource& s = sources_.emplace_back(consumer_, topic, partition);
       s.info = &topic;
-      (resumed_at(s) ? resumed : fresh).push_back(&s);
+      const auto id = noted.find(s.at());
+      const bool again = id != noted.end() && read.include && !is_noted(id->second, topic.id);
+      if (again && partition == partitions.front())
+        consumer_.options.notice(
+            fmt::format("topic '{}' was created again; copying the new one", topic.name));
+      s.resumed = id != noted.end() && !again;
+      (s.resumed || later ? others : positioned).push_back(&s);
     }
   }
-  TRY(resolve_ranges(consumer_, options_.read, fresh, {}));
-  TRY(resolve_ranges(consumer_, options_.read, resumed, {.from_log_start = true}));
+  TRY(resolve_ranges(consumer_, read, positioned, {}));
+  TRY(resolve_ranges(consumer_, read, others, {.from_log_start = true}));
   for (ReplaySource& s : sources_) {
-    if (const auto known = resumed_at(s)) {
+    if (const auto known =
+            s.resumed ? book_->known(s.at().topic, s.at().partition) : std::nullopt) {
       if (*known > s.fetcher->high_watermark)
         return fail(Errc::kConflict,
                     fmt::format("{} was replayed up to offset {} according to '{}', but now ends "
@@ -44,11 +64,34 @@ Result<void> Replayer::add_sources() {
                                 s.fetcher->high_watermark.value()));
       s.start = retained_from(consumer_, *s.fetcher, *known);
     }
-    s.done = s.start;
+    s.done = s.synced = s.start;
     if (!book_) continue;
     TRY_ASSIGN(s.number, book_->add_source(*s.info, s.at().partition, s.start));
   }
   return {};
+}
+
+/// A target that has the partitions of its source gets those that the source has gained.
+Result<TopicInfo> Replayer::grow(TopicInfo topic, std::int32_t partitions) {
+  bool follows_source = options_.verbatim;
+  if (book_)
+    for (const ReplayProgress::Target& t : book_->progress().targets)
+      if (t.topic == topic.name && t.keep)
+        follows_source =
+            follows_source || options_.read.follow || !options_.groups.empty() || t.partitions != 0;
+  if (!follows_source || std::ssize(topic.partitions) >= partitions ||
+      (ends_.store != nullptr && !topic.ours))
+    return topic;
+  TopicChange change;
+  change.partitions = partitions;
+  TRY(admin_->alter_topic(topic, change, false));
+  for (const std::int64_t since = steady_ms();; (void)::poll(nullptr, 0, kGrowthPollMs)) {
+    TRY_ASSIGN(topic, target_->find_topic(topic.name));
+    if (std::ssize(topic.partitions) >= partitions) return topic;
+    if (steady_ms() - since > kGrowthMs || pending_signal() != 0)
+      return fail(Errc::kUnreachable,
+                  fmt::format("topic '{}' does not show its new partitions yet", topic.name));
+  }
 }
 
 /// The target's topic; where it is missing, made as those are that go there.
@@ -63,8 +106,8 @@ Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
     partitions = std::max(partitions, topic.partitions.back().value() + 1);
   }
   auto found = target_->find_topic(name);
-  if (found && options_.verbatim) return grow_copy(*ends_.store, std::move(*found), partitions);
-  if (found || found.error().code != Errc::kNotFound) return found;
+  if (found) return grow(std::move(*found), partitions);
+  if (found.error().code != Errc::kNotFound) return found;
   TopicConfig config = model->config;
   if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
   // Records that keep their times have none of the log.
@@ -78,6 +121,7 @@ Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
       say(fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
   }
   if (!made && made.error().code == Errc::kExists) return target_->find_topic(name);
+  created_.insert(name);
   return made;
 }
 
@@ -106,6 +150,9 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
 }
 
 Result<void> Replayer::add_targets() {
+  if (book_ || options_.verbatim) {
+    TRY_ASSIGN(admin_, ends_.to->admin());
+  }
   for (const TopicInfo& topic : ends_.topics) {
     const std::string name = target_name(topic.name);
     if (rules_.contains(name)) continue;
@@ -113,11 +160,21 @@ Result<void> Replayer::add_targets() {
     if (ends_.clone && topic.id) {
       TRY_ASSIGN(made, share_topic_id(*ends_.store, made, *topic.id));
     }
+    if (book_ && ends_.store == nullptr) {  // the book notices a target that was created again
+      std::vector<TopicInfo> identified{made};
+      admin_->load_ids_and_replicas(identified);
+      made.id = identified.front().id;
+    }
     const std::size_t number = target_->add_topic(std::move(made));
     TRY_ASSIGN(PartitionRule rule, rule_for(target_->topic(number)));
     if (book_) {
       TRY_ASSIGN(rule, book_->add_target(number, rule));
     }
+    if (!rule.keep && !options_.groups.empty())
+      return fail(Errc::kUsage,
+                  fmt::format("--groups cannot translate offsets, because the records of '{}' are "
+                              "repartitioned: it has {} partitions, and the target has {}",
+                              topic.name, topic.partitions.size(), rule.partitions.size()));
     const PartitionRule& kept = rules_[name] = std::move(rule);
     const bool compacts = target_->topic(number).config.compacts();
     for (ReplaySource& s : sources_) {

@@ -20,13 +20,6 @@ bool same_batch(Bytes a, Bytes b) {
 
 }  // namespace
 
-Result<TopicInfo> grow_copy(Store& target, TopicInfo topic, std::int32_t partitions) {
-  if (!topic.ours || topic.partitions.size() >= static_cast<std::size_t>(partitions)) return topic;
-  TopicChange grown;
-  grown.partitions = partitions;
-  return target.alter_topic(topic.name, grown, false);
-}
-
 Result<void> VerbatimCopy::open(PartitionId partition, std::size_t number) {
   appender_.reset();
   TRY_ASSIGN(appender_, writer_.appender(number, partition));
@@ -46,10 +39,11 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const Partit
   };
   if (end_ > source.fetcher->high_watermark)
     return refuse(fmt::format("but the source ends at {}", source.fetcher->high_watermark.value()));
-  if (end_ < source.fetcher->log_start)
+  if (end_ < source.fetcher->log_start && !on_gap)
     return refuse(fmt::format("but the source starts at {}", source.fetcher->log_start.value()));
+  if (end_ < source.fetcher->log_start) on_gap(end_);
   // There may be nothing left to compare with.
-  if (end_ == source.fetcher->log_start || rewritten || target.log_start == end_) return {};
+  if (end_ <= source.fetcher->log_start || rewritten || target.log_start == end_) return {};
   Cursor theirs(store_.env(), place, end_ - 1);
   TRY_ASSIGN(const Cursor::Step copied, theirs.next());
   TRY(source.fetcher->seek(end_ - 1, Access::kStored, 1));
@@ -71,7 +65,7 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, std::size_t number, boo
   if (!empty_) {
     TRY(check_continues(source, place, view, rewritten));
     writer_.note_appended(appender_, 0);  // an earlier run may have been killed before it synced
-    from = end_;
+    from = std::max(end_, source.fetcher->log_start);
   }
   if (from < source.limit()) {
     TRY_ASSIGN(const bool all, copy_batches(source, from));

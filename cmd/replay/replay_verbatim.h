@@ -11,15 +11,15 @@
 
 namespace spool {
 
-/// A copy gets the partitions that its source got: `partitions` at least, where the topic is ours.
-[[nodiscard]] Result<TopicInfo> grow_copy(Store& target, TopicInfo topic, std::int32_t partitions);
-
 /// Not thread-safe; borrows everything.
 class VerbatimCopy {
  public:
   /// `go_on` is asked between batches: false ends the copy.
   VerbatimCopy(Store& target, ReplayWriter& writer, std::function<Result<bool>()> go_on)
       : store_(target), writer_(writer), go_on_(std::move(go_on)) {}
+
+  /// If set, a copy that ends below the start of its source continues there, after this call.
+  std::function<void(Offset end)> on_gap;
 
   /// Copies the batches of a source to the same partition of the writer's topic `number`. That must
   /// be empty or end where a batch of the source ends, with the very batch that ends there:

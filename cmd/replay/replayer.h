@@ -1,6 +1,7 @@
 #pragma once
 /// The work of `spool replay`: replay_sources.cc finds what is replayed and where to, replay.cc
-/// does it.
+/// does it, and replay_follow.cc waits for more. A Replayer has a fixed set of partitions and fails
+/// in an outage; under -f, replay_run.cc then starts another, which resumes.
 
 #include <array>
 #include <cstdint>
@@ -8,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <unistd.h>
@@ -18,13 +20,20 @@
 #include "base/clock.h"
 #include "cli/context.h"
 #include "cli/progress.h"
+#include "consume/topic_finder.h"
 #include "format/output.h"
 #include "format/printer.h"
 #include "format/record_decoder.h"
+#include "replay/group_mover.h"
+#include "replay/outage.h"
 #include "replay/pacer.h"
 #include "replay/replay_options.h"
 
 namespace spool {
+
+inline constexpr std::int64_t kNanosPerMs = 1'000'000;
+/// What was appended is synced, and the resume file renewed, so often.
+inline constexpr std::int64_t kSyncEveryNs = 500 * kNanosPerMs;
 
 /// One partition that is replayed.
 struct ReplaySource : PartitionReader {
@@ -36,6 +45,10 @@ struct ReplaySource : PartitionReader {
   const PartitionRule* rule = nullptr;  ///< chooses the target's partition
   std::size_t number = 0;               ///< in the resume file
   Offset done;                          ///< everything below is replayed
+  Offset synced;                        ///< everything below is durable in the source
+  Offset first_unsaved = kNoLimit;      ///< of the records sent since the last checkpoint
+  bool resumed = false;                 ///< the resume file knew it
+  OffsetPair origin;                    ///< where its copy begins
 };
 
 /// The headers that --origin-headers adds.
@@ -57,11 +70,25 @@ class OriginHeaders {
   std::vector<HeaderView> all_;
 };
 
-/// Where a replay reads and writes. Borrowed.
+/// What outlasts the Replayers of a command.
+struct ReplayRun {
+  Progress progress;
+  Outage outage;
+  std::int64_t damages = 0;  ///< that the consumers have skipped
+  std::int64_t records = 0;
+  std::int64_t bytes = 0;  ///< stored by the Replayers that have ended
+  bool begun = false;      ///< the start positions were used
+  bool timed_out = false;
+};
+
+/// Where a replay reads and writes. The pointers are borrowed.
 struct ReplayEnds {
-  Consumer& consumer;
-  const std::int64_t& damages;  ///< that the consumer has skipped
+  Backend* from = nullptr;
+  Consumer* consumer = nullptr;
+  TopicFinder* finder = nullptr;
   std::vector<TopicInfo> topics = {};
+  bool outdated = false;  ///< topics or partitions have come or gone since
+  Backend* to = nullptr;
   bool clone = false;              ///< a verbatim copy that keeps the topic ids
   ReplayTarget* target = nullptr;  ///< null: records are printed
   // Set where the target is a directory.
@@ -69,22 +96,28 @@ struct ReplayEnds {
   Store* store = nullptr;  ///< the writer's
 };
 
+class VerbatimCopy;
+
 class Replayer {
  public:
-  Replayer(const ReplayEnds& ends, const ReplayOptions& options, const Common& common,
-           const Printer& printer, schema::Serdes serdes, const Args& args)
-      : consumer_(ends.consumer),
+  Replayer(ReplayEnds& ends, ReplayRun& run, const ReplayOptions& options, const Common& common,
+           const Printer& printer, schema::Serdes serdes)
+      : consumer_(*ends.consumer),
         target_(ends.target),
         ends_(ends),
+        run_(run),
         options_(options),
         common_(common),
         printer_(printer),
         decoder_(std::move(serdes), printer, options.read.skip_undecodable),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.read.raw),
-        progress_(args, target_ != nullptr || stdout_is_file()),
         pacer_(options.speed) {}
 
-  int run() { return finish(work()); }
+  struct Outcome {
+    std::vector<Error> errors;
+    int status = status::kOk;  ///< of what is reported already
+  };
+  [[nodiscard]] Outcome run();
 
  private:
   enum class Flow { kOn, kStop };
@@ -93,10 +126,21 @@ class Replayer {
   [[nodiscard]] Result<void> add_sources();
   [[nodiscard]] Result<void> add_targets();
   [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name);
+  [[nodiscard]] Result<TopicInfo> grow(TopicInfo topic, std::int32_t partitions);
   [[nodiscard]] Result<PartitionRule> rule_for(const TopicInfo& target);
   [[nodiscard]] Result<void> open_targets();
+  [[nodiscard]] Result<void> note_origins();
+  [[nodiscard]] Result<void> move_groups();
   [[nodiscard]] Result<void> replay();
   [[nodiscard]] Result<void> copy();
+  [[nodiscard]] Result<bool> copy_source(VerbatimCopy& copy, ReplaySource& source, bool first);
+  [[nodiscard]] Result<PartitionReader*> next_in_turn();
+  [[nodiscard]] Result<Flow> await_records();
+  [[nodiscard]] Result<void> tend(bool caught_up);
+  [[nodiscard]] Result<void> drop_deleted(const std::string& topic);
+  [[nodiscard]] Result<void> sync_source();
+  [[nodiscard]] Result<void> load_source_ends();
+  [[nodiscard]] Result<void> checkpoint();
   [[nodiscard]] Result<Flow> handle(ReplaySource& source);
   [[nodiscard]] Result<Flow> wait_until_due(TimestampMs timestamp);
   [[nodiscard]] Result<Flow> wait(std::int64_t due);
@@ -111,36 +155,43 @@ class Replayer {
   }
   void show_progress();
   [[nodiscard]] Result<void> store_rest(bool good);
-  [[nodiscard]] int finish(const Result<void>& done);
-  [[nodiscard]] static int report(const Result<void>& done);
-  [[nodiscard]] int finish_output(const Result<void>& done);
+  [[nodiscard]] Error with_first_unstored(Error error) const;
 
   Consumer& consumer_;
   ReplayTarget* const target_;
-  const ReplayEnds ends_;
+  ReplayEnds& ends_;
+  ReplayRun& run_;
   const ReplayOptions& options_;
   const Common& common_;
   const Printer& printer_;
   RecordDecoder decoder_;
   SystemClock clock_;
   Output output_;
-  Progress progress_;
   Pacer pacer_;
   std::map<std::string, PartitionRule> rules_;  ///< by target topic; addresses stay
   std::list<ReplaySource> sources_;             ///< the same
   std::unique_ptr<ReplayBook> book_;            ///< with --resume
+  std::unique_ptr<Admin> admin_;                ///< of the target
+  std::unique_ptr<GroupMover> groups_;
+  std::set<std::string> created_;
+  std::list<ReplaySource>::iterator turn_;
+  std::int64_t turn_end_ = -1;  ///< in PartitionReader::bytes(); -1: the turn has not begun
   OriginHeaders origin_headers_;
   std::string piece_;                 ///< of the output
   std::optional<std::int64_t> left_;  ///< of --count
-  std::int64_t records_ = 0;
-  std::int64_t open_since_ns_ = 0;  ///< of the oldest record that is not pushed out; 0: none
+  std::int64_t records_seen_ = 0;     ///< by the last wait
+  std::int64_t open_since_ns_ = 0;    ///< of the oldest record that is not pushed out; 0: none
+  std::int64_t synced_ns_ = 0;
   std::int64_t next_sync_ns_ = 0;
+  std::int64_t next_groups_ns_ = 0;
+  std::int64_t next_backlog_ns_ = 0;
   std::int64_t last_record_ns_ = 0;
   std::int64_t looks_ = 0;
-  bool changed_ = false;  ///< since the last sync
-  bool begun_ = false;    ///< everything is opened: ReplaySource::done counts
-  bool ended_ = false;    ///< all that was asked for is done
-  bool timed_out_ = false;
+  bool changed_ = false;      ///< since the last sync
+  bool begun_ = false;        ///< everything is opened: ReplaySource::done counts
+  bool ended_ = false;        ///< all that was asked for is done
+  bool stored_some_ = false;  ///< since the last round
+  bool unsettled_ = false;    ///< the resume file may not have the last checkpoint yet
 };
 
 }  // namespace spool

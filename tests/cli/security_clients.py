@@ -28,6 +28,7 @@ ALLOWED = [
     ("viewer", "topics offsets t", "2"), ("viewer", "topics describe --cluster", "NODES"),
     ("viewer", "groups list", "g\n"), ("viewer", "groups describe g", "LAG"),
     ("writer", "produce out --report", "0 "), ("writer", "produce out bulk", ""), ("writer", "produce new", ""),
+    ("atomic", "replay t -f -c 2 --to-topic out", ""),
     ("atomic", "produce out --transaction", ""), ("atomic", "consume t -g copy --exec cat --to out", ""),
 ]
 # User, command, and the type of resource that the error names.
@@ -76,6 +77,21 @@ def revoke_while_following(broker, user, line, resource):
     assert child.returncode == 1 and b"AUTHORIZATION_FAILED" in err, (line, child.returncode, err)
 
 
+def forward_with_own_login(broker):
+    def forward(user, password, topic):
+        Path("target").write_text(f"bootstrap.servers=127.0.0.1:{broker.port}\nsecurity.protocol=SASL_SSL\n"
+                                  "ssl.ca.location=broker.pem\nsasl.mechanism=SCRAM-SHA-256\n"
+                                  f"sasl.username={user}\nsasl.password={password}\n")
+        return command(broker, "reader", f"replay t -f -c 2 --to-command-config target --to-topic {topic}")
+
+    local("topics create seen")
+    local("serve acls create --allow-principal atomic --operation describe -t seen")
+    expect(forward("atomic", "secret", "out"), 0, "")
+    expect(forward("atomic", "wrong", "out"), 7, "SASL authentication")
+    expect(forward("atomic", "secret", "seen"), 1, "t-0, offset 0: cannot forward: seen-0: ")
+    expect(forward("writer", "secret", "out"), 1, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
+
+
 def main():
     certificate("broker")
     Path("bulk").write_text(("x" * 999 + "\n") * 6000)
@@ -92,7 +108,8 @@ def main():
         for user, line, resource in DENIED:
             expect(command(broker, user, line), 1, resource + "_AUTHORIZATION_FAILED")
         assert local("consume t") == b"1\n2\n"
-        for line in ("consume t -f", "consume t -g g", "produce t", "topics list",
+        forward_with_own_login(broker)
+        for line in ("replay t -f --to-dir copy", "consume t -f", "consume t -g g", "produce t", "topics list",
                      "groups list -Xsasl.mechanism=PLAIN"):
             expect(command(broker, "member", line + " -Xsasl.password=wrong"), 7, "SASL authentication")
         for line in ("topics list", "serve users list"):

@@ -1,0 +1,62 @@
+#pragma once
+/// `replay --groups`: commits on the target the offsets that correspond to those on the source.
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backend/admin.h"
+#include "backend/backend.h"
+#include "replay/offset_translator.h"
+#include "replay/replay_options.h"
+
+namespace spool {
+
+/// For one thread. Borrows the backends and the options.
+class GroupMover {
+ public:
+  [[nodiscard]] static Result<std::unique_ptr<GroupMover>> open(Backend& from, Backend& to,
+                                                                const ReplayOptions& options,
+                                                                const ConsumerOptions& reading,
+                                                                OffsetTranslator::Selects selects);
+  /// Does nothing on the target for a group whose position and copy have not changed.
+  [[nodiscard]] Result<void> move(const std::vector<CopiedRange>& ranges);
+
+ private:
+  /// What was last translated for a partition.
+  struct Moved {
+    Offset source{-1};
+    std::optional<OffsetPair> found;
+  };
+  struct Group {
+    std::map<TopicPartition, Moved> moved;
+    bool active = false;  ///< on the target, at the last look
+    std::int64_t retry_ms = 0;
+  };
+  using Due = std::vector<std::pair<const CopiedRange*, Offset>>;
+
+  GroupMover(const ReplayOptions& options, std::function<void(const std::string&)> notice)
+      : options_(options), notice_(std::move(notice)) {}
+  [[nodiscard]] Result<void> commit(const std::string& name, Group& group, const Due& due);
+  [[nodiscard]] Result<bool> replaces(const std::string& name, const CopiedRange& range,
+                                      const OffsetValue& present, OffsetTranslator::Place place,
+                                      bool first);
+
+  const ReplayOptions& options_;
+  const std::function<void(const std::string&)> notice_;
+  std::unique_ptr<Admin> source_;
+  std::unique_ptr<Admin> target_;
+  std::unique_ptr<Consumer> source_reader_;
+  std::unique_ptr<Consumer> target_reader_;
+  std::optional<OffsetTranslator> translator_;
+  std::map<std::string, Group> groups_;
+};
+
+/// Errc::kNotFound for a group without offsets in these topics; with -f only a notice.
+[[nodiscard]] Result<void> check_groups(Backend& source, const std::vector<TopicInfo>& topics,
+                                        const ReplayOptions& options,
+                                        const ConsumerOptions& reading);
+
+}  // namespace spool

@@ -1,0 +1,79 @@
+#include "replay/replay_backlog.h"
+
+#include <fmt/format.h>
+
+#include "cli/endpoint.h"
+#include "consume/read_range.h"
+#include "format/table.h"
+#include "io/posix_fs.h"
+
+namespace spool {
+namespace {
+
+Result<PartitionOffsets> checkpointed_offsets(const ReplayEnds& ends, const std::string& path) {
+  TRY_ASSIGN(auto progress, load_progress(posix_fs(), path));
+  PartitionOffsets out;
+  if (!progress) return out;
+  for (ReplayProgress::Source& source : progress->sources) {
+    const auto topic = std::ranges::find(ends.topics, source.topic, &TopicInfo::name);
+    if (topic != ends.topics.end() && is_noted(source.id, topic->id))
+      out[{source.topic, source.partition}] = source.next;
+  }
+  return out;
+}
+
+Result<PartitionOffsets> copied_offsets(const ReplayEnds& ends, const ReplayOptions& options,
+                                        Common common) {
+  common.dir = options.to_dir.value_or(common.dir);
+  PartitionOffsets out;
+  const auto copy = Endpoint{common}.open(Intent::kRead);
+  if (!copy)
+    return copy.error().code == Errc::kNotFound ? Result<PartitionOffsets>(out)
+                                                : fail(copy.error());
+  TRY_ASSIGN(const auto admin, (*copy)->admin());
+  for (const TopicInfo& source : ends.topics) {
+    const auto topic = admin->find_topic(options.to_topic.value_or(source.name));
+    if (!topic && topic.error().code == Errc::kNotFound) continue;
+    TRY(topic);
+    TRY_ASSIGN(const auto logs, admin->log_ranges(*topic, topic->partitions));
+    for (const auto& [partition, log] : logs) {
+      TRY(log);
+      out[{source.name, partition}] = log->end;
+    }
+  }
+  return out;
+}
+
+}  // namespace
+
+Result<std::vector<Backlog>> read_backlog(const ReplayEnds& ends, const ReplayOptions& options,
+                                          const Common& common) {
+  TRY_ASSIGN(const PartitionOffsets done,
+             options.verbatim ? copied_offsets(ends, options, common)
+                              : checkpointed_offsets(ends, options.resume.value_or("")));
+  std::list<PartitionReader> readers;
+  std::vector<PartitionReader*> all;
+  for (const TopicInfo& topic : ends.topics) {
+    TRY_ASSIGN(const auto partitions, choose_partitions(topic, options.read));
+    for (const PartitionId partition : partitions)
+      all.push_back(&readers.emplace_back(*ends.consumer, topic, partition));
+  }
+  TRY(resolve_ranges(*ends.consumer, options.read, all, {{.last_stable = true}}));
+  std::vector<Backlog> out;
+  for (const PartitionReader& r : readers) {
+    const Offset position = done.contains(r.at()) ? done.at(r.at()) : r.start;
+    out.push_back({r.at(), std::max(position, r.fetcher->log_start),
+                   std::min(r.until, r.fetcher->last_stable)});
+  }
+  return out;
+}
+
+int print_backlog(const std::vector<Backlog>& backlog, bool json) {
+  Table table{{"TOPIC", "PARTITION", "POSITION", "END", "BACKLOG"}, {}};
+  for (const Backlog& b : backlog)
+    table.rows.push_back({b.at.topic, std::int64_t{b.at.partition.value()}, b.position.value(),
+                          b.end.value(), b.offsets()});
+  return print_out(format_table(table, json ? TableFormat::kJsonLines : TableFormat::kText));
+}
+
+}  // namespace spool

@@ -1,0 +1,26 @@
+#pragma once
+/// How far a replay is behind its source, found without disturbing one that runs.
+
+#include <cstdint>
+#include <vector>
+
+#include "replay/replayer.h"
+
+namespace spool {
+
+struct Backlog {
+  TopicPartition at;
+  Offset position;  ///< the next offset to copy
+  Offset end;
+
+  [[nodiscard]] std::int64_t offsets() const { return std::max<std::int64_t>(end - position, 0); }
+};
+
+/// By the --resume file, or for a verbatim copy by the copy itself. `common` is the source's.
+[[nodiscard]] Result<std::vector<Backlog>> read_backlog(const ReplayEnds& ends,
+                                                        const ReplayOptions& options,
+                                                        const Common& common);
+/// Returns the exit status.
+[[nodiscard]] int print_backlog(const std::vector<Backlog>& backlog, bool json);
+
+}  // namespace spool

@@ -1,0 +1,148 @@
+/// `replay -f`: partitions are read in turns, and between two rounds the replay commits and waits.
+
+#include <algorithm>
+
+#include "replay/replayer.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kForwardTurnBytes = std::int64_t{1} << 20;
+/// With more partitions, each releases its file and memory between turns.
+constexpr std::size_t kForwardUnparkedMax = 32;
+/// A cluster shows records only once they are committed, so a forwarder that has caught up commits
+/// this soon after the last time.
+constexpr std::int64_t kCaughtUpCommitNs = 50 * kNanosPerMs;
+constexpr std::int64_t kGroupsEveryNs = 1000 * kNanosPerMs;
+constexpr std::int64_t kBacklogEveryNs = 1000 * kNanosPerMs;
+/// Stored batches are not announced, so the ends of the logs are polled.
+constexpr std::int64_t kVerbatimPollMs = 200;
+constexpr std::int64_t kBusySyncPollMs = 5;
+
+bool has_news(const ReplaySource& s) {
+  return !s.finished && s.fetcher->ready;
+}
+
+}  // namespace
+
+/// The reader that stands at the next record; null after each round.
+Result<PartitionReader*> Replayer::next_in_turn() {
+  for (; turn_ != sources_.end(); ++turn_, turn_end_ = -1) {
+    ReplaySource& s = *turn_;
+    if (!has_news(s)) continue;
+    if (turn_end_ < 0) turn_end_ = s.bytes() + kForwardTurnBytes;
+    if (s.bytes() < turn_end_ || !s.between_batches()) {
+      const auto got = s.next();
+      if (got && *got) return &s;
+      if (!got && got.error().code != Errc::kDeleted) return fail(got.error());
+      if (!got) {
+        TRY(drop_deleted(s.at().topic));
+        break;
+      }
+      changed_ = changed_ || s.position() > s.done;  // markers and aborted records
+      s.done = std::max(s.done, s.position());
+    }
+    if (s.finished) s.close();
+    if (sources_.size() > kForwardUnparkedMax) s.park();
+  }
+  turn_ = sources_.begin();
+  return nullptr;
+}
+
+Result<void> Replayer::drop_deleted(const std::string& topic) {
+  if (!ends_.finder->survives_deletion(topic)) return fail(topic_deleted(topic));
+  consumer_.options.notice(topic_deleted(topic).message());
+  ends_.outdated = true;
+  return {};
+}
+
+/// A power failure must not take records from the source that a checkpoint counts as forwarded.
+/// Others would get their offsets, and be skipped.
+Result<void> Replayer::sync_source() {
+  if (!options_.read.follow || ends_.from->store() == nullptr) return {};
+  for (ReplaySource& s : sources_) {
+    if (std::exchange(s.synced, s.done) == s.done) continue;
+    Consumer::CommitTarget nowhere;
+    nowhere.store = [](const PartitionOffsets& /*offsets*/) { return Result<void>(); };
+    auto done = consumer_.commit({{s.at(), s.done}}, nowhere);
+    if (!done && done.error().code != Errc::kDeleted) return done;
+  }
+  return {};
+}
+
+Result<void> Replayer::load_source_ends() {
+  std::vector<Fetcher*> all;
+  for (const ReplaySource& s : sources_)
+    all.push_back(s.fetcher.get());
+  return consumer_.load_offsets(all, {});
+}
+
+/// What is due between two rounds.
+Result<void> Replayer::tend(bool caught_up) {
+  const std::int64_t now = Pacer::now_ns();
+  if (caught_up && changed_ && ends_.writer != nullptr) TRY(push_out());
+  if (caught_up && ends_.writer == nullptr)
+    next_sync_ns_ = std::min(next_sync_ns_, synced_ns_ + kCaughtUpCommitNs);
+  if (run_.progress.enabled() && !options_.verbatim && now >= next_backlog_ns_) {
+    next_backlog_ns_ = now + kBacklogEveryNs;
+    TRY(load_source_ends());
+  }
+  TRY(look_after(now));
+  const bool groups_due = groups_ && now >= next_groups_ns_;
+  if (groups_due && changed_) TRY(checkpoint());
+  if (groups_due || (unsettled_ && !changed_ && now >= synced_ns_ + kSyncEveryNs)) {
+    unsettled_ = false;
+    TRY(target_->sync_now({}));  // waits for a sync in the background
+    TRY(target_->flush());       // notes that the last transaction was committed
+  }
+  if (groups_due) {
+    TRY(move_groups());
+    next_groups_ns_ = Pacer::now_ns() + kGroupsEveryNs;
+  }
+  const bool target_works = std::exchange(stored_some_, false) || (caught_up && !changed_);
+  if (target_works && run_.outage.lasts()) {
+    TRY(load_source_ends());
+    run_.outage.end();
+  }
+  return {};
+}
+
+Result<Replayer::Flow> Replayer::await_records() {
+  const bool caught_up = std::ranges::all_of(sources_, &ReplaySource::caught_up);
+  if (!ends_.outdated) TRY(tend(caught_up));
+  TRY(ends_.finder->poll());
+  for (const std::string& topic : consumer_.deleted_topics(false))
+    TRY(drop_deleted(topic));
+  if (ends_.outdated) return Flow::kStop;
+  if (!options_.verbatim) {
+    if (std::ranges::any_of(sources_, has_news)) return Flow::kOn;
+    ended_ = !sources_.empty() && std::ranges::all_of(sources_, &ReplaySource::finished);
+    if (ended_) return Flow::kStop;
+  }
+
+  WaitSet wait;
+  const std::int64_t now = Pacer::now_ns();
+  const auto until = [&](std::int64_t ns) {
+    wait.at_most(std::max((ns - now) / kNanosPerMs + 1, kBusySyncPollMs));
+  };
+  if (std::exchange(records_seen_, run_.records) != run_.records) last_record_ns_ = now;
+  if (common_.timeout_ms) {
+    const std::int64_t deadline = last_record_ns_ + *common_.timeout_ms * kNanosPerMs;
+    run_.timed_out = now >= deadline;
+    if (run_.timed_out) return Flow::kStop;
+    until(deadline);
+  }
+  if (changed_) until(next_sync_ns_);
+  if (unsettled_ && !changed_) until(synced_ns_ + kSyncEveryNs);
+  if (groups_) until(next_groups_ns_);
+  if (run_.progress.enabled()) until(now + kBacklogEveryNs);
+  if (options_.verbatim) wait.at_most(kVerbatimPollMs + std::ssize(sources_));
+  wait.add(signal_fd());
+  ends_.finder->prepare_wait(wait);
+  wait.wait();
+  if (pending_signal() != 0) return Flow::kStop;
+  TRY(ends_.finder->poll());
+  return Flow::kOn;
+}
+
+}  // namespace spool

@@ -1,0 +1,54 @@
+#!/bin/sh
+# replay -f into Kafka through kills and restarts, and a group that moves from Kafka through a backup
+# to a second Kafka cluster.
+# shellcheck disable=SC2119  # kafka_start without --keep begins a new cluster
+. "$(dirname "$0")/common.sh"
+
+tools=$(dirname "$SPOOL_KAFKA")
+if [ ! -x "$tools/start" ] || [ ! -x "$tools/stop" ]; then
+	skip "no start and stop beside $SPOOL_KAFKA"
+fi
+KAFKA_DATA=$T/kafka
+KAFKA_PORT=$((20000 + $$ % 4500 * 2))
+KAFKA_EXTRA=log.cleaner.backoff.ms=200
+export KAFKA_DATA KAFKA_PORT KAFKA_EXTRA
+unset SPOOL_DIR
+
+stop_and_cleanup() {
+	code=$?
+	set +e
+	kafka_stop >/dev/null 2>&1
+	(exit "$code")
+	cleanup
+}
+trap stop_and_cleanup EXIT
+
+unread_records() {
+	spool consume state -b "$broker" -g half --commit never -F '%p %k %T %v\n' | sort -s -k 1,1
+}
+compacted() {
+	[ "$(spool consume state -b "$broker" | wc -l)" -lt 1000 ]
+}
+
+kafka_start
+spool topics create state -b "$broker" -p 2 -c cleanup.policy=compact -c segment.ms=100 \
+	-c min.cleanable.dirty.ratio=0.01
+for round in 1 2 3 4 5 6; do
+	seq 300 | awk -v r=$round '{ print "k" ($1 % 5 ? $1 : r "-" $1) ":" r "." $1 }' |
+		spool produce state -b "$broker" -K: --transaction
+done
+eventually 120 compacted
+spool topics alter state -b "$broker" -c min.compaction.lag.ms=86400000 >/dev/null
+spool consume state -b "$broker" -g half -c 211 >/dev/null
+spool replay state -b "$broker" --verbatim --to-dir backup --groups half
+unread_records >want
+[ -s want ] || fail 'the group has read everything'
+kafka_stop
+
+kafka_start
+spool replay state -d backup --speed max --to-bootstrap-server "$broker" --groups half
+unread_records >got
+cmp want got || fail "the group reads $(wc -l <got) records instead of $(wc -l <want)"
+kafka_stop
+
+HOME=$kafka_home SPOOL_KAFKA_TOOLS=$tools python3 "${script%/*}/../cli/replay_outages.py"
