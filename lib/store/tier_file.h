@@ -1,5 +1,6 @@
 #pragma once
-/// `DIR/spool.tier`: where the directory offloads segments to. spool-log(5) has the format.
+/// `DIR/spool.tier`: where the directory offloads segments to. spool-architecture(7) has the
+/// format.
 
 #include <functional>
 #include <optional>

@@ -1,6 +1,6 @@
 #pragma once
 /// The security state as text records, which both `spool.security` and the cluster metadata hold.
-/// spool-log(5) describes them.
+/// spool-architecture(7) describes them.
 
 #include <cstddef>
 #include <map>

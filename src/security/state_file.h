@@ -1,5 +1,5 @@
 #pragma once
-/// `spool.security`: the users, ACLs and quotas of a directory. See spool-log(5).
+/// `spool.security`: the users, ACLs and quotas of a directory. See spool-architecture(7).
 
 #include "base/result.h"
 #include "security/records.h"
