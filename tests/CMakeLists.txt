@@ -13,8 +13,9 @@ function(spool_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "COST;TIMEOUT" "COMMAND;LABELS;ENVIRONMENT")
   # timeout sends SIGTERM, so that the test cleans up; ctest would only kill it.
   add_test(NAME ${name} COMMAND ${runner} timeout --verbose --kill-after=5 ${arg_TIMEOUT} ${arg_COMMAND})
+  # XDG_STATE_HOME keeps the undo points of commands with -b out of the user's home.
   set(environment SPOOL=$<TARGET_FILE:spool> SPOOL_GOLDEN_DIR=${SPOOL_GOLDEN_DIR}
-    SPOOL_SANITIZE=${SPOOL_SANITIZE} ${arg_ENVIRONMENT})
+    XDG_STATE_HOME=${CMAKE_BINARY_DIR}/state SPOOL_SANITIZE=${SPOOL_SANITIZE} ${arg_ENVIRONMENT})
   math(EXPR killed "${arg_TIMEOUT} + 10")
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" COST ${arg_COST} TIMEOUT ${killed}
     SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")

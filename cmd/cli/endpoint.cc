@@ -24,6 +24,13 @@ std::optional<std::string> default_settings_file() {
   return std::nullopt;
 }
 
+/// Beside the default log directory, because a Kafka broker rejects other folders inside one.
+std::string cluster_undo_dir() {
+  if (const auto state = environment("XDG_STATE_HOME")) return *state + "/spool-undo";
+  if (const auto home = environment("HOME")) return *home + "/.local/state/spool-undo";
+  return {};
+}
+
 Result<void> read_settings_file(const std::optional<std::string>& given,
                                 const std::optional<std::string>& profile, remote::Settings& out) {
   const auto path = given ? given : default_settings_file();
@@ -190,8 +197,9 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     client.log = common.verbose;
     client.give_up = [] { return pending_signal() != 0; };
     if (common.timeout_ms) client.reach_ms = *common.timeout_ms;
-    return std::make_unique<KafkaBackend>(
-        std::move(client), native, environment("TMPDIR").value_or("/tmp"), common.timeout_ms);
+    return std::make_unique<KafkaBackend>(std::move(client), native,
+                                          environment("TMPDIR").value_or("/tmp"),
+                                          cluster_undo_dir(), common.timeout_ms);
   }
   const Store::Options options = store_options(common);
   auto store = mode == Intent::kRead

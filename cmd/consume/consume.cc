@@ -276,6 +276,8 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     sink_ = make_stdout_sink(context_);
     committer_.on_tick = [this] { report_blocked(); };
   }
+  if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
+    subscription_.undo.emplace(backend, *group_.name);
   TRY(subscription_.discover());
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
   output_.text() += context_.printer.heading();
@@ -399,6 +401,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   const bool reader_gone = closed || (unread > 0 && delivery_.reader_gone());
   const Result<void> committed = commit_final(extent);
   committer_.stop();
+  if (committed && subscription_.undo) subscription_.undo->finish();
   // The last records may have come from a new topic of the same name.
   if (done && committed)
     for (const std::string& topic : consumer_.deleted_topics(!interrupted && !timed_out_)) {

@@ -307,10 +307,11 @@ Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedParti
   return consumer_.committed(names, stable);
 }
 
-/// Sets the start. True if that offset is to be committed even if no record follows.
-Result<bool> Subscription::choose_start(ConsumedPartition& p, std::optional<Offset> committed) {
+/// Sets the start.
+Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
+                                                 std::optional<Offset> committed) {
   StartQuery query{std::nullopt, p.start_counted_from, committed, group_.reset};
-  if (std::exchange(p.explicit_start, false)) query.chosen = p.start;
+  if (p.explicit_start) query.chosen = p.start;
   // Committed, so that the next owner of the partition does not apply --reset either.
   if (p.appeared && !committed) query.chosen = p.fetcher->log_start;
   if (group_.reset == ResetPolicy::kLatest && p.deferred) {
@@ -321,7 +322,20 @@ Result<bool> Subscription::choose_start(ConsumedPartition& p, std::optional<Offs
                              : fmt::format("'{}'", group_.offsets_file.value_or(""));
   TRY_ASSIGN(const Start start, spool::choose_start(consumer_, *p.fetcher, query));
   p.start = start.offset;
-  return start.reason == Start::Reason::kChosen || start.reason == Start::Reason::kLatest;
+  return start.reason;
+}
+
+Result<void> Subscription::record_undo(const Starts& starts, const PartitionOffsets& committed) {
+  OffsetsBefore before;
+  PartitionOffsets chosen;
+  for (const auto& [p, reason] : starts) {
+    if (!p->explicit_start || reason != Start::Reason::kChosen) continue;
+    chosen[p->at()] = p->start;
+    OffsetBefore& entry = before[p->at()];
+    if (committed.contains(p->at())) entry.offset = committed.at(p->at());
+    if (topic_ids_.contains(p->at().topic)) entry.topic_id = topic_ids_.at(p->at().topic);
+  }
+  return undo->record(before, chosen);
 }
 
 bool Subscription::has_assigned() const {
@@ -349,6 +363,7 @@ Result<void> Subscription::try_start_assigned() {
     TRY(consumer_.load_offsets(
         fetchers_of(assigned),
         {options_.follow || group_.reset == ResetPolicy::kLatest, may_defer()}));
+  Starts starts;
   for (ConsumedPartition* p : assigned) {
     if (!p->resolved || !p->fetcher->available) {
       note_unavailable(*p);
@@ -356,7 +371,12 @@ Result<void> Subscription::try_start_assigned() {
     }
     std::optional<Offset> offset = p->uncommitted;
     if (!offset && offsets.contains(p->at())) offset = offsets.at(p->at());
-    TRY_ASSIGN(const bool commit_start, choose_start(*p, offset));
+    TRY_ASSIGN(const Start::Reason reason, choose_start(*p, offset));
+    starts.emplace_back(p, reason);
+  }
+  if (undo) TRY(record_undo(starts, offsets));
+  for (const auto& [p, reason] : starts) {
+    p->explicit_start = false;
     {
       const std::lock_guard guard(mutex_);
       p->id = static_cast<int>(by_id_.size());
@@ -364,7 +384,9 @@ Result<void> Subscription::try_start_assigned() {
     }
     p->state = State::kReading;
     p->delivered = p->processed = p->start;
-    if (commit_start) committer_.done(p->id, p->start);
+    // These are committed even if no record follows.
+    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest)
+      committer_.done(p->id, p->start);
     TRY(open(*p, p->start));
   }
   return {};
@@ -468,6 +490,7 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
   while (!offsets.empty()) {
     auto done = consumer_.commit(offsets, target);
     if (done) in_outage_ = false;
+    if (done && undo) undo->committed(offsets);
     if (!done && transaction == nullptr && outlasts(done.error()))
       return fail(Errc::kRebalancing, done.error().context);
     if (done || done.error().code != Errc::kDeleted || transaction != nullptr) return done;

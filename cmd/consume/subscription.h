@@ -15,6 +15,7 @@
 #include "consume/commit_rule.h"
 #include "consume/consume_options.h"
 #include "consume/offsets_file.h"
+#include "consume/start_undo.h"
 #include "consume/topic_finder.h"
 
 namespace spool {
@@ -54,6 +55,9 @@ class Subscription {
  public:
   /// Borrows everything.
   Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer);
+
+  /// Set if commits move a group, before any partition is started.
+  std::optional<StartUndo> undo;
 
   [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
   [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);
@@ -120,8 +124,10 @@ class Subscription {
   [[nodiscard]] Result<void> check_deleted();
   [[nodiscard]] Result<PartitionOffsets> committed(const std::vector<ConsumedPartition*>& wanted,
                                                    bool stable);
-  [[nodiscard]] Result<bool> choose_start(ConsumedPartition& partition,
-                                          std::optional<Offset> committed);
+  [[nodiscard]] Result<Start::Reason> choose_start(ConsumedPartition& partition,
+                                                   std::optional<Offset> committed);
+  using Starts = std::vector<std::pair<ConsumedPartition*, Start::Reason>>;
+  [[nodiscard]] Result<void> record_undo(const Starts& starts, const PartitionOffsets& committed);
   [[nodiscard]] Result<bool> others_finished(const std::vector<ConsumedPartition*>& others);
   [[nodiscard]] std::vector<ConsumedPartition*> in_state(State state);
   [[nodiscard]] bool may_defer() const;

@@ -8,7 +8,9 @@
 
 #include <fmt/format.h>
 
+#include "backend/undo_point.h"
 #include "base/csv.h"
+#include "base/nearest.h"
 #include "cli/endpoint.h"
 #include "commands.h"
 #include "io/posix_fs.h"
@@ -78,33 +80,94 @@ std::string format_export(const std::vector<GroupPlan>& plans, bool with_group) 
   return out;
 }
 
+/// Says that the plan would create its group, because a misspelled name is not an error.
+void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan& plan) {
+  if (std::ranges::any_of(plan.rows, [](const ResetRow& r) { return r.before.has_value(); }) ||
+      std::ranges::none_of(plan.rows, [](const ResetRow& r) { return r.after.has_value(); }))
+    return;
+  const auto group = admin.describe_group(plan.group);
+  if (!group || (*group && ((*group)->active() || has_begun((*group)->record)))) return;
+  Nearest nearest(plan.group);
+  if (!options.all_groups && options.mode != ResetOptions::Mode::kUndo)
+    for (const std::string& name : admin.list_groups(true).value_or(std::vector<std::string>()))
+      if (std::ranges::count(options.groups, name) == 0) nearest.offer(name);
+  say(fmt::format("group '{}' does not exist; {} it{}", plan.group,
+                  options.execute ? "creating" : "--execute would create", nearest.question()));
+}
+
 Result<void> preview_reset(Admin& admin, LogEnds& ends, const ResetOptions& options,
                            const FileOffsets& file, bool quiet, GroupPlan& plan) {
   TRY_ASSIGN(plan.rows, plan_reset(admin, ends, options, plan.group, file));
   if (options.export_csv || quiet) return {};
+  report_new_group(admin, options, plan);
   TRY_ASSIGN(const auto group, admin.describe_group(plan.group));
   if (group && group->active())
     say(fmt::format("group '{}' has active members ({}); stop them before using --execute{}",
                     plan.group, group->member_names(),
-                    admin.features().force_and_undo ? ", or add --force" : ""));
+                    admin.features().force ? ", or add --force" : ""));
   return {};
 }
 
+bool moves_offset(const ResetRow& row) {
+  return !row.skipped && row.after != row.before;
+}
+
+Result<void> prepare_undo(Admin& admin, const GroupPlan& plan, std::vector<TopicInfo> topics,
+                          UndoPoint& undo) {
+  if (std::ranges::any_of(topics, [](const TopicInfo& t) { return !t.id; }))
+    admin.load_ids_and_replicas(topics);
+  TopicIds ids;
+  for (const TopicInfo& topic : topics)
+    if (topic.id) ids[topic.name] = *topic.id;
+  OffsetsBefore before;
+  for (const ResetRow& row : plan.rows) {
+    if (row.skipped) continue;
+    before[row.at].offset = row.before;
+    if (ids.contains(row.at.topic)) before[row.at].topic_id = ids.at(row.at.topic);
+  }
+  auto prepared = undo.prepare(before, UndoPoint::Change::kReset);
+  if (prepared || prepared.error().code == Errc::kCancelled || admin.features().stores_undo)
+    return prepared;
+  // A cluster can be administered without a writable home, as from a container.
+  const std::string warning = unrecorded_undo_warning(plan.group, before, prepared.error());
+  if (!warning.empty()) say(warning);
+  return {};
+}
+
+/// Whether a reset that failed has moved an offset all the same; unset if that cannot be known.
+std::optional<bool> moved_despite(const Error& error, Admin& admin, const GroupPlan& plan) {
+  // The broker may still apply a request that it has not answered.
+  if (error.code == Errc::kUnreachable || error.code == Errc::kTimeout ||
+      error.code == Errc::kCancelled)
+    return std::nullopt;
+  const auto stored = admin.fetch_offsets(plan.group);
+  if (!stored) return std::nullopt;
+  return std::ranges::any_of(plan.rows, [&](const ResetRow& row) {
+    return moves_offset(row) && committed_offset(*stored, row.at) == row.after;
+  });
+}
+
 Result<void> execute_reset(Admin& admin, LogEnds& ends, const ResetOptions& options,
-                           const FileOffsets& file, GroupPlan& plan) {
+                           const FileOffsets& file, bool quiet, GroupPlan& plan) {
   TRY_ASSIGN(const auto lock, admin.lock_idle_group(plan.group, {}, options.force));
   TRY_ASSIGN(plan.rows, plan_reset(admin, ends, options, plan.group, file));
-  OffsetUpdate update{{}, {}, OffsetsBefore(), options.force};
+  if (!quiet) report_new_group(admin, options, plan);
+  OffsetUpdate update{{}, {}, true, options.force};
   for (const ResetRow& row : plan.rows) {
     if (row.skipped) continue;
     TRY_ASSIGN(const TopicInfo* const topic, ends.topic(row.at.topic));
-    update.changes.push_back({row.at, row.after, ""});
-    (*update.undo)[row.at] = {row.before, topic->id};
+    if (row.before || row.after) update.changes.push_back({row.at, row.after, ""});
     if (update.topics.empty() || update.topics.back().name != topic->name)
       update.topics.push_back(*topic);
   }
   if (update.changes.empty() && !options.force) return {};
-  return admin.alter_offsets(plan.group, update);
+  if (std::ranges::none_of(plan.rows, moves_offset)) return admin.alter_offsets(plan.group, update);
+  UndoPoint undo(admin, plan.group);
+  TRY(prepare_undo(admin, plan, update.topics, undo));
+  auto done = admin.alter_offsets(plan.group, update);
+  if (const auto moved = done ? std::optional(true) : moved_despite(done.error(), admin, plan))
+    (void)undo.finish(*moved);  // if it fails, the point is judged when it is next used
+  return done;
 }
 
 Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOptions& options,
@@ -152,7 +215,7 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
   for (const std::string& group : *groups) {
     GroupPlan plan{group, {}};
     const auto done = options.execute
-                          ? execute_reset(admin, ends, options, file, plan)
+                          ? execute_reset(admin, ends, options, file, common.quiet, plan)
                           : preview_reset(admin, ends, options, file, common.quiet, plan);
     if (!done) {
       const int failed = report_error(done.error());
@@ -182,18 +245,21 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
 int run_reset_offsets(const Args& args) {
   const auto run = [&]() -> Result<int> {
     TRY_ASSIGN(const Endpoint endpoint, read_endpoint("reset-offsets", args));
-    TRY_ASSIGN(const ResetOptions options, read_reset_options(args, SystemClock().now()));
+    TRY_ASSIGN(ResetOptions options, read_reset_options(args, SystemClock().now()));
     TRY_ASSIGN(const auto backend, endpoint.open(options.execute ? Intent::kWrite : Intent::kRead));
     TRY_ASSIGN(const auto admin, backend->admin());
-    if (options.force && !admin->features().force_and_undo)
+    if (options.force && !admin->features().force)
       return fail(Errc::kUsage,
                   "--force is for directories, not for a cluster: stop the group's members first");
-    if (args.has("undo") && !admin->features().force_and_undo)
-      return fail(Errc::kUsage,
-                  "--undo is for directories, not for a cluster: save the offsets with "
-                  "--to-current --export before a reset, and restore them with --from-file");
-    return run_resets(*admin, options, endpoint.common,
-                      table_format(args.value("format").value_or("text")));
+    const TableFormat format = table_format(args.value("format").value_or("text"));
+    // Another client may have reset the group since, so the age of an undo point matters.
+    const bool previewing = !options.execute && format == TableFormat::kText;
+    if (!endpoint.common.quiet && (previewing || !admin->features().stores_undo))
+      options.on_undo_point = [](const std::string& group, TimestampMs time) {
+        report_time(Bound{Bound::Kind::kTime, time.value()},
+                    fmt::format("group '{}': the time of the undo point", group));
+      };
+    return run_resets(*admin, options, endpoint.common, format);
   };
   const auto result = run();
   return result ? *result : report_failure("reset-offsets", result.error());

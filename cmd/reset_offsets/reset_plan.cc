@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/undo_point.h"
 #include "cli/values.h"
 #include "produce/produce_options.h"
 
@@ -35,6 +36,25 @@ constexpr auto kModes = std::to_array<ModeOption>({
     {"undo", Mode::kUndo},
 });
 
+/// A duration, or any other time. `30` and `1:30` are durations that lack their units, not times.
+Result<Bound> parse_duration_bound(std::string_view text, TimestampMs now) {
+  const auto ms = parse_duration_ms(text);
+  if (ms) return Bound{Bound::Kind::kTime, std::max<std::int64_t>(now.value() - *ms, 0)};
+  auto time = parse_time_bound(text, now);
+  if (time && text.find_first_not_of("0123456789.,:") != std::string_view::npos) return time;
+  return fail(ms.error());
+}
+
+/// What `consume --from` takes, or a single start of `consume -o`.
+Result<Bound> parse_position(std::string_view text, TimestampMs now) {
+  auto bound = parse_bound(text, now);
+  if (bound) return bound;
+  const auto spec = parse_offset_spec(text, now);
+  if (!spec) return bound;
+  if (spec->from && !spec->until && !spec->partition) return *spec->from;
+  return fail(Errc::kUsage, fmt::format("--to takes a single offset or time, not '{}'", text));
+}
+
 Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& out) {
   if (const auto n = args.value("to-offset")) {
     TRY_ASSIGN(out.number, read_number("to-offset", *n, 0, kOffsetMax));
@@ -47,15 +67,10 @@ Result<void> read_mode_value(const Args& args, TimestampMs now, ResetOptions& ou
     TRY_ASSIGN(out.bound, parse_time_bound(*t, now));
   }
   if (const auto d = args.value("by-duration")) {
-    TRY_ASSIGN(const std::int64_t ms, parse_duration_ms(*d));
-    out.bound = Bound{Bound::Kind::kTime, std::max<std::int64_t>(now.value() - ms, 0)};
+    TRY_ASSIGN(out.bound, parse_duration_bound(*d, now));
   }
   if (const auto spec = args.value("to")) {
-    TRY_ASSIGN(const OffsetSpec parsed, parse_offset_spec(*spec, now));
-    if (!parsed.from || parsed.until || parsed.partition)
-      return fail(Errc::kUsage,
-                  fmt::format("--to takes a single offset or @TIME, not '{}'", *spec));
-    out.bound = parsed.from;
+    TRY_ASSIGN(out.bound, parse_position(*spec, now));
   }
   out.source = args.value("from-file").value_or(args.value("to-group").value_or(""));
   return {};
@@ -135,7 +150,9 @@ class Planner {
     if (known) before_ = known->offsets;
     if (options_.all_topics && !known) return fail(unknown_group(group_));
     if (options_.mode == Mode::kUndo) {
-      TRY_ASSIGN(undo_, admin_.fetch_undo(group_));
+      TRY_ASSIGN(auto point, UndoPoint(admin_, group_).read());
+      undo_ = std::move(point.offsets);
+      if (options_.on_undo_point) options_.on_undo_point(group_, point.time);
     }
     if (options_.mode == Mode::kGroup) {
       TRY_ASSIGN(const auto other, admin_.fetch_offsets(options_.source));
@@ -270,27 +287,36 @@ class Planner {
         const auto known = undo_.find(at);
         if (known == undo_.end())
           return ResetTarget{{}, true, "the last reset left it alone", false};
-        TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(at.topic));
+        TRY_ASSIGN(const auto id, current_id(at.topic));
         const auto& [offset, topic_id] = known->second;
-        if (topic_id && topic != nullptr && topic->id && *topic->id != *topic_id)
+        if (topic_id && id && *id != *topic_id)
           return ResetTarget{{}, true, "the last reset was of another topic of this name", false};
+        // Deleting a topic deletes its offsets, which is the only sign left without an ID.
+        if (!id && offset && !before)
+          return ResetTarget{offset, false,
+                             "the topic may have been recreated: its ID is unavailable", true};
         return ResetTarget{offset, false, offset ? "" : "it had no offset", true};
       }
     }
     return ResetTarget{};
   }
 
+  /// The topic must exist.
+  Result<std::optional<Uuid>> current_id(const std::string& name) {
+    if (!topic_ids_.contains(name)) {
+      TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(name));
+      std::vector<TopicInfo> one{*topic};
+      if (!topic->id) admin_.load_ids_and_replicas(one);
+      topic_ids_[name] = one.front().id;
+    }
+    return topic_ids_[name];
+  }
+
   Result<ResetTarget> from_file(const TopicPartition& at) {
     ResetTarget out{wanted_.at(at), false, "", false};
     const auto saved = file_ids_.find(at.topic);
     if (saved == file_ids_.end()) return out;
-    TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(at.topic));
-    if (!topic_ids_.contains(at.topic)) {
-      std::vector<TopicInfo> one{*topic};
-      if (!topic->id) admin_.load_ids_and_replicas(one);
-      topic_ids_[at.topic] = one.front().id;
-    }
-    const std::optional<Uuid>& id = topic_ids_[at.topic];
+    TRY_ASSIGN(const auto id, current_id(at.topic));
     if (!id) {
       out.note = "the file's topic ID was not checked: the current ID is unavailable";
     } else if (*id != saved->second) {

@@ -41,6 +41,8 @@ struct ResetOptions {
   bool export_csv = false;
   bool strict = false;
   bool force = false;
+  /// Told when the undo point that a plan uses was recorded; may be empty.
+  std::function<void(const std::string& group, TimestampMs time)> on_undo_point;
 };
 
 /// Errc::kUsage.

@@ -18,14 +18,8 @@ std::string hex(const std::string& bytes) {
     out += fmt::format("{:02x}", static_cast<unsigned char>(c));
   return out;
 }
-std::string undo_path(const LogEnv& env, const std::string& group) {
-  return join_path(env.root, "spool.undo." + hex(group_hash(group)));
-}
 std::string head_of(const std::string& group) {
   return fmt::format("{}group {}\n", kUndoHead, hex(group));
-}
-Result<void> replace_undo(const LogEnv& env, const std::string& group, const std::string& text) {
-  return replace_file(env.fs, undo_path(env, group), text, env.file_mode, Durability::kNamed);
 }
 
 std::string_view take_word(std::string_view& line) {
@@ -36,11 +30,16 @@ std::string_view take_word(std::string_view& line) {
 
 }  // namespace
 
-Result<OffsetsBefore> read_undo(const LogEnv& env, const std::string& group) {
-  const std::string path = undo_path(env, group);
-  TRY_ASSIGN(const auto text, undo_text(env, group));
-  if (!text) return fail(Errc::kNotFound, fmt::format("group '{}' was never reset here", group));
-  TRY_ASSIGN(std::string_view body, without_checksum(*text, path));
+UndoFile::UndoFile(Fs& files, const std::string& dir, std::uint32_t file_mode,
+                   std::string group_name)
+    : fs(files),
+      path(join_path(dir, "spool.undo." + hex(group_hash(group_name)))),
+      mode(file_mode),
+      group(std::move(group_name)) {}
+
+Result<OffsetsBefore> UndoFile::read() const {
+  TRY_ASSIGN(const std::string text, read_file(fs, path));
+  TRY_ASSIGN(std::string_view body, without_checksum(text, path));
   const std::string head = head_of(group);
   if (!body.starts_with(head))
     return fail(Errc::kCorrupt,
@@ -61,27 +60,13 @@ Result<OffsetsBefore> read_undo(const LogEnv& env, const std::string& group) {
   return out;
 }
 
-Result<void> write_undo(const LogEnv& env, const std::string& group, const OffsetsBefore& before) {
+Result<void> UndoFile::write(const OffsetsBefore& before) const {
   std::string body = head_of(group);
   for (const auto& [at, entry] : before)
     body += fmt::format("{} {} {} {}\n", at.topic, at.partition.value(),
                         entry.offset ? std::to_string(entry.offset->value()) : "-",
                         entry.topic_id ? entry.topic_id->text() : "-");
-  return replace_undo(env, group, with_checksum(std::move(body)));
-}
-
-Result<std::optional<std::string>> undo_text(const LogEnv& env, const std::string& group) {
-  auto text = read_file(env.fs, undo_path(env, group));
-  if (text) return std::optional(std::move(*text));
-  if (text.error().code == Errc::kNotFound) return std::optional<std::string>();
-  return fail(text.error());
-}
-
-Result<void> put_back_undo(const LogEnv& env, const std::string& group,
-                           const std::optional<std::string>& text) {
-  if (text) return replace_undo(env, group, *text);
-  TRY(env.fs.unlink(undo_path(env, group)));
-  return env.fs.sync_dir(env.root);
+  return replace_file(fs, path, with_checksum(std::move(body)), mode, Durability::kNamed);
 }
 
 }  // namespace spool

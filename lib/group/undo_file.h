@@ -1,6 +1,6 @@
 #pragma once
-/// `DIR/spool.undo.HASH`, one for each group that was ever reset: what the last executed reset of
-/// it replaced. HASH is the group's XXH3-128 in hexadecimal. Text:
+/// `DIR/spool.undo.HASH`, one for each group that was ever reset: the offsets from before the last
+/// reset that moved it. HASH is the group's XXH3-128 in hexadecimal. Text:
 ///
 ///   spool undo 1
 ///   group NAME                  the name's bytes in hexadecimal
@@ -21,20 +21,25 @@ namespace spool {
 struct OffsetBefore {
   std::optional<Offset> offset;
   std::optional<Uuid> topic_id{};
+
+  bool operator==(const OffsetBefore&) const = default;
 };
 using OffsetsBefore = std::map<TopicPartition, OffsetBefore>;
 
-/// Errc::kNotFound when the group was never reset, Errc::kCorrupt for a file that does not read.
-[[nodiscard]] Result<OffsetsBefore> read_undo(const LogEnv& env, const std::string& group);
-/// Durable on return.
-[[nodiscard]] Result<void> write_undo(const LogEnv& env, const std::string& group,
-                                      const OffsetsBefore& before);
+struct UndoFile {
+  UndoFile(Fs& files, const std::string& dir, std::uint32_t file_mode, std::string group_name);
+  UndoFile(const LogEnv& env, std::string group_name)
+      : UndoFile(env.fs, env.root, env.file_mode, std::move(group_name)) {}
 
-/// The file as it is, nullopt where there is none; and the way back, durable on return, for a reset
-/// that was refused after write_undo().
-[[nodiscard]] Result<std::optional<std::string>> undo_text(const LogEnv& env,
-                                                           const std::string& group);
-[[nodiscard]] Result<void> put_back_undo(const LogEnv& env, const std::string& group,
-                                         const std::optional<std::string>& text);
+  /// Errc::kNotFound if there is no file, Errc::kCorrupt if it is damaged.
+  [[nodiscard]] Result<OffsetsBefore> read() const;
+  /// Durable on return.
+  [[nodiscard]] Result<void> write(const OffsetsBefore& before) const;
+
+  Fs& fs;
+  std::string path;
+  std::uint32_t mode;
+  std::string group;
+};
 
 }  // namespace spool

@@ -72,9 +72,9 @@ struct GroupView {
 
 struct OffsetUpdate {
   std::vector<OffsetChange> changes;
-  std::vector<TopicInfo> topics;      ///< the update must not outlive the deletion of one of these
-  std::optional<OffsetsBefore> undo;  ///< set for a reset: the offsets that it replaces
-  bool force = false;                 ///< fence the group's members
+  std::vector<TopicInfo> topics;  ///< the update must not outlive the deletion of one of these
+  bool reset = false;             ///< the offsets are the user's choice, not those of another group
+  bool force = false;             ///< fence the group's members
 };
 
 /// For one thread. With `validate_only` a call changes nothing and returns what would happen.
@@ -82,7 +82,8 @@ class Admin {
  public:
   struct Features {
     bool segment_files = false;  ///< segment counts and sizes are known
-    bool force_and_undo = false;
+    bool force = false;          ///< the members of a group can be fenced
+    bool stores_undo = false;    ///< undo points are kept with the offsets, not by each client
   };
   using Partitions = std::vector<PartitionId>;
   using Groups = std::map<std::string, Result<GroupView>>;
@@ -145,8 +146,8 @@ class Admin {
       const std::string& group) = 0;
   /// Sends a notice for offsets that an open transaction commits; for all groups if none is named.
   [[nodiscard]] virtual Result<void> report_pending_offsets(std::vector<std::string>) { return {}; }
-  /// The offsets that the group's last reset replaced.
-  [[nodiscard]] virtual Result<OffsetsBefore> fetch_undo(const std::string& group) = 0;
+  /// Where the group's undo point is kept; see UndoPoint. The file's folder may not exist yet.
+  [[nodiscard]] virtual Result<UndoFile> undo_file(const std::string& group) = 0;
 
   /// Errc::kConflict if the group has members that read `topics` (any topic if empty), unless
   /// `force`. Hold the result while planning and making either change below.

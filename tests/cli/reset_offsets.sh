@@ -63,7 +63,7 @@ run spool reset-offsets -g g -t t:0 --to-earliest --format csv
 expect_out 'group,topic,partition,old,new,end,note\ng,t,0,4,0,6,\n'
 run spool reset-offsets -g g --all-topics --to-earliest --format tsv
 lines out 3 || fail 'two partitions'
-run spool reset-offsets -g new -t t:1 --to-latest --execute
+run spool reset-offsets -g new -t t:1 --to-latest --execute -q
 expect_ok
 run spool groups export new
 expect_out 't,1,1\n'

@@ -434,7 +434,8 @@ bool World::remember(int number, const std::string& group) {
   if (model.values.empty()) model.promised(-1);
   const auto offset = static_cast<std::int64_t>(random_() % 1000);
   model.attempted(offset);
-  const auto done = write_undo(p->store->env(), group, {{{"t", PartitionId(0)}, {Offset(offset)}}});
+  const auto done =
+      UndoFile(p->store->env(), group).write({{{"t", PartitionId(0)}, {Offset(offset)}}});
   if (done) model.promised(offset);
   return told(what, done);
 }

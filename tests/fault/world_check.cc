@@ -246,7 +246,7 @@ void World::check_groups(Process& p) {
     model.promised(*now);
   }
   for (auto& [group, model] : undo_) {
-    const auto read = read_undo(p.store->env(), group);
+    const auto read = UndoFile(p.store->env(), group).read();
     std::int64_t now = -1;
     if (!read && read.error().code != Errc::kNotFound)
       bad("the undo journal does not read: " + read.error().message());

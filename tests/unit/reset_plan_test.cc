@@ -155,7 +155,7 @@ TEST_F(ResetPlanTest, UndoPutsBackExactlyInRangeOrNot) {
   before[{"t", PartitionId(0)}] = {Offset(2)};
   before[{"t", PartitionId(3)}] = {};
   before[{"t", PartitionId(4)}] = {Offset(3)};
-  must(write_undo(p->store->env(), "g", before));
+  must(UndoFile(p->store->env(), "g").write(before));
   EXPECT_EQ(text(must(rows({"-g", "g", "--undo"}))), "2 none! 3");
   EXPECT_EQ(text(must(rows({"-g", "g", "-t", "t:4", "--undo"}))), "3");
   const auto none = rows({"-g", "other", "--undo"});
@@ -169,7 +169,7 @@ TEST_F(ResetPlanTest, UndoLeavesOutWhatWasOfAnotherTopic) {
   before[{"t", PartitionId(0)}] = {Offset(2), id};
   before[{"t", PartitionId(3)}] = {Offset(4), Uuid::random()};
   before[{"gone", PartitionId(0)}] = {Offset(1), Uuid::random()};
-  must(write_undo(p->store->env(), "g", before));
+  must(UndoFile(p->store->env(), "g").write(before));
   EXPECT_EQ(text(must(rows({"-g", "g", "--undo"}))), "skip 2 skip");
 }
 

@@ -13,7 +13,7 @@ class DirectoryAdmin final : public Admin {
  public:
   explicit DirectoryAdmin(Store& store);
 
-  Features features() const override { return {true, true}; }
+  Features features() const override { return {true, true, true}; }
   Result<void> check_location() override;
   Result<ClusterDescription> describe_cluster() override;
   Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }
@@ -43,8 +43,8 @@ class DirectoryAdmin final : public Admin {
     return offsets_.group(name);
   }
   Result<void> report_pending_offsets(std::vector<std::string> names) override;
-  Result<OffsetsBefore> fetch_undo(const std::string& name) override {
-    return read_undo(store_.env(), name);
+  Result<UndoFile> undo_file(const std::string& name) override {
+    return UndoFile(store_.env(), name);
   }
   Result<void> alter_offsets(const std::string& name, const OffsetUpdate& update) override;
   Result<void> delete_group(const std::string& name) override;

@@ -198,7 +198,7 @@ Result<void> DirectoryAdmin::write_offsets(const std::string& name, const Offset
 }
 
 Result<void> DirectoryAdmin::alter_offsets(const std::string& name, const OffsetUpdate& update) {
-  if (!update.undo) return write_offsets(name, update);
+  if (!update.reset) return write_offsets(name, update);
   const LogEnv& env = store_.env();
   std::optional<GroupView> fenced;
   if (update.force) {
@@ -214,20 +214,9 @@ Result<void> DirectoryAdmin::alter_offsets(const std::string& name, const Offset
     }
     TRY_ASSIGN(operation, env.locks.begin());
   }
-  TRY_ASSIGN(const auto last_undo, undo_text(env, name));
-  TRY(write_undo(env, name, *update.undo));
-  const auto done = write_offsets(name, update);
-  const auto stored = OffsetStore(store_).group(name);  // bypasses the cache
-  const auto applied = [&](const OffsetChange& c) {
-    return c.offset != update.undo->at(c.at).offset && c.offset == committed_offset(*stored, c.at);
-  };
-  // If nothing changed, the previous reset is still the one to undo.
-  if (!done && stored && std::ranges::none_of(update.changes, applied))
-    if (const auto restored = put_back_undo(env, name, last_undo); !restored)
-      env.notice(restored.error().message());
-  TRY(done);
-  TRY(stored);
-  TRY(verify_offsets(name, *stored, update.changes));
+  TRY(write_offsets(name, update));
+  TRY_ASSIGN(const auto stored, OffsetStore(store_).group(name));  // bypasses the cache
+  TRY(verify_offsets(name, stored, update.changes));
   if (fenced && fenced->active())
     env.notice(fmt::format("group '{}': {} {}", name, fenced->member_names(),
                            served ? "will rejoin at the new offsets"

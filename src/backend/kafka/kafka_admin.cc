@@ -1,6 +1,7 @@
 /// Admin for a Kafka cluster. The cluster validates topic configs.
 
 #include <algorithm>
+#include <cctype>
 
 #include <fmt/format.h>
 
@@ -12,6 +13,7 @@
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 #include "client/cluster_status.h"
+#include "io/posix_fs.h"
 #include "rdkafka/admin.h"
 #include "rdkafka/reader.h"
 
@@ -243,8 +245,21 @@ class KafkaAdmin final : public Admin {
     return described.state == "Dead" ? std::nullopt : std::optional(record);
   }
 
-  Result<OffsetsBefore> fetch_undo(const std::string&) override {
-    return fail(Errc::kUsage, "a cluster does not keep the offsets that a reset replaced");
+  /// By cluster id, which is the same under every address of a cluster.
+  Result<UndoFile> undo_file(const std::string& group) override {
+    if (backend_.undo_dir().empty())
+      return fail(Errc::kIo, "no state directory for undo points: set XDG_STATE_HOME or HOME");
+    TRY_ASSIGN(const std::string id, backend_.cluster_id());
+    if (id.empty())
+      return fail(Errc::kUnsupported, "the cluster reports no cluster id to keep undo points by");
+    // The broker chooses the id, so it is escaped to be a single file name.
+    std::string folder;
+    for (const char c : id) {
+      const auto byte = static_cast<unsigned char>(c);
+      const bool plain = std::isalnum(byte) != 0 || c == '-' || c == '_';
+      folder += plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
+    }
+    return UndoFile(log_dir_fs(), join_path(backend_.undo_dir(), folder), 0600, group);
   }
 
   Result<void> alter_offsets(const std::string& group, const OffsetUpdate& update) override {

@@ -16,9 +16,11 @@ constexpr std::size_t kNativeTopicsMax = 8;
 }  // namespace
 
 KafkaBackend::KafkaBackend(remote::Client::Options options, NativeClient native,
-                           std::string scratch_dir, std::optional<std::int64_t> idle_timeout_ms)
+                           std::string scratch_dir, std::string undo_dir,
+                           std::optional<std::int64_t> idle_timeout_ms)
     : options_(std::move(options)),
       scratch_dir_(std::move(scratch_dir)),
+      undo_dir_(std::move(undo_dir)),
       idle_timeout_ms_(idle_timeout_ms) {
   if (native == NativeClient::kOff) {
     capabilities_.no_native = "SPOOL_NATIVE_CLIENT is off";

@@ -38,7 +38,7 @@ class KafkaBackend final : public Backend {
  public:
   /// Connects to nothing yet.
   KafkaBackend(remote::Client::Options options, NativeClient native, std::string scratch_dir,
-               std::optional<std::int64_t> idle_timeout_ms = {});
+               std::string undo_dir, std::optional<std::int64_t> idle_timeout_ms = {});
 
   Result<std::unique_ptr<Consumer>> consumer(const ConsumerOptions& options) override;
 
@@ -52,6 +52,8 @@ class KafkaBackend final : public Backend {
   std::string scratch_dir() const override { return scratch_dir_; }
 
   [[nodiscard]] const remote::Client::Options& options() const { return options_; }
+  /// Holds the undo points of all clusters; empty if the user has no state directory.
+  [[nodiscard]] const std::string& undo_dir() const { return undo_dir_; }
   /// How long to wait for the next acknowledgement, if there is a limit.
   [[nodiscard]] std::optional<std::int64_t> idle_timeout_ms() const { return idle_timeout_ms_; }
   [[nodiscard]] const Capabilities& capabilities() const { return capabilities_; }
@@ -78,6 +80,7 @@ class KafkaBackend final : public Backend {
  private:
   const remote::Client::Options options_;
   const std::string scratch_dir_;
+  const std::string undo_dir_;
   const std::optional<std::int64_t> idle_timeout_ms_;
   Capabilities capabilities_;
   std::array<std::unique_ptr<remote::Client>, 2> clients_;  ///< by read_committed
