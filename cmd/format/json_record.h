@@ -26,7 +26,7 @@ void append_json_record(const RecordContext& context, std::string& out, SchemaPa
 /// Appends `bytes` as they stand in a JSON record: a string, or {"base64":"..."}.
 void append_json_bytes(std::string_view bytes, std::string& out);
 
-/// Reads objects of the form above, and those that kcat, rpk and kaf print: see "JSON input" in
+/// Reads objects of the form above, and those that kcat, rpk and kaf print: see "JSON dumps" in
 /// spool-produce(1). Not thread-safe; movable; keeps its buffers for the next object.
 class JsonRecordParser {
  public:
