@@ -52,7 +52,8 @@ run spool reset-offsets --all-groups --all-topics --export
 expect_out 'g,t,0,3\nh,t,0,6\n'
 spool groups delete h
 run spool reset-offsets --all-groups --from-file saved -y
-expect_ok
+expect_status 0
+expect_err "spool: group 'h' does not exist; creating it\n"
 run spool reset-offsets --all-groups --all-topics --export
 expect_out 'g,t,0,2\nh,t,0,5\n'
 run spool reset-offsets --all-groups -g g -t t --to-earliest
