@@ -18,7 +18,7 @@ namespace spool {
 
 namespace {
 
-/// So much brings the next checkpoint forward.
+/// So much brings a directory's next checkpoint forward. A cluster's would only stall the sender.
 constexpr std::int64_t kCopySyncBytes = std::int64_t{32} << 20;
 /// A record that is due waits so long for others to share its batch, where the replay is late.
 constexpr std::int64_t kLingerNs = 2 * kNanosPerMs;
@@ -88,7 +88,8 @@ void Replayer::show_progress() {
 Result<void> Replayer::look_after(std::int64_t now) {
   show_progress();
   if (target_ == nullptr || !changed_) return {};
-  if (now < next_sync_ns_ && target_->unsynced_bytes() < kCopySyncBytes) return {};
+  const bool much = ends_.writer != nullptr && target_->unsynced_bytes() >= kCopySyncBytes;
+  if (now < next_sync_ns_ && !much) return {};
   if (!target_->may_sync()) return {};
   return checkpoint();
 }

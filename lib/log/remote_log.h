@@ -1,6 +1,6 @@
 #pragma once
-/// The manifest of a partition's offloaded segments, `TOPIC-P/spool.remote`. spool-log(5) has the
-/// format. The remote and the local segments may overlap, and so may remote segments from different
+/// The manifest of a partition's offloaded segments, `TOPIC-P/spool.remote`; see
+/// spool-architecture(7). Remote and local segments may overlap, and so may those of different
 /// replicas. A segment counts only up to the base offset of the next one, and local ones come last.
 
 #include <array>
