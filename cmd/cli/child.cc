@@ -8,7 +8,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <set>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -29,16 +28,23 @@ constexpr int kUnknownStatus = 127;
 rlim_t original_file_limit = RLIM_INFINITY;
 std::optional<std::set<int>> inherited_descriptors;
 
-/// Nullopt without /proc.
-std::optional<std::set<int>> open_descriptors() {
-  DIR* const dir = ::opendir("/proc/self/fd");
-  if (dir == nullptr) return std::nullopt;
-  std::set<int> out;
-  while (const dirent* const entry = ::readdir(dir))
-    if (entry->d_name[0] != '.') out.insert(std::atoi(entry->d_name));
-  out.erase(::dirfd(dir));
-  ::closedir(dir);
-  return out;
+// The headers of Linux 4.18 lack these numbers, which x86-64 and arm64 share.
+constexpr long kSysPidfdOpen = 434;
+constexpr long kSysCloseRange = 436;
+
+/// False without /proc. Allocates nothing, so the child of a vfork() may call it.
+bool for_each_descriptor(const auto& visit) {
+  const int dir = ::open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (dir < 0) return false;
+  alignas(dirent64) std::array<char, 4096> entries{};
+  for (long size = 0; (size = ::syscall(SYS_getdents64, dir, entries.data(), entries.size())) > 0;)
+    for (long at = 0; at < size;) {
+      const auto* const entry = static_cast<dirent64*>(static_cast<void*>(entries.data() + at));
+      if (const int fd = std::atoi(entry->d_name); entry->d_name[0] != '.' && fd != dir) visit(fd);
+      at += entry->d_reclen;
+    }
+  ::close(dir);
+  return true;
 }
 
 /// Replaces the child of a vfork(), whose signals are blocked, or sets `problem` and exits.
@@ -54,10 +60,10 @@ std::optional<std::set<int>> open_descriptors() {
     unsigned from = 0;
     for (const int fd : *inherited_descriptors) {
       const auto kept = static_cast<unsigned>(fd);
-      if (kept > from) ::syscall(SYS_close_range, from, kept - 1, 0);
+      if (kept > from) close_descriptors(from, kept - 1);
       from = kept + 1;
     }
-    ::syscall(SYS_close_range, from, ~0U, 0);
+    close_descriptors(from);
   }
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
@@ -94,12 +100,28 @@ void raise_file_limit() {
   (void)::setrlimit(RLIMIT_NOFILE, &limit);  // if it fails, a later open reports the limit
 }
 
+std::optional<std::set<int>> open_descriptors() {
+  std::set<int> out;
+  if (!for_each_descriptor([&](int fd) { out.insert(fd); })) return std::nullopt;
+  return out;
+}
+
+void close_descriptors(unsigned first, unsigned last) {
+  if (::syscall(kSysCloseRange, first, last, 0) == 0) return;
+  for_each_descriptor([&](int fd) {  // before Linux 5.9
+    if (std::cmp_greater_equal(fd, first) && std::cmp_less_equal(fd, last)) ::close(fd);
+  });
+}
+
+int open_pid_fd(int pid) {
+  return static_cast<int>(::syscall(kSysPidfdOpen, pid, 0));
+}
+
 void note_inherited_descriptors() {
   inherited_descriptors = open_descriptors();
 }
 
-ProcessWatch::ProcessWatch(int pid)
-    : pid_(pid), fd_(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0))) {}
+ProcessWatch::ProcessWatch(int pid) : pid_(pid), fd_(open_pid_fd(pid)) {}
 
 ProcessWatch::~ProcessWatch() {
   if (fd_ >= 0) ::close(fd_);

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,11 @@ namespace spool {
 void raise_file_limit();
 /// To be called at start-up. Children inherit these descriptors, and none that a library opens.
 void note_inherited_descriptors();
+/// Nullopt without /proc.
+[[nodiscard]] std::optional<std::set<int>> open_descriptors();
+void close_descriptors(unsigned first, unsigned last = ~0U);
+/// A descriptor that is readable once the process has exited; -1 before Linux 5.3.
+[[nodiscard]] int open_pid_fd(int pid);
 
 /// Tells when any process has exited.
 class ProcessWatch {

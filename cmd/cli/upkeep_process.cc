@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include "backend/signals.h"
+#include "cli/child.h"
 #include "cli/context.h"
 #include "io/posix_fs.h"
 #include "log/appender.h"
@@ -76,7 +77,8 @@ void start(const Partition& p, Asked& a) {
   for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
     ::posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
   if (marked) ::posix_spawn_file_actions_adddup2(&actions, (*due)->descriptor(), kDueFd);
-  ::posix_spawn_file_actions_addclosefrom_np(&actions, marked ? kDueFd + 1 : kDueFd);
+  for (const int fd : open_descriptors().value_or(std::set<int>()))
+    if (fd >= (marked ? kDueFd + 1 : kDueFd)) ::posix_spawn_file_actions_addclose(&actions, fd);
   sigset_t usual;
   sigset_t none;
   sigemptyset(&usual);

@@ -6,7 +6,6 @@
 #include <csignal>
 #include <fcntl.h>
 #include <sys/ioctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
@@ -163,7 +162,7 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
   TRY_ASSIGN(pid_, pid);
   processes_.shell = pid_;
   runner_.guard_->watch(processes_.id, pid_);
-  pid_fd_ = static_cast<int>(::syscall(SYS_pidfd_open, pid_, 0));
+  pid_fd_ = open_pid_fd(pid_);
   return {};
 }
 

@@ -7,7 +7,6 @@
 #include <fcntl.h>
 #include <map>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -83,7 +82,7 @@ void JobGuard::watch(const std::string& id, int pid) const {
 
 void run_job_guard() {
   ::prctl(PR_SET_NAME, "job-guard");
-  ::syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, 0);
+  close_descriptors(STDERR_FILENO + 1);
   for (const int signal : {SIGINT, SIGTERM, SIGHUP})
     std::signal(signal, SIG_IGN);
   std::map<std::string, JobProcesses> jobs;

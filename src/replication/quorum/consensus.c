@@ -1,7 +1,6 @@
-/* Needs arc4random(). */
-#define _DEFAULT_SOURCE
-
 #include "replication/quorum/consensus.h"
+
+#include <sys/random.h>
 
 #include "replication/quorum/consensus_state.h"
 
@@ -195,7 +194,9 @@ static raft_time io_time(struct raft_io* io) {
 
 static int io_random(struct raft_io* io, int min, int max) {
   (void)io;
-  return min + (int)arc4random_uniform((uint32_t)(max - min));
+  uint32_t bits = 0;
+  if (max <= min || getrandom(&bits, sizeof bits, 0) < 0) return min;
+  return min + (int)(bits % (uint32_t)(max - min));
 }
 
 static int io_send(struct raft_io* io, struct raft_io_send* request, const struct raft_message* m,
@@ -236,7 +237,8 @@ static int io_send(struct raft_io* io, struct raft_io_send* request, const struc
       out.term = m->request_vote_result.term;
       out.yes = m->request_vote_result.vote_granted;
       out.trial = m->request_vote_result.pre_vote;
-      /* The library echoes the term of a pre-vote, so a candidate would never learn a higher one. */
+      /* The library echoes the term of a pre-vote, so a candidate would never learn a higher one.
+       */
       if (!out.yes && c->term > out.term) out.term = c->term;
       break;
     case RAFT_INSTALL_SNAPSHOT: {

@@ -1,6 +1,6 @@
 #include <algorithm>
-#include <cstdlib>
 #include <iterator>
+#include <random>
 #include <utility>
 
 #include <fmt/format.h>
@@ -156,7 +156,7 @@ void Node::apply_for_membership() {
       if (m.id != channel_.self()) others.push_back(m.id);
   if (told_.leader != kNobody && told_.leader != channel_.self()) ask_next_ = told_.leader;
   if (ask_next_ == kNobody && !others.empty())
-    ask_next_ = others[arc4random_uniform(static_cast<std::uint32_t>(others.size()))];
+    ask_next_ = others[std::random_device()() % others.size()];
   if (ask_next_ != kNobody)
     channel_.call(std::exchange(ask_next_, kNobody), peer::Kind::kRaft,
                   encode(Application{engine_.self(), own_address()}), kAnswerMs,

@@ -1,8 +1,8 @@
 #include "replication/quorum/vote_file.h"
 
-#include <cstdlib>
 #include <cstring>
 #include <limits>
+#include <random>
 #include <utility>
 
 #include "base/check.h"
@@ -73,7 +73,7 @@ Result<std::optional<Decoded>> newest_slot(File& file) {
 }  // namespace
 
 std::uint32_t new_life() {
-  return arc4random_uniform(std::numeric_limits<std::uint32_t>::max()) + 1;
+  return std::random_device()() % std::numeric_limits<std::uint32_t>::max() + 1;
 }
 
 Result<std::unique_ptr<VoteFile>> VoteFile::open(Fs& fs, const std::string& dir) {
