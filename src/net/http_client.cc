@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "net/bundled.h"
 
 namespace spool::net {
 
@@ -179,6 +180,11 @@ class CurlTransfer {
   }
 
   void set_tls() {
+    static const std::string host_cas = ca_file_for(reinterpret_cast<void*>(curl_.easy_init));
+    if (!host_cas.empty()) {
+      set(CURLOPT_CAINFO, host_cas.c_str());
+      set(CURLOPT_PROXY_CAINFO, host_cas.c_str());
+    }
     if (!options_.ca_file.empty() || !options_.ca_pem.empty() || !options_.ca_directory.empty()) {
       set(CURLOPT_CAINFO, options_.ca_file.empty() ? nullptr : options_.ca_file.c_str());
       set(CURLOPT_CAPATH, options_.ca_directory.empty() ? nullptr : options_.ca_directory.c_str());

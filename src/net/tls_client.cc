@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "net/bundled.h"
 #include "net/tls_context.h"
 #include "net/tls_session.h"
 
@@ -149,7 +150,9 @@ Result<std::shared_ptr<TlsClient>> TlsClient::load(const TlsClientOptions& optio
   const auto flaw = [&o](const std::string& file, std::string_view what) {
     return fail(tls_file_problem(o, file, what));
   };
-  const std::string& authorities = options.authorities;
+  const std::string authorities = !options.authorities.empty() || environment_names_cas()
+                                      ? options.authorities
+                                      : ca_file_for(reinterpret_cast<void*>(o.SSL_CTX_new));
   if (!options.authorities_pem.empty())
     TRY(add_certificates(o, c, options.authorities_pem, CertificateUse::kTrusted));
   else if (authorities.empty())

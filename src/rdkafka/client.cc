@@ -19,6 +19,7 @@
 #include "client/cluster/servers.h"
 #include "client/config/secrets.h"
 #include "kafka/errors.h"
+#include "net/bundled.h"
 
 namespace spool::remote {
 
@@ -221,6 +222,9 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
         warn(fmt::format("with the property '{}', SCRAM on Kafka 4 needs librdkafka 2.6.1 or later",
                          *property));
     if (tunnelled) TRY(begin_tunnel(conf));
+    if (const std::string cas = net::ca_file_for(reinterpret_cast<void*>(rd_.version));
+        !cas.empty() && !net::environment_names_cas() && resolved_.find("ssl.ca.pem") == nullptr)
+      TRY(set("ssl.ca.location", cas));  // the user's own value follows
     for (const auto& [name, value] : resolved_.properties)
       if (!tunnelled || !is_of_security(name)) TRY(set(name, value));
     if (tunnelled) TRY(set("socket.nagle.disable", "false"));  // there is none in a pair of sockets

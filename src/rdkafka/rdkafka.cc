@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "net/bundled.h"
+
 namespace spool::remote {
 
 namespace {
@@ -15,6 +17,15 @@ template <class Function>
 bool find(void* library, const char* name, Function& out) {
   out = reinterpret_cast<Function>(::dlsym(library, name));
   return out != nullptr;
+}
+
+/// Cyrus SASL has Kerberos in a plugin, which the archive keeps beside the libraries.
+void set_sasl_plugin_path(void* library) {
+  constexpr int kPluginPath = 0;  // SASL_PATH_TYPE_PLUGIN
+  int (*set_path)(int type, char* path) = nullptr;
+  if (!find(library, "sasl_set_path", set_path)) return;
+  std::string directory = net::bundled_directory(reinterpret_cast<void*>(set_path));
+  if (!directory.empty()) set_path(kPluginPath, directory.append("/sasl2").data());
 }
 
 Result<Rdkafka> load() {
@@ -36,6 +47,7 @@ Result<Rdkafka> load() {
   if (missing != nullptr)
     return fail(Errc::kUnsupported,
                 fmt::format("{} has no {}: librdkafka 2.0 or newer is needed", kLibrary, missing));
+  set_sasl_plugin_path(library);
   return out;
 }
 
