@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(spool VERSION 0.1.0 LANGUAGES C CXX)
+project(spool VERSION 0.2.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -268,7 +268,8 @@ target_link_libraries(spool_parsers
   PRIVATE spool_registry spool_flags fmt::fmt simdjson::simdjson date::date)
 add_library(spool_cmd STATIC ${SPOOL_CMD_SOURCES} $<TARGET_OBJECTS:spool_parsers>)
 target_include_directories(spool_cmd PUBLIC cmd)
-target_compile_definitions(spool_cmd PRIVATE SPOOL_VERSION="${PROJECT_VERSION}")
+set_source_files_properties(cmd/version.cc PROPERTIES
+  COMPILE_DEFINITIONS SPOOL_VERSION="${PROJECT_VERSION}")
 target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_backend spool_registry
   PRIVATE spool_flags fmt::fmt CLI11::CLI11 simdjson::simdjson date::date Threads::Threads
           ZLIB::ZLIB PkgConfig::ZSTD PkgConfig::XXHASH)

@@ -16,6 +16,7 @@
 #include "cli/hints.h"
 #include "cli/upkeep_process.h"
 #include "exec/job_guard.h"
+#include "version.h"
 
 namespace spool {
 
@@ -108,7 +109,7 @@ int run_program(int argc, char** argv) {
     // No command: only --help and --version make sense.
     const auto parsed = parse_options(CommandDef{}, line.rest);
     if (!parsed) return usage_error("", parsed.error());
-    if (parsed->has("version")) return print_out("spool " SPOOL_VERSION "\n");
+    if (parsed->has("version")) return print_out(version_text(parsed->has("verbose")));
     if (parsed->has("help")) return print_out(program_help());
     if (asks_for_properties(*parsed)) return print_properties();
     return usage_error("", Error{Errc::kUsage, 0, "no command"});
@@ -126,7 +127,7 @@ int run_program(int argc, char** argv) {
   if (!parsed) return usage_error(command->name, parsed.error());
   set_color(parsed->value("color").value_or("auto"));
   if (parsed->has("help")) return print_out(help_text(*command, parsed->words()));
-  if (parsed->has("version")) return print_out("spool " SPOOL_VERSION "\n");
+  if (parsed->has("version")) return print_out(version_text(parsed->has("verbose")));
   if (!parsed->has("quiet") && command->name != "serve")
     LongWait::report_by([](const std::string& message) { say(message); });
   const int result = run_command(command->name, *parsed);

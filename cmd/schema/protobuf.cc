@@ -42,6 +42,11 @@ Result<const proto::Module*> load_proto_module() {
                           ::dlerror()));  // NOLINT(concurrency-mt-unsafe): glibc's is per thread
 }
 
+Result<const proto::Module*> proto_module() {
+  static const auto loaded = load_proto_module();
+  return loaded;
+}
+
 Result<JsonElement> parse_proto_json(std::string_view text) {
   thread_local JsonDocument document;
   const JsonElement* root = document.parse(text);
@@ -58,9 +63,8 @@ constinit std::vector<std::string> proto_import_dirs;
 
 Result<std::shared_ptr<ProtoSchema>> parse_in_module(const Source& root,
                                                      const proto::FindImport& find) {
-  static const auto loaded = load_proto_module();
-  if (!loaded) return fail(loaded.error());
-  return (*loaded)->parse(proto_host, root, find);
+  TRY_ASSIGN(const proto::Module* const loaded, proto_module());
+  return loaded->parse(proto_host, root, find);
 }
 
 Result<std::string> read_proto_file(const std::string& path) {
@@ -88,6 +92,12 @@ Result<std::string> read_proto_import(const std::string& root, const std::string
 }
 
 }  // namespace
+
+Result<std::string> protobuf_version() {
+  TRY_ASSIGN(const proto::Module* const loaded, proto_module());
+  const int n = loaded->version;
+  return fmt::format("{}.{}.{}", n / 1'000'000, n / 1000 % 1000, n % 1000);
+}
 
 Result<> configure_protobuf(const Args& args) {
   const auto is_file = [&](std::string_view option) {

@@ -54,4 +54,7 @@ Result<std::shared_ptr<ProtoSchema>> open_proto(const std::string& path);
 Result<std::shared_ptr<ProtoSchema>> parse_proto(const Source& root,
                                                  std::span<const Source> references);
 
+/// Loads libprotobuf.
+Result<std::string> protobuf_version();
+
 }  // namespace spool::schema

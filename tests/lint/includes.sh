@@ -58,7 +58,7 @@ BEGIN {
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }
 function layer(path) {
-	if (path ~ /^cmd\/cli\/(endpoint|secret_process)\./) return "cmd/endpoint"
+	if (path ~ /^cmd\/(cli\/endpoint|cli\/secret_process|version)\./) return "cmd/endpoint"
 	if (path ~ /^cmd\/schema\//) return "cmd/schema"
 	if (path ~ /^cmd\/serve\//) return "cmd/serve"
 	if (path ~ /^cmd\/(topics\/topics_(compact|repair|tier|verify)|replay\/replay_verbatim)\./) return "cmd/files"

@@ -37,6 +37,7 @@ using FindImport = std::function<Result<std::string>(const std::string& name)>;
 
 struct Module {
   Result<std::shared_ptr<ProtoSchema>> (*parse)(const Host&, const Source& root, const FindImport&);
+  int version;  ///< of libprotobuf's headers: 3021012 for 3.21.12
 };
 
 extern "C" [[gnu::visibility("default")]] const Module spool_protobuf_module;

@@ -404,6 +404,6 @@ Result<std::shared_ptr<ProtoSchema>> parse_schema(const Host& host, const Source
 
 }  // namespace
 
-const Module spool_protobuf_module{parse_schema};
+const Module spool_protobuf_module{parse_schema, GOOGLE_PROTOBUF_VERSION};
 
 }  // namespace spool::schema::proto

@@ -1,0 +1,77 @@
+#include "version.h"
+
+#include <array>
+#include <dlfcn.h>
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "rdkafka/rdkafka.h"
+#include "schema/protobuf.h"
+
+namespace spool {
+
+namespace {
+
+constexpr const char* kMissingLibrary = "missing";
+
+/// Null if the library cannot be loaded.
+template <class Signature>
+Signature* library_function(const char* soname, const char* name) {
+  void* const library = ::dlopen(soname, RTLD_NOW | RTLD_LOCAL);
+  return library == nullptr ? nullptr : reinterpret_cast<Signature*>(::dlsym(library, name));
+}
+
+std::string first_word(std::string_view text) {
+  return std::string(text.substr(0, text.find(' ')));
+}
+
+std::string librdkafka_version() {
+  const auto library = remote::load_rdkafka();
+  if (!library) return kMissingLibrary;
+  const int hex = (*library)->version();
+  return fmt::format("{}.{}.{}", hex >> 24, (hex >> 16) & 0xff, (hex >> 8) & 0xff);
+}
+
+std::string openssl_version() {
+  constexpr int kVersionString = 6;  // OPENSSL_VERSION_STRING
+  auto* const version = library_function<const char*(int)>("libssl.so.3", "OpenSSL_version");
+  return version == nullptr ? kMissingLibrary : version(kVersionString);
+}
+
+std::string libcurl_version() {
+  auto* const version = library_function<char*()>("libcurl.so.4", "curl_version");
+  if (version == nullptr) return kMissingLibrary;
+  const std::string word = first_word(version());  // libcurl/8.20.0
+  return word.substr(word.find('/') + 1);
+}
+
+/// libavro does not tell its release.
+std::string libavro_version() {
+  for (const int abi : {24, 23})
+    if (::dlopen(fmt::format("libavro.so.{}", abi).c_str(), RTLD_NOW | RTLD_LOCAL) != nullptr)
+      return fmt::format("{} (soname)", abi);
+  return kMissingLibrary;
+}
+
+std::string pcre2_version() {
+  constexpr unsigned kConfigVersion = 11;  // PCRE2_CONFIG_VERSION
+  auto* const config = library_function<int(unsigned, void*)>("libpcre2-8.so.0", "pcre2_config_8");
+  std::array<char, 64> text{};
+  if (config == nullptr || config(kConfigVersion, text.data()) < 0) return kMissingLibrary;
+  return first_word(text.data());
+}
+
+}  // namespace
+
+std::string version_text(bool libraries) {
+  std::string out = "spool " SPOOL_VERSION "\n";
+  if (libraries)
+    out +=
+        fmt::format("librdkafka {}\nOpenSSL {}\nlibcurl {}\nlibavro {}\nlibprotobuf {}\nPCRE2 {}\n",
+                    librdkafka_version(), openssl_version(), libcurl_version(), libavro_version(),
+                    schema::protobuf_version().value_or(kMissingLibrary), pcre2_version());
+  return out;
+}
+
+}  // namespace spool
