@@ -1,0 +1,178 @@
+#!/bin/sh
+# Builds build/dist/spool-VERSION-linux-ARCH.tar.gz, which needs only glibc 2.28 where it runs.
+# Run it on Debian 12 or 13, as any user. The compiler and the libraries come from conda-forge, and
+# two libraries from Debian's source packages; a second run reuses them and compiles what changed.
+set -eu
+umask 022
+source=$(cd "$(dirname "$0")/.." && pwd)
+work=$source/build/archive
+tools=$work/tools
+libs=$work/libs
+arch=$(uname -m)
+case $arch in
+x86_64) platform=linux-64 ;;
+aarch64) platform=linux-aarch64 ;;
+*) platform=linux-$arch ;;
+esac
+glibc=2.28
+tool_packages="gxx_impl_$platform=12 sysroot_$platform=$glibc cmake=3 ninja=1 pkg-config"
+# Later versions of libcurl need ICU, and later versions of RE2 need Abseil.
+library_packages='cli11=2.4 cpp-expected=1.1 fmt=10.1 howardhinnant_date=3 isa-l=2 jansson=2
+	libcurl=8.20 libprotobuf=3.21 librdkafka=2 libuv=1 lz4-c=1 openssl=3.5 pcre2=10 re2=2023.03
+	simdjson=3 snappy=1.1.10 xxhash=0.8 zlib=1 zstd=1'
+# conda-forge's libraries look for configuration files and plugins below their prefix. They get one
+# that no user can create.
+no_prefix=/nonexistent
+
+die() {
+	echo "archive.sh: $*" >&2
+	exit 1
+}
+
+# conda PREFIX [OPTION...] PACKAGE...
+conda() {
+	CONDA_OVERRIDE_GLIBC=$glibc micromamba create --yes --quiet --root-prefix "$work/mamba" \
+		--override-channels --channel conda-forge --prefix "$@"
+}
+
+# shellcheck disable=SC2086  # lists of words
+install_packages() {
+	conda "$tools" $tool_packages
+	conda "$libs" --relocate-prefix "$no_prefix" $library_packages
+	sed -i "s,$no_prefix,$libs,g" "$libs"/lib/pkgconfig/*.pc
+	# This file would add the compiler's own directory to every RPATH.
+	rm -f "$tools"/lib/gcc/*/*/specs
+}
+
+# conda-forge has neither libraft nor Avro C, and Debian's binaries need a newer glibc.
+build_debian_sources() (
+	mkdir -p "$work/debian/lists/partial"
+	cd "$work/debian"
+	echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]" \
+		"${DEBIAN_MIRROR:-http://deb.debian.org/debian} trixie main" >sources.list
+	set -- -qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=- \
+		-o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" -o "APT::Sandbox::User=$(id -un)"
+	apt-get "$@" update
+	apt-get "$@" source --download-only raft avro-c
+	for name in raft avro-c; do
+		mkdir "$name"
+		tar -xf "$name"_*.orig.tar.gz -C "$name" --strip-components=1 --no-same-owner
+	done
+	flags='-w -O2 -fPIC -D_FORTIFY_SOURCE=2 -fstack-protector-strong'
+
+	CFLAGS="$flags -fmacro-prefix-map=$PWD/=" cmake -S avro-c -B avro-c/build -G Ninja \
+		--log-level=ERROR -Wno-deprecated -DTHREADSAFE=ON -DCMAKE_SKIP_RPATH=ON \
+		-DCMAKE_DISABLE_FIND_PACKAGE_Snappy=ON
+	cmake --build avro-c/build --target avro-shared
+	cp -a avro-c/build/src/libavro.so.* "$libs/lib"
+	cp -r avro-c/src/avro.h avro-c/src/avro "$libs/include"
+
+	# spool uses libraft's core, without its libuv backend.
+	cd raft
+	sed s/@enable_v0@/yes/ include/raft.h.in | tee include/raft.h >"$libs/include/raft.h"
+	rm src/uv*.c src/fixture.c
+	# shellcheck disable=SC2086
+	$CC $flags -std=c11 -D_GNU_SOURCE -DNDEBUG -DV0_ENABLED -fvisibility=hidden -c src/*.c
+	"$bin-ar" rcsD "$libs/lib/libraft.a" ./*.o
+	printf 'Name: raft\nDescription: Raft consensus\nVersion: %s\n' \
+		"$(sed -n 's/^AC_INIT(\[raft\], *\[\([0-9.]*\)\].*/\1/p' configure.ac)" \
+		>"$libs/lib/pkgconfig/raft.pc"
+)
+
+bin=$tools/bin/$arch-conda-linux-gnu
+unset CFLAGS CXXFLAGS CPPFLAGS PKG_CONFIG_PATH
+export PATH="$tools/bin:$PATH" CC="$bin-gcc" CXX="$bin-g++" PKG_CONFIG_LIBDIR="$libs/lib/pkgconfig"
+export CMAKE_PREFIX_PATH="$libs" LDFLAGS="-L$libs/lib -Wl,-rpath-link,$libs/lib,--as-needed"
+
+if [ "$(cat "$work/packages" 2>/dev/null)" != "$tool_packages $library_packages" ]; then
+	command -v apt-get >/dev/null || die 'apt-get was not found: build the archive on Debian'
+	command -v micromamba >/dev/null ||
+		die "micromamba was not found: install conda-forge's package manager and put it on PATH"
+	rm -rf "$tools" "$libs" "$work/debian" "$work/build"
+	install_packages
+	build_debian_sources
+	echo "$tool_packages $library_packages" >"$work/packages"
+fi
+
+# An RPATH, unlike a RUNPATH, also applies to the libraries that loaded libraries need, and takes
+# precedence over LD_LIBRARY_PATH. libspool has its own copy of the C++ library, because a program
+# may have loaded the host's older one.
+# shellcheck disable=SC2016  # the dynamic linker expands $ORIGIN
+cmake -S "$source" --preset release -B "$work/build" --log-level=WARNING -DBUILD_TESTING=OFF \
+	-DSPOOL_WERROR=OFF -DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib \
+	-DCMAKE_IGNORE_PREFIX_PATH="/;/usr;/usr/local;$tools" \
+	-DCMAKE_CXX_FLAGS="-isystem $libs/include -fmacro-prefix-map=$libs/=" \
+	-DCMAKE_C_FLAGS="-isystem $libs/include" \
+	-DCMAKE_BUILD_WITH_INSTALL_RPATH=ON -DCMAKE_INSTALL_RPATH='$ORIGIN/../lib/spool' \
+	-DCMAKE_EXE_LINKER_FLAGS="$LDFLAGS -Wl,--disable-new-dtags" \
+	-DCMAKE_MODULE_LINKER_FLAGS="$LDFLAGS -Wl,--disable-new-dtags" \
+	-DCMAKE_SHARED_LINKER_FLAGS="$LDFLAGS -Wl,--disable-new-dtags,-z,defs -static-libstdc++"
+cmake --build "$work/build" --target spool --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}"
+
+name=spool-$(sed -n 's/^CMAKE_PROJECT_VERSION:STATIC=//p' "$work/build/CMakeCache.txt")-linux-$arch
+top=$work/stage/$name
+bundled=$top/lib/spool
+licenses=$top/share/doc/spool/licenses
+rm -rf "$work/stage"
+DESTDIR=$work/stage cmake --install "$work/build" --strip >/dev/null
+mv "$work/stage/usr/local" "$top"
+mkdir -p "$bundled/sasl2" "$licenses"
+
+# notices DIRECTORY-NAME FILE...: copies those of the files that exist.
+notices() {
+	to=$licenses/$1
+	shift
+	mkdir -p "$to"
+	for notice in "$@"; do
+		[ ! -e "$notice" ] || cp -RL "$notice" "$to"
+	done
+	[ -n "$(ls "$to")" ] || die "found no licence for ${to##*/}"
+}
+
+# package_notices FILE: the licence of the conda-forge package that installed $libs/FILE.
+package_notices() {
+	record=$(grep -lF "\"$1\"" "$libs"/conda-meta/*.json) || die "no package has $1"
+	files=$(sed -n 's/^ *"extracted_package_dir": "\(.*\)",$/\1/p' "$record")
+	notices "$(basename "$record" .json)" "$files"/info/licenses/* "$files"/share/licenses/*/* \
+		"$files"/share/doc/*/LICEN*
+}
+
+# bundle FILE: copies $libs/lib/FILE, with its licence and the libraries that it needs.
+bundle() (
+	[ ! -e "$bundled/$1" ] || exit 0
+	"$bin-strip" --strip-unneeded -o "$bundled/$1" "$libs/lib/$1"
+	[ "$1" = libavro.so.24 ] || package_notices "lib/$1"
+	bundle_needed "$bundled/$1"
+)
+
+bundle_needed() {
+	for needed in $("$bin-objdump" -p "$1" | awk '$1 == "NEEDED" { print $2 }'); do
+		case $needed in
+		ld-linux* | libc.so.* | libdl.so.* | libm.so.* | libpthread.so.* | libresolv.so.* | librt.so.*) ;;
+		*) bundle "$needed" ;;
+		esac
+	done
+}
+
+bundle_needed "$top/bin/spool"
+bundle_needed "$top/lib/libspool.so"
+bundle_needed "$work/build/cmd/schema/proto/libspool_protobuf.so"
+for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libavro.so.24 libpcre2-8.so.0 \
+	sasl2/libgssapiv2.so; do
+	bundle "$library"
+done
+for header in CLI/CLI.hpp date/date.h tl/expected.hpp; do
+	package_notices "include/$header"
+done
+notices avro-c "$work"/debian/avro-c/LICENSE "$work"/debian/avro-c/NOTICE
+notices raft "$work"/debian/raft/LICENSE
+# The notices of libraft, libgcc and libstdc++ refer to these.
+notices gnu /usr/share/common-licenses/GPL-3 /usr/share/common-licenses/LGPL-3
+cp "$source/.packaging/licenses.txt" "$licenses/README"
+
+chmod -R u=rwX,go=rX "$top"
+mkdir -p "$source/build/dist"
+rm -f "$source"/build/dist/spool-*.tar.gz
+tar -C "$work/stage" --sort=name --owner=0 --group=0 --numeric-owner -I 'gzip -9n' \
+	-cf "$source/build/dist/$name.tar.gz" "$name"
+echo "$source/build/dist/$name.tar.gz"
