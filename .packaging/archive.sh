@@ -16,10 +16,12 @@ aarch64) platform=linux-aarch64 ;;
 esac
 glibc=2.28
 tool_packages="gxx_impl_$platform=12 sysroot_$platform=$glibc cmake=3 ninja=1 pkg-config"
-# Later versions of libcurl need ICU, and later versions of RE2 need Abseil.
-library_packages='cli11=2.4 cpp-expected=1.1 fmt=10.1 howardhinnant_date=3 isa-l=2 jansson=2
-	libcurl=8.20 libprotobuf=3.21 librdkafka=2 libuv=1 lz4-c=1 openssl=3.5 pcre2=10 re2=2023.03
-	simdjson=3 snappy=1.1.10 xxhash=0.8 zlib=1 zstd=1'
+# Later versions of libcurl need ICU, and later versions of RE2 need Abseil. librdkafka is the
+# version of Debian 13; 2.14 drops the bootstrap connection and waits 50 ms before it opens another.
+# CRC32C is slower in ISA-L 2.32.
+library_packages='cli11=2.4 cpp-expected=1.1 fmt=10.1 howardhinnant_date=3 isa-l=2.31 jansson=2
+	libcurl=8.20 libprotobuf=3.21 librdkafka=2.8 libuv=1 lz4-c=1 openssl=3.5 pcre2=10 re2=2023.03
+	simdjson=3 snappy=1.1.10 xxhash=0.8 zlib=1 zstd-static=1'
 # conda-forge's libraries look for configuration files and plugins below their prefix. They get one
 # that no user can create.
 no_prefix=/nonexistent
@@ -40,6 +42,8 @@ install_packages() {
 	conda "$tools" $tool_packages
 	conda "$libs" --relocate-prefix "$no_prefix" $library_packages
 	sed -i "s,$no_prefix,$libs,g" "$libs"/lib/pkgconfig/*.pc
+	# Each shared library slows down every start, so these are linked statically.
+	rm "$libs/lib/libxxhash.so" "$libs/lib/libz.so" "$libs/lib/libzstd.so"
 	# This file would add the compiler's own directory to every RPATH.
 	rm -f "$tools"/lib/gcc/*/*/specs
 }
@@ -51,7 +55,7 @@ build_debian_sources() (
 	echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]" \
 		"${DEBIAN_MIRROR:-http://deb.debian.org/debian} trixie main" >sources.list
 	set -- -qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=- \
-		-o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" -o "APT::Sandbox::User=$(id -un)"
+		-o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" -o APT::Sandbox::User=root
 	apt-get "$@" update
 	apt-get "$@" source --download-only raft avro-c
 	for name in raft avro-c; do

@@ -12,7 +12,6 @@ import sys
 import tempfile
 import time
 
-LIMIT = 1.10
 # Lines of shell. $GROUP is a new group, and the topic "out" is deleted after each run.
 WORKLOADS = {
     "produce": "spool produce out lines",
@@ -83,6 +82,7 @@ def main():
     parser.add_argument("--records", type=int, default=1_000_000, help="100-byte records (default 1000000)")
     parser.add_argument("--rounds", type=int, default=5, help="runs per binary and workload (default 5)")
     parser.add_argument("--only", default="", metavar="TEXT", help="only workloads whose name contains TEXT")
+    parser.add_argument("--limit", type=float, default=1.10, help="the highest ratio that passes (default 1.10)")
     options = parser.parse_args()
     for binary in options.old, options.new:
         if not os.access(binary, os.X_OK):
@@ -113,8 +113,8 @@ def main():
                 measure("produce -b", options.rounds, (new, produce), (new, f"SPOOL_NATIVE_CLIENT=minimal {produce}"))
     if not ratios:
         parser.error(f"no workload name contains '{options.only}'")
-    if slower := [name for name, ratio in ratios.items() if ratio > LIMIT]:
-        sys.exit(f"FAIL: ratio above {LIMIT:.2f}: {', '.join(slower)}")
+    if slower := [name for name, ratio in ratios.items() if ratio > options.limit]:
+        sys.exit(f"FAIL: ratio above {options.limit:.2f}: {', '.join(slower)}")
 
 
 if __name__ == "__main__":

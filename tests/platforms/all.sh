@@ -1,6 +1,6 @@
 #!/bin/sh
 # Checks HEAD on every supported platform, in Debian roots that it creates in DIR. Needs root,
-# debootstrap, 20 GB and several hours.
+# debootstrap, micromamba, 20 GB and several hours.
 set -eu
 dir=${1:?usage: tests/platforms/all.sh DIR}
 root=$(dirname "$0")/root.sh
@@ -15,6 +15,13 @@ for release in bookworm trixie; do
 	cp "$dir/$release"/spool/build/release/spool_*.deb "$dir/$release-package/spool.deb"
 	sh "$root" "$release" "$dir/$release-package" sh tests/platforms/package.sh /spool.deb
 done
+cp "$(command -v micromamba)" "$dir/trixie/usr/local/bin"
+sh "$root" trixie "$dir/trixie" sh -euc '
+	sh .packaging/archive.sh
+	python3 tests/platforms/archive.py'
+sh "$root" trixie "$dir/container" true
+cp -rT "$dir/trixie/spool/build/dist" "$dir/container/context"
+sh "$root" trixie "$dir/container" sh tests/platforms/container.sh /context
 sh "$root" trixie "$dir/trixie" sh -euc '
 	apt-get install -y --no-install-recommends clang-19
 	CC=clang-19 CXX=clang++-19 cmake --preset release -B build/clang -DBUILD_TESTING=OFF

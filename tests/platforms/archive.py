@@ -107,7 +107,7 @@ def check_local_commands(root, version):
     root.expect("seq 12 | spool -d log produce numbers -z zstd; spool -d log consume numbers -n 2", "11\n12\n")
     root.expect("spool -d log consume numbers --grep '^1[01]$'", "10\n11\n")
     loaded = root.run("LD_DEBUG=files spool -d log consume numbers").stderr
-    assert "libzstd" in loaded and not re.search("rdkafka|libssl|libcrypto|curl|avro|protobuf|pcre", loaded), loaded
+    assert "libsnappy" in loaded and not re.search("rdkafka|libssl|libcrypto|curl|avro|protobuf|pcre", loaded), loaded
 
     (root.home / "u.avsc").write_text('{"type":"record","name":"U","fields":[{"name":"id","type":"long"}]}')
     (root.home / "u.proto").write_text('syntax = "proto3"; message U { int32 id = 1; }')
@@ -157,7 +157,8 @@ def check_broker(root, trusted):
 
 def check_offload(root, trusted, s3, https):
     bucket = s3.bucket()
-    variables = " ".join(f"{name}={shlex.quote(value)}" for name, value in {**s3.env, "AWS_ENDPOINT_URL": https}.items())
+    environment = s3.env | {"AWS_ENDPOINT_URL": https}
+    variables = " ".join(f"{name}={shlex.quote(value)}" for name, value in environment.items())
     spool = f"{variables} spool -d tiered"
     with trusted():
         root.output(f"seq 1000 | {spool} produce t; {spool} topics tier s3://{bucket}/log; "
