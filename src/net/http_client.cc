@@ -261,6 +261,7 @@ class CurlTransfer {
         return fail(Errc::kTooLarge,
                     fmt::format("the response exceeds {} bytes", options_.response_bytes_max));
       case CURLE_URL_MALFORMAT:
+      case CURLE_BAD_FUNCTION_ARGUMENT:  // libcurl 8.20, for a private key that it cannot use
       case CURLE_SSL_CERTPROBLEM:
       case CURLE_SSL_CACERT_BADFILE:
         return fail(Errc::kUsage, cause);
