@@ -29,7 +29,7 @@ seq 1 100000 | cmp - got || fail 'other records than were given'
 spool topics create source copied -p 4
 seq 1 2000 | sed 's/.*/&:&/' | spool produce source -K:
 for _ in 1 2 3 4; do
-	start spool consume source -g g -X session.timeout.ms=6000 -X transaction.timeout.ms=3000 \
+	start spool consume source -f -g g -X session.timeout.ms=6000 -X transaction.timeout.ms=3000 \
 		--batch 20 --exec 'sed "s/^/x/"' --to copied
 	sleep 0.7
 	kill -9 "$pid"
