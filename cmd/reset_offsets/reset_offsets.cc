@@ -163,7 +163,12 @@ Result<void> execute_reset(Admin& admin, LogEnds& ends, const ResetOptions& opti
   if (update.changes.empty() && !options.force) return {};
   if (std::ranges::none_of(plan.rows, moves_offset)) return admin.alter_offsets(plan.group, update);
   UndoPoint undo(admin, plan.group);
-  TRY(prepare_undo(admin, plan, update.topics, undo));
+  bool partial_undo = false;  // keeps the point, which the other partitions still need
+  if (options.mode == ResetOptions::Mode::kUndo && !options.topics.empty()) {
+    TRY_ASSIGN(const auto point, undo.read());
+    partial_undo = plan.rows.size() < point.offsets.size();
+  }
+  if (!partial_undo) TRY(prepare_undo(admin, plan, update.topics, undo));
   auto done = admin.alter_offsets(plan.group, update);
   if (const auto moved = done ? std::optional(true) : moved_despite(done.error(), admin, plan))
     (void)undo.finish(*moved);  // if it fails, the point is judged when it is next used

@@ -164,6 +164,9 @@ class Planner {
     if (partitions.empty() && options_.mode == Mode::kFile)
       return fail(Errc::kNotFound, fmt::format("{} has no offset for group '{}'{}", source_name(),
                                                group_, of_topics()));
+    if (partitions.empty() && options_.mode == Mode::kUndo && !options_.topics.empty())
+      return fail(Errc::kNotFound,
+                  fmt::format("the undo point of group '{}' has no offset{}", group_, of_topics()));
     if (partitions.empty() && options_.mode == Mode::kGroup)
       return fail(Errc::kNotFound,
                   fmt::format("group '{}' has no offset{} to copy", options_.source, of_topics()));

@@ -207,3 +207,13 @@ expect_status 6
 expect_err_has "$file"
 move g 7
 undo g 't,0,6 ' 'after damage'
+
+# Undoing some partitions keeps the point for the others.
+spool topics create pair -p 2 -b "$b"
+for p in 0 1; do seq 3 | spool produce pair -p $p -b "$b"; done
+spool consume pair -g parts -b "$b" >/dev/null
+spool reset-offsets -b "$b" -g parts -t pair --to-earliest -y >/dev/null
+for p in 0 1; do spool reset-offsets -b "$b" -g parts -t pair:$p --undo -qy >/dev/null; done
+expect_eq 'pair,0,3 pair,1,3' "$(spool groups export parts -b "$b" | paste -s -d ' ')"
+run spool reset-offsets -b "$b" -g parts -t t --undo -y
+expect_status 3
