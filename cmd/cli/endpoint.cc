@@ -197,6 +197,7 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     client.log = common.verbose;
     client.give_up = [] { return pending_signal() != 0; };
     if (common.timeout_ms) client.reach_ms = *common.timeout_ms;
+    if (on_outage) client.write_patience_ms = client.reach_ms;
     return std::make_unique<KafkaBackend>(std::move(client), native,
                                           environment("TMPDIR").value_or("/tmp"),
                                           cluster_undo_dir(), common.timeout_ms);

@@ -105,8 +105,8 @@ Result<void> GroupMover::commit(const std::string& name, Group& group, const Due
     }
     if (!place.found)
       notice_(
-          fmt::format("group '{}' continues at offset {} of {} and may read records again: the "
-                      "first that it has not read was not found in the copy",
+          fmt::format("group '{}' continues at offset {} of {} and may read records again: its "
+                      "first unread record is gone from the source or the copy",
                       name, place.offset.value(), target_place(*range)));
     update.changes.push_back({at, place.offset, std::string(kTranslated)});
   }
@@ -124,12 +124,14 @@ Result<bool> GroupMover::replaces(const std::string& name, const CopiedRange& ra
                         present.offset.value(), target_place(range), why));
     return false;
   };
-  const bool translated = present.metadata == kTranslated;
   if (present.offset == place.offset) return false;
-  if (present.offset < range.begin.target && (!translated || !place.found))
-    return leave("it has not read the records that were there before the copy");
+  if (present.offset < std::min(range.begin.target, place.offset)) {
+    TRY_ASSIGN(const bool unread, target_->has_records(*range.target, range.partition,
+                                                       {present.offset, range.begin.target}));
+    if (unread) return leave("it has not read the records that were there before the copy");
+  }
   if (present.offset < place.offset || (range.fresh && first)) return true;
-  if (translated) return place.found;
+  if (present.metadata == kTranslated) return place.found;
   TRY_ASSIGN(const auto logs, target_->log_ranges(*range.target, {range.partition}));
   TRY_ASSIGN(const LogRange log, logs.at(range.partition));
   return present.offset > log.end || leave("it has read further there than on the source");

@@ -112,7 +112,10 @@ Result<OffsetTranslator::Place> OffsetTranslator::translate(const CopiedRange& r
   // If the copy has lost twins, passing over as many would skip an unread record.
   if (!lossy)
     TRY(scan_range(original, from.source, offset, [&](const RecordView& r) -> Result<bool> {
-      if (const auto at = twins_of(r); at != twins.end()) ++at->second;
+      const auto at = twins_of(r);
+      if (at == twins.end()) return true;
+      TRY_ASSIGN(const bool selected, selects_(original));
+      at->second += selected ? 1 : 0;
       return true;
     }));
   Place place{bound, false};

@@ -203,14 +203,17 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
   if (added) return true;
   // A broker's refusal, unlike this check, may be of an earlier record.
   if (added.error().code == Errc::kTooLarge && target_->flush())
-    return fail(Errc::kTooLarge, fmt::format("{}, offset {}: {}", source.name(),
-                                             record.offset.value(), added.error().message()));
+    return fail(
+        Errc::kTooLarge,
+        fmt::format("{}, offset {}: {} on the target; raise that config, or delete the "
+                    "record from the source with 'spool topics trim {} -p {} -o {}'",
+                    source.name(), record.offset.value(), added.error().message(),
+                    source.at().topic, source.at().partition.value(), record.offset.value() + 1));
   return fail(added.error());
 }
 
 Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   const RecordView& record = source.record();
-  changed_ = true;
   PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
   TRY_ASSIGN(const RecordView* const selected, decoder_.select(source));
@@ -232,7 +235,26 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
     TRY(look_after(Pacer::now_ns()));
   }
   source.done = record.offset + 1;
+  changed_ = true;  // only now, because a checkpoint may have come before the record
   return Flow::kOn;
+}
+
+/// Whether the order between partitions can show. Merging hundreds of them is slow.
+bool Replayer::needs_merge() const {
+  return target_ == nullptr || pacer_.paces() || left_ || options_.timestamps_now ||
+         rules_.size() < ends_.topics.size() ||
+         std::ranges::any_of(rules_, [](const auto& rule) { return !rule.second.keep; });
+}
+
+/// The reader that stands at the next record, one partition after the other; null at the end.
+Result<PartitionReader*> Replayer::next_in_order() {
+  for (; turn_ != sources_.end(); ++turn_) {
+    if (!turn_->is_open()) TRY(turn_->open(turn_->start, Access::kScan, 1));
+    TRY_ASSIGN(const bool got, turn_->next());
+    if (got) return &*turn_;
+    turn_->close();
+  }
+  return nullptr;
 }
 
 Result<void> Replayer::replay() {
@@ -240,6 +262,7 @@ Result<void> Replayer::replay() {
   for (ReplaySource& s : sources_)
     readers.push_back(&s);
   const bool follow = options_.read.follow;
+  const bool merged = needs_merge();
   TimeMerge merge(readers);
   turn_ = sources_.begin();
   if (follow)
@@ -247,7 +270,9 @@ Result<void> Replayer::replay() {
       TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
   while (!full()) {
     if (pending_signal() != 0) return {};
-    TRY_ASSIGN(PartitionReader* const reader, follow ? next_in_turn() : merge.next());
+    TRY_ASSIGN(PartitionReader* const reader, follow   ? next_in_turn()
+                                              : merged ? merge.next()
+                                                       : next_in_order());
     if (reader == nullptr && follow) {
       TRY_ASSIGN(const Flow flow, await_records());
       if (flow == Flow::kStop) return {};
@@ -293,9 +318,16 @@ Result<void> Replayer::copy() {
     for (ReplaySource& s : sources_) {
       source = &s;
       if (follow) s.end = s.fetcher->last_stable;
-      if (!first && s.start >= s.end) continue;
+      if ((!first && s.start >= s.end) || refused_.contains(s.at().topic)) continue;
       auto all = copy_source(copy, s, first);
       if (!all && follow && all.error().code == Errc::kDeleted) return drop_deleted(s.at().topic);
+      if (!all && options_.read.include && all.error().code == Errc::kConflict) {
+        all.error().context += "; if the topic was created again, delete its copy and start again";
+        if (follow) consumer_.options.notice(all.error().message() + "; the other topics continue");
+        refused_.emplace(s.at().topic, all.error());
+        s.fetcher->close();
+        continue;
+      }
       TRY(all);
       if (!*all) return {};
     }
@@ -362,6 +394,9 @@ Replayer::Outcome Replayer::run() {
   if (done && stored && groups_ && pending_signal() == 0) done = move_groups();
   if (!done && (stored || done.error().message() != stored.error().message()))
     out.errors.push_back(done.error());
+  if (!options_.read.follow)
+    for (const auto& [topic, error] : refused_)
+      out.errors.push_back(error);
   if (!stored) out.errors.push_back(with_first_unstored(stored.error()));
   return out;
 }

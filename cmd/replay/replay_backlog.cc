@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "cli/endpoint.h"
-#include "consume/read_range.h"
 #include "format/table.h"
 #include "io/posix_fs.h"
 
@@ -19,6 +18,8 @@ Result<PartitionOffsets> checkpointed_offsets(const ReplayEnds& ends, const std:
     if (topic != ends.topics.end() && is_noted(source.id, topic->id))
       out[{source.topic, source.partition}] = source.next;
   }
+  if (out.empty() && !progress->sources.empty())
+    ends.consumer->options.notice(fmt::format("'{}' has no checkpoint for these topics", path));
   return out;
 }
 
@@ -51,28 +52,21 @@ Result<std::vector<Backlog>> read_backlog(const ReplayEnds& ends, const ReplayOp
   TRY_ASSIGN(const PartitionOffsets done,
              options.verbatim ? copied_offsets(ends, options, common)
                               : checkpointed_offsets(ends, options.resume.value_or("")));
-  std::list<PartitionReader> readers;
-  std::vector<PartitionReader*> all;
-  for (const TopicInfo& topic : ends.topics) {
-    TRY_ASSIGN(const auto partitions, choose_partitions(topic, options.read));
-    for (const PartitionId partition : partitions)
-      all.push_back(&readers.emplace_back(*ends.consumer, topic, partition));
-  }
-  TRY(resolve_ranges(*ends.consumer, options.read, all, {{.last_stable = true}}));
+  TRY_ASSIGN(const auto readers, selected_ranges(ends, options.read));
   std::vector<Backlog> out;
   for (const PartitionReader& r : readers) {
     const Offset position = done.contains(r.at()) ? done.at(r.at()) : r.start;
-    out.push_back({r.at(), std::max(position, r.fetcher->log_start),
-                   std::min(r.until, r.fetcher->last_stable)});
+    out.push_back(
+        {r.at(), position, r.fetcher->log_start, std::min(r.until, r.fetcher->last_stable)});
   }
   return out;
 }
 
 int print_backlog(const std::vector<Backlog>& backlog, bool json) {
-  Table table{{"TOPIC", "PARTITION", "POSITION", "END", "BACKLOG"}, {}};
+  Table table{{"TOPIC", "PARTITION", "POSITION", "END", "BACKLOG", "LOST"}, {}};
   for (const Backlog& b : backlog)
     table.rows.push_back({b.at.topic, std::int64_t{b.at.partition.value()}, b.position.value(),
-                          b.end.value(), b.offsets()});
+                          b.end.value(), b.offsets(), b.lost()});
   return print_out(format_table(table, json ? TableFormat::kJsonLines : TableFormat::kText));
 }
 

@@ -10,10 +10,16 @@ namespace spool {
 
 struct Backlog {
   TopicPartition at;
-  Offset position;  ///< the next offset to copy
+  Offset position;  ///< the first offset that was not copied
+  Offset start;     ///< of the log
   Offset end;
 
-  [[nodiscard]] std::int64_t offsets() const { return std::max<std::int64_t>(end - position, 0); }
+  [[nodiscard]] std::int64_t offsets() const {
+    return std::max<std::int64_t>(end - std::max(position, start), 0);
+  }
+  [[nodiscard]] std::int64_t lost() const {
+    return std::max<std::int64_t>(std::min(start, end) - position, 0);
+  }
 };
 
 /// By the --resume file, or for a verbatim copy by the copy itself. `common` is the source's.

@@ -92,8 +92,8 @@ Result<void> Replayer::tend(bool caught_up) {
   if (groups_due && changed_) TRY(checkpoint());
   if (groups_due || (unsettled_ && !changed_ && now >= synced_ns_ + kSyncEveryNs)) {
     unsettled_ = false;
-    TRY(target_->sync_now({}));  // waits for a sync in the background
-    TRY(target_->flush());       // notes that the last transaction was committed
+    if (ends_.writer != nullptr) TRY(target_->sync_now({}));  // waits for a background sync
+    TRY(target_->flush());  // notes that the last transaction was committed
   }
   if (groups_due) {
     TRY(move_groups());
@@ -108,7 +108,8 @@ Result<void> Replayer::tend(bool caught_up) {
 }
 
 Result<Replayer::Flow> Replayer::await_records() {
-  const bool caught_up = std::ranges::all_of(sources_, &ReplaySource::caught_up);
+  const bool caught_up =
+      options_.verbatim || std::ranges::all_of(sources_, &ReplaySource::caught_up);
   if (!ends_.outdated) TRY(tend(caught_up));
   TRY(ends_.finder->poll());
   for (const std::string& topic : consumer_.deleted_topics(false))

@@ -62,6 +62,7 @@ Result<void> Replayer::move_groups() {
       target_ends[{end.topic, end.partition}] = end.offset;
   std::vector<CopiedRange> ranges;
   for (const ReplaySource& s : sources_) {
+    if (refused_.contains(s.at().topic)) continue;
     const TopicInfo& to = target_->topic(s.target);
     const Offset end = std::max(s.origin.target, target_ends[{to.name, s.at().partition}]);
     ranges.push_back(

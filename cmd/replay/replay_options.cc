@@ -42,9 +42,10 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
     for (const std::string_view name :
          {"timestamps", "partitions", "origin-headers", "resume", "verbatim", "groups"})
       if (args.has(name))
-        return fail(
-            Errc::kUsage,
-            fmt::format("--{} requires --to-topic, --to-dir or --to-bootstrap-server", name));
+        return fail(Errc::kUsage,
+                    fmt::format("--{} requires --to-topic, --to-dir or --to-bootstrap-server (or "
+                                "--to-profile or --to-command-config)",
+                                name));
     return {};
   }
   for (const std::string_view name :

@@ -111,6 +111,7 @@ class ReplayCommand {
   const Printer& printer_;
   ReplayRun run_;
   TemporaryState temporary_;
+  bool reached_source_ = false;
 };
 
 Result<void> ReplayCommand::prepare(const Args& args) {
@@ -182,6 +183,13 @@ Result<Replayer::Outcome> ReplayCommand::attempt(bool& outdated) {
   Source source;
   TRY(open(source));
   ReplayEnds& ends = source.ends;
+  const ConsumeOptions& read = options_.read;
+  if (read.follow && !reached_source_ && (read.from || read.until || !read.for_partition.empty())) {
+    TRY_ASSIGN(const auto readers, selected_ranges(ends, read));
+    for (const PartitionReader& r : readers)
+      run_.first_ranges[r.at()] = {r.start, r.until};
+  }
+  reached_source_ = true;
   if (!options_.groups.empty())
     TRY(check_groups(*ends.from, ends.topics, options_, ends.consumer->options));
   std::unique_ptr<Backend> destination;

@@ -21,6 +21,19 @@ constexpr int kGrowthPollMs = 20;
 
 }  // namespace
 
+Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
+                                                   const ConsumeOptions& options) {
+  std::list<PartitionReader> readers;
+  std::vector<PartitionReader*> all;
+  for (const TopicInfo& topic : ends.topics) {
+    TRY_ASSIGN(const auto partitions, choose_partitions(topic, options));
+    for (const PartitionId partition : partitions)
+      all.push_back(&readers.emplace_back(*ends.consumer, topic, partition));
+  }
+  TRY(resolve_ranges(*ends.consumer, options, all, {{.last_stable = true}}));
+  return readers;
+}
+
 Result<void> Replayer::add_sources() {
   std::map<TopicPartition, std::optional<Uuid>> noted;
   std::set<std::string> noted_topics;
@@ -29,15 +42,17 @@ Result<void> Replayer::add_sources() {
       noted[{source.topic, source.partition}] = source.id;
       noted_topics.insert(source.topic);
     }
+  has_run_ = !noted.empty();
   const ConsumeOptions& read = options_.read;
   std::vector<PartitionReader*> positioned;  // by -o or --from
   std::vector<PartitionReader*> others;
+  std::vector<ReplaySource*> pinned;
   for (const TopicInfo& topic : ends_.topics) {
     TRY_ASSIGN(const auto partitions, choose_partitions(topic, read));
     // What has appeared since a forwarder first ran is forwarded whole.
     const bool later =
         run_.begun ||
-        (read.follow && !noted.empty() &&
+        (read.follow && has_run_ &&
          (noted_topics.contains(topic.name) || std::ranges::count(read.topics, topic.name) == 0));
     for (const PartitionId partition : partitions) {
       ReplaySource& s = sources_.emplace_back(consumer_, topic, partition);
@@ -48,12 +63,22 @@ Result<void> Replayer::add_sources() {
         consumer_.options.notice(
             fmt::format("topic '{}' was created again; copying the new one", topic.name));
       s.resumed = id != noted.end() && !again;
-      (s.resumed || later ? others : positioned).push_back(&s);
+      (s.resumed || later || read.follow ? others : positioned).push_back(&s);
+      if (!s.resumed && !later && run_.first_ranges.contains(s.at())) pinned.push_back(&s);
     }
   }
   TRY(resolve_ranges(consumer_, read, positioned, {}));
   TRY(resolve_ranges(consumer_, read, others, {.from_log_start = true}));
+  for (ReplaySource* s : pinned) {
+    s->start = retained_from(consumer_, *s->fetcher, run_.first_ranges.at(s->at()).start);
+    if (s->start > s->fetcher->high_watermark)
+      return fail(Errc::kUsage,
+                  fmt::format("cannot forward {} from offset {}: it ends at {}", s->name(),
+                              s->start.value(), s->fetcher->high_watermark.value()));
+  }
   for (ReplaySource& s : sources_) {
+    if (const auto first = run_.first_ranges.find(s.at()); first != run_.first_ranges.end())
+      s.until = std::min(s.until, first->second.end);
     if (const auto known =
             s.resumed ? book_->known(s.at().topic, s.at().partition) : std::nullopt) {
       if (*known > s.fetcher->high_watermark)
@@ -79,6 +104,8 @@ Result<TopicInfo> Replayer::grow(TopicInfo topic, std::int32_t partitions) {
       if (t.topic == topic.name && t.keep)
         follows_source =
             follows_source || options_.read.follow || !options_.groups.empty() || t.partitions != 0;
+  if (const auto& chosen = options_.read.partitions; chosen && !options_.verbatim)
+    partitions = std::min(partitions, chosen->back().value() + 1);
   if (!follows_source || std::ssize(topic.partitions) >= partitions ||
       (ends_.store != nullptr && !topic.ours))
     return topic;
@@ -108,6 +135,13 @@ Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
   auto found = target_->find_topic(name);
   if (found) return grow(std::move(*found), partitions);
   if (found.error().code != Errc::kNotFound) return found;
+  if (book_ && has_run_) {  // refuses a file of other targets before one is created
+    TopicInfo missing;
+    missing.name = name;
+    missing.id = Uuid::random();
+    ReplayProgress progress = book_->progress();
+    TRY(agree_on_rule(progress, true, *options_.resume, missing, {}));
+  }
   TopicConfig config = model->config;
   if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
   // Records that keep their times have none of the log.
@@ -173,7 +207,8 @@ Result<void> Replayer::add_targets() {
     if (!rule.keep && !options_.groups.empty())
       return fail(Errc::kUsage,
                   fmt::format("--groups cannot translate offsets, because the records of '{}' are "
-                              "repartitioned: it has {} partitions, and the target has {}",
+                              "repartitioned: it has {} partitions, and the target has {}; "
+                              "--partitions keep needs at least as many",
                               topic.name, topic.partitions.size(), rule.partitions.size()));
     const PartitionRule& kept = rules_[name] = std::move(rule);
     const bool compacts = target_->topic(number).config.compacts();

@@ -77,7 +77,9 @@ struct ReplayRun {
   std::int64_t damages = 0;  ///< that the consumers have skipped
   std::int64_t records = 0;
   std::int64_t bytes = 0;  ///< stored by the Replayers that have ended
-  bool begun = false;      ///< the start positions were used
+  /// Under -f, what the options selected when the source was first reached, as for -o end.
+  std::map<TopicPartition, LogRange> first_ranges = {};
+  bool begun = false;  ///< the start positions were used
   bool timed_out = false;
 };
 
@@ -95,6 +97,10 @@ struct ReplayEnds {
   ReplayWriter* writer = nullptr;
   Store* store = nullptr;  ///< the writer's
 };
+
+/// A reader for each selected partition, with the range that the options give it now.
+[[nodiscard]] Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
+                                                                 const ConsumeOptions& options);
 
 class VerbatimCopy;
 
@@ -134,6 +140,8 @@ class Replayer {
   [[nodiscard]] Result<void> replay();
   [[nodiscard]] Result<void> copy();
   [[nodiscard]] Result<bool> copy_source(VerbatimCopy& copy, ReplaySource& source, bool first);
+  [[nodiscard]] bool needs_merge() const;
+  [[nodiscard]] Result<PartitionReader*> next_in_order();
   [[nodiscard]] Result<PartitionReader*> next_in_turn();
   [[nodiscard]] Result<Flow> await_records();
   [[nodiscard]] Result<void> tend(bool caught_up);
@@ -174,6 +182,7 @@ class Replayer {
   std::unique_ptr<Admin> admin_;                ///< of the target
   std::unique_ptr<GroupMover> groups_;
   std::set<std::string> created_;
+  std::map<std::string, Error> refused_;  ///< topics that a verbatim copy leaves out
   std::list<ReplaySource>::iterator turn_;
   std::int64_t turn_end_ = -1;  ///< in PartitionReader::bytes(); -1: the turn has not begun
   OriginHeaders origin_headers_;
@@ -188,6 +197,7 @@ class Replayer {
   std::int64_t last_record_ns_ = 0;
   std::int64_t looks_ = 0;
   bool changed_ = false;      ///< since the last sync
+  bool has_run_ = false;      ///< the resume file is of an earlier run
   bool begun_ = false;        ///< everything is opened: ReplaySource::done counts
   bool ended_ = false;        ///< all that was asked for is done
   bool stored_some_ = false;  ///< since the last round

@@ -67,7 +67,12 @@ Result<PartitionRule> agree_on_rule(ReplayProgress& progress, bool loaded, const
   if (target == nullptr)
     target = &progress.targets.emplace_back(
         ReplayProgress::Target{topic.name, topic.id, wanted.keep, 0});
-  if (!is_noted(target->id, topic.id)) return other_topic(path, topic.name);
+  if (!is_noted(target->id, topic.id))
+    return fail(Errc::kConflict,
+                fmt::format("'{}' refers to a different topic named '{}' as its target: check the "
+                            "directory or cluster, or if the topic was deleted, remove the file "
+                            "to start over",
+                            path, topic.name));
   PartitionRule rule = wanted;
   const auto count = static_cast<std::int32_t>(wanted.partitions.size());
   if (target->partitions == 0) {  // nothing is to be finished

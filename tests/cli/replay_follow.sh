@@ -34,6 +34,7 @@ refused 'into themselves' --include 'log-.*' --to-dir "$D"
 refused 'only one source' --include 'log-.*' --to-topic x --verbatim
 refused 'without an end' log-a -f --to-dir x --verbatim --until 5
 refused 'requires --resume' log-a --backlog
+refused 'it ends at 2' log-a -f -o 10 --to-dir x --resume x.state
 refused 'to-profile' log-a --to-dir x --to-profile p
 
 # What appears later is forwarded whole, whatever -o says, and keeps its partition.
@@ -58,10 +59,10 @@ seq 5 9 | spool produce log-a -p 0
 echo 1 | spool produce log-c
 run spool replay --include 'log-.*' --resume state --backlog -J
 expect_ok
-expect_out '{"TOPIC":"log-a","PARTITION":0,"POSITION":3,"END":8,"BACKLOG":5}
-{"TOPIC":"log-a","PARTITION":1,"POSITION":1,"END":1,"BACKLOG":0}
-{"TOPIC":"log-b","PARTITION":0,"POSITION":1,"END":1,"BACKLOG":0}
-{"TOPIC":"log-c","PARTITION":0,"POSITION":0,"END":1,"BACKLOG":1}\n'
+expect_out '{"TOPIC":"log-a","PARTITION":0,"POSITION":3,"END":8,"BACKLOG":5,"LOST":0}
+{"TOPIC":"log-a","PARTITION":1,"POSITION":1,"END":1,"BACKLOG":0,"LOST":0}
+{"TOPIC":"log-b","PARTITION":0,"POSITION":1,"END":1,"BACKLOG":0,"LOST":0}
+{"TOPIC":"log-c","PARTITION":0,"POSITION":0,"END":1,"BACKLOG":1,"LOST":0}\n'
 spool topics trim -y log-a -p 0 -o 6 >/dev/null
 forward --include 'log-.*' -o end --to-dir copy --resume state --progress always
 eventually 30 has 3,8,9 log-a -d copy -p 0
@@ -99,11 +100,26 @@ echo 5 | spool produce kept
 echo 6 | spool produce kept
 spool topics trim -y kept -o 6 >/dev/null
 run spool replay kept --verbatim --to-dir backup --backlog
-expect_out 'TOPIC  PARTITION  POSITION  END  BACKLOG\nkept   0          6         7    1\n'
+expect_out 'TOPIC  PARTITION  POSITION  END  BACKLOG  LOST\nkept   0          5         7    1        1\n'
 forward kept --verbatim --to-dir backup
 eventually 30 has 0,1,2,3,6 kept -d backup -F '%o\n'
 stop
 expect_file said 'spool: kept-0: offsets 5 to 5 were deleted; reading starts at 6\n'
+
+# A topic that was created again does not stop the backup of the others.
+spool topics delete -y kept
+echo new | spool produce kept
+echo 1 | spool produce kept-too
+run spool replay --include 'kept.*' --verbatim --to-dir backup
+expect_status 4
+expect_err_has 'created again'
+has 1 kept-too -d backup || fail 'the other topic was not copied'
+
+# A file of another target is refused before anything is created.
+run spool replay log-a --speed max --to-dir copy --resume state --to-topic typo
+expect_status 4
+run spool consume typo -d copy
+expect_status 3
 
 need_librdkafka
 serve_cluster remote
@@ -133,6 +149,29 @@ stop
 expect_eq 10 "$(spool consume --include 'many-.*' -b "$b" | wc -l)"
 expect_file said ''
 
+# A checkpoint just before a record, which is looked for at every 256th, does not cover it.
+seq 255 | spool produce slow -d "$D"
+forward slow -d "$D" --resume slow.state --to-bootstrap-server "$b"
+settled() {
+	grep -qs "^count $1\$" slow.state && ! grep -q '^open' slow.state
+}
+eventually 30 settled 255
+echo 256 | spool produce slow -d "$D"
+eventually 30 settled 256
+eventually 30 has "$(seq -s , 256)" slow -b "$b"
+stop
+
+# A target gains only the partitions that are needed.
+spool topics create narrow -d "$D" -p 4
+spool topics create narrow -b "$b"
+for _ in 1 2; do
+	run spool replay narrow -d "$D" -f -p 0 --partitions keep --resume narrow.state \
+		--to-bootstrap-server "$b" --timeout 500ms
+	expect_status 124
+done
+run spool consume narrow -b "$b" -p 1
+expect_status 3
+
 # The records before an oversized one arrive, and the next run continues with it.
 spool topics create big -b "$b" -c max.message.bytes=1000
 {
@@ -153,8 +192,12 @@ run spool replay big -d "$D" -f --resume big.state --to-bootstrap-server "$b"
 expect_status 4
 expect_err_has 'different topic'
 
-# --timeout also limits an outage.
+# --timeout also limits an outage, and without -f none is waited for at the start.
+echo 1 >input
+spool produce loaded input -b "$b" --resume loaded.state
 kill "$server"
 finish "$server" 30
 run spool replay big -d "$D" -f --resume gone.state --to-bootstrap-server "$b" --timeout 300ms
+expect_status 7
+run spool produce loaded input -b "$b" --resume loaded.state
 expect_status 7

@@ -86,6 +86,23 @@ run copy parts --from 5 --groups p
 expect_err_has 'may read records again'
 expect_eq 10 "$(unread_of p parts "$there" | wc -l)"
 
+# Nor are those of a topic that was deleted and created again.
+seq 10 | spool produce reborn "$here"
+place r reborn 2
+copy --include reborn --resume reborn.state --groups r
+spool topics delete -y reborn "$here"
+seq 11 13 | spool produce reborn "$here"
+place r reborn 1
+run copy --include reborn --resume reborn.state --groups r
+expect_err_has 'there before the copy'
+expect_eq 11 "$(unread_of r reborn "$there" | wc -l)"
+
+# Identical records that only an origin header tells apart.
+for origin in a b b; do yes x | head -n 3 | spool produce origins "$here" -H spool.origin.topic=$origin; done
+place h origins 4
+copy origins --header spool.origin.topic=b --timestamps now --groups h
+agree h origins "$here" "$there" --header spool.origin.topic=b
+
 # Offsets that were applied untranslated are corrected.
 seq 10 | spool produce stale "$here"
 spool topics trim -y stale "$here" -o 4 >/dev/null

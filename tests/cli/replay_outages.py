@@ -155,6 +155,22 @@ def check(topic, source, target, flaky, rng, kills, **environment):
         writer.process.kill()
 
 
+def start_during_outage(server):
+    """-o end is where the log ended at the start, however late the target is reached."""
+    spool("produce", "late", "-d", "edge", "--value", "before")
+    server.stop()
+    forwarder = Forwarder(["late", "-d", "edge", "-f", "-o", "end", "--resume", "late.state",
+                           "--to-bootstrap-server", server.address], {})
+    try:
+        until(forwarder.said, lambda: "the outage is not reported")
+        spool("produce", "late", "-d", "edge", "--value", "during")
+        server.start()
+        until(lambda: any("forwarding again" in line for line in forwarder.said()), forwarder.said)
+        assert spool("consume", "late", "-b", server.address, "-f", "-c", "1") == "during\n"
+    finally:
+        forwarder.process.kill()
+
+
 def main():
     if not HAS_LIBRDKAFKA:
         print("SKIP: librdkafka has not been built for the thread sanitizer")
@@ -170,6 +186,7 @@ def main():
         try:
             check("up", "edge", server, server, rng, KILLS)
             check("up-by-librdkafka", "edge", server, server, rng, max(KILLS // 10, 1), SPOOL_NATIVE_CLIENT="minimal")
+            start_during_outage(server)
             if not KAFKA_TOOLS:
                 check("down", server, "edge", server, rng, KILLS // 2)
                 other = Served("other")

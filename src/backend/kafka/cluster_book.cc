@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "base/long_wait.h"
+
 namespace spool {
 
 namespace {
@@ -14,6 +16,7 @@ constexpr std::uint32_t kFileMode = 0644;
 
 /// The lock is on the file itself, which each save replaces.
 Result<void> ClusterBook::lock() {
+  const LongWait waiting(fmt::format("another process that uses '{}'", path_));
   for (;;) {
     TRY_ASSIGN(auto file, fs_.open(path_, OpenMode::kCreate, kFileMode));
     TRY(file->lock(LockKind::kExclusive, 0, 0));
@@ -106,8 +109,9 @@ Result<void> ClusterBook::note(const Positions& next, bool ended) {
     open.count = count;
     open.notes = notes_;
     for (const auto& [source, offset] : next)
-      open.next.push_back(
-          {progress_.sources[source].topic, progress_.sources[source].partition, offset});
+      if (offset != progress_.sources[source].next)
+        open.next.push_back(
+            {progress_.sources[source].topic, progress_.sources[source].partition, offset});
   } else {
     progress_.notes = notes_;
     for (const auto& [source, offset] : next)

@@ -53,6 +53,7 @@ class ClusterTarget final : public ReplayTarget, private TransactionalTarget {
   Result<void> open_writers();
   Result<void> begin(std::size_t number, PartitionId partition);
   Result<void> fence();
+  Result<void> save_last_commit();
   Result<void> note_failure(Result<void> done);
   Result<void> all_acknowledged();
   Result<void> store(const Then& then);
@@ -84,6 +85,8 @@ Result<void> ClusterTarget::fence() {
   remote::Producer::Options config = producer_.config();
   config.transactional_id = book_->transactional_id();
   if (producer_.may_send_natively(0)) {
+    config.client.write_patience_ms =
+        backend_.idle_timeout_ms().value_or(config.client.write_patience_ms);
     TRY_ASSIGN(native_, remote::NativeTransactions::open(config.client, config.transactional_id));
     return {};
   }
@@ -147,6 +150,7 @@ Result<void> ClusterTarget::note_failure(Result<void> done) {
 
 Result<void> ClusterTarget::add(std::size_t number, PartitionId partition,
                                 const OutgoingRecord& record) {
+  if (failed_) return fail(*failed_);
   if (writers_.empty()) TRY(note_failure(open_writers()));
   const ProducerRecord contents = record.contents();
   if (contents.bytes() > writers_[number]->record_bytes_max())
@@ -170,7 +174,7 @@ Result<void> ClusterTarget::flush() {
   if (failed_) return fail(*failed_);
   if (writers_.empty()) return {};
   // Retention may delete the record by which a later run would learn the last outcome.
-  if (!open_) TRY(close());
+  if (!open_) TRY(save_last_commit());
   producer_.poll();
   producer_.flush_native();
   if (!producer_.failed()) return {};
@@ -210,8 +214,11 @@ Result<void> ClusterTarget::store(const Then& then) {
   if (!open_) return done;
   // Without `then` nobody knows how far this run is.
   if (!done || !then) {
-    // Otherwise the next run does it, or the cluster after a while.
-    if (!done && done.error().code == Errc::kUnreachable) return done;
+    // No checkpoint may count these records as stored.
+    failed_ = Error{Errc::kConflict, 0, "the transaction was aborted"};
+    // A forwarder's next attempt aborts it.
+    if (!done && done.error().code == Errc::kUnreachable && backend_.options().on_outage)
+      return done;
     const auto aborted = native_ ? native_->abort() : transactions_->abort();
     return done ? aborted : done;
   }
@@ -223,6 +230,13 @@ Result<void> ClusterTarget::store(const Then& then) {
 }
 
 Result<void> ClusterTarget::close() {
+  TRY(save_last_commit());
+  if (added_ > 0 && book_ != nullptr && !failed_ && backend_.capabilities().native())
+    remote::wait_until_shown(backend_.options(), book_->transactional_id());
+  return {};
+}
+
+Result<void> ClusterTarget::save_last_commit() {
   return std::exchange(unsaved_, false) ? book_->save() : Result<void>();
 }
 

@@ -268,7 +268,7 @@ Result<void> LineProducer::send_again(const Error& why) {
   Error problem = why;
   for (;;) {
     if (problem.code != Errc::kUnreachable) return fail(problem);
-    TRY(topic_->look_again(problem, options_.client.write_patience_ms()));
+    TRY(topic_->look_again(problem, options_.client.write_patience_ms));
     Result<void> went;
     for (const Batch& batch : sent_)
       if (went) went = send(batch);

@@ -47,6 +47,10 @@ Result<std::unique_ptr<client::Connection>> connect_to_coordinator(
 Result<std::unique_ptr<NativeTransactions>> NativeTransactions::open(ClientOptions client,
                                                                      std::string id) {
   TRY_ASSIGN(auto connecting, own_connections(client, "transactions are written"));
+  // From here on a lost connection is retried.
+  if (const auto any = connect_any(client.settings, connecting); !any)
+    return fail(any.error().code, fmt::format("cannot reach the cluster at '{}': {}",
+                                              client.settings.servers, any.error().message()));
   std::unique_ptr<NativeTransactions> out(
       new NativeTransactions(std::move(client), std::move(connecting), std::move(id)));
   TRY(out->init());
@@ -69,7 +73,7 @@ Result<void> NativeTransactions::ask_coordinator(const std::string& what, const 
   for (std::int64_t pause = 1;; pause = std::min(2 * pause, kCoordinatorPauseMaxMs)) {
     auto done = once();
     const std::int64_t waited = steady_ms() - since;
-    if (done || done.error().code != Errc::kUnreachable || waited > client_.write_patience_ms())
+    if (done || done.error().code != Errc::kUnreachable || waited > client_.write_patience_ms)
       return done;
     if (waited > kTellAfterMs && !std::exchange(told, true))
       client_.tell_outage(done.error().message() + ", trying again");
@@ -96,7 +100,7 @@ LineProducer::Transaction NativeTransactions::for_producer() {
 
 /// One request names all partitions that got records since the last one.
 Result<void> NativeTransactions::announce() {
-  if (unannounced_.empty()) return {};
+  if (unannounced_.empty() || !announced_) return announced_;
   const auto topics = std::exchange(unannounced_, {});
   kafka::AddPartitionsToTxnRequest request;
   request.v3_and_below_transactional_id = id_;
@@ -105,19 +109,19 @@ Result<void> NativeTransactions::announce() {
   for (const auto& [name, partitions] : topics)
     request.v3_and_below_topics.push_back({name, partitions});
   std::string what = "cannot add to the transaction";
-  return ask_coordinator(what, [&](client::Connection& c) -> Result<kafka::ErrorCode> {
-    TRY(c.send(request, kAddPartitionsVersion));
-    TRY_ASSIGN(const auto told, c.receive<kafka::AddPartitionsToTxnResponse>());
-    for (const auto& topic : told.results_by_topic_v3_and_below)
-      for (const auto& p : topic.results_by_partition) {
-        if (p.partition_error_code == kafka::ErrorCode::kNone ||
-            p.partition_error_code == kafka::ErrorCode::kOperationNotAttempted)
-          continue;
-        what = fmt::format("{}-{}", topic.name, p.partition_index);
-        return p.partition_error_code;
-      }
-    return kafka::ErrorCode::kNone;
-  });
+  return announced_ = ask_coordinator(what, [&](client::Connection& c) -> Result<kafka::ErrorCode> {
+           TRY(c.send(request, kAddPartitionsVersion));
+           TRY_ASSIGN(const auto told, c.receive<kafka::AddPartitionsToTxnResponse>());
+           for (const auto& topic : told.results_by_topic_v3_and_below)
+             for (const auto& p : topic.results_by_partition) {
+               if (p.partition_error_code == kafka::ErrorCode::kNone ||
+                   p.partition_error_code == kafka::ErrorCode::kOperationNotAttempted)
+                 continue;
+               what = fmt::format("{}-{}", topic.name, p.partition_index);
+               return p.partition_error_code;
+             }
+           return kafka::ErrorCode::kNone;
+         });
 }
 
 Result<void> NativeTransactions::commit() {

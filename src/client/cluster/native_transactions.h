@@ -49,6 +49,8 @@ class NativeTransactions {
   std::int64_t producer_id_ = -1;
   std::int16_t epoch_ = -1;
   std::map<std::string, std::vector<std::int32_t>> unannounced_;
+  /// After a failure no topic may send: that could leave a transaction open for ever.
+  Result<void> announced_;
 };
 
 /// Errc::kUnreachable also while the id has no coordinator.

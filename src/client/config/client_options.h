@@ -23,12 +23,12 @@ struct ClientOptions {
   void* owner = nullptr;           ///< whose callbacks `configure` sets
   /// Replaces `tell` for outages, for a caller that outlasts them by starting over. Any thread.
   std::function<void(const std::string&)> on_outage = {};
+  /// How long the native client retries a write; by default librdkafka's message.timeout.ms.
+  std::int64_t write_patience_ms = 300'000;
 
   void tell_outage(const std::string& text) const {
     if (const auto& to = on_outage ? on_outage : tell) to(text);
   }
-  /// How long the native client retries a write; by default librdkafka's message.timeout.ms.
-  [[nodiscard]] std::int64_t write_patience_ms() const { return on_outage ? reach_ms : 300'000; }
 };
 
 struct Node {
