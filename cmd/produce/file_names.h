@@ -1,6 +1,7 @@
 #pragma once
 /// The names that the files of --resume and -f have: as given, by a glob, and after rotation.
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>

@@ -2,6 +2,7 @@
 /// OpenSSL, opened when somebody first talks TLS or logs in: linked, it would make every command
 /// start later.
 
+#include <cstdint>
 #include <openssl/err.h>
 #include <openssl/hmac.h>
 #include <openssl/pkcs12.h>
