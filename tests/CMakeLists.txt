@@ -148,7 +148,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   foreach(name batch catalogue checkpoint csv_input format frame framing index json json_input
       json_stream offsets peer properties sasl values)
     spool_test(fuzz.${name} LABELS fuzz COST 5 TIMEOUT 120
-      COMMAND $<TARGET_FILE:spool_fuzz> --runs 5000 ${name} ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${name})
+      COMMAND $<TARGET_FILE:spool_fuzz> --runs 5000 --seed 1 ${name} ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/corpus/${name})
   endforeach()
 endif()
 

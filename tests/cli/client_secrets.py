@@ -116,8 +116,9 @@ def test_compression_levels(root):
     for level in ("zstd:22", "zstd:-1", "zstd:-131072", "zstd:12", "lz4:17", "gzip:9"):
         for how in ((), ("--transaction",), ("--report",), (f"--resume={root}/state{count}",)):
             err = run("produce", "t", root + "/in", "-b", address, "-z", level, *how)[1]
+            by_librdkafka = how in (("--transaction",), ("--report",))
             equal((level, how, "using zstd level" in err),
-                  (level, how, bool(how) and level.startswith("zstd") and level != "zstd:12"))
+                  (level, how, by_librdkafka and level.startswith("zstd") and level != "zstd:12"))
             count += 1
     equal(run("consume", "t", "-b", address)[0], "x\n" * count)
     equal(server.end()[0], 0)

@@ -28,6 +28,7 @@ class Pipeline:
     def __init__(self, root, served, options):
         self.root, self.served, self.options = root, served, options
         self.broker = self.consumer = None
+        self.began = False
         self.wanted = {}
         self.count = 0
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
@@ -55,7 +56,11 @@ class Pipeline:
             self.broker = self.start("serve", "-d", "log", "--listen", self.address, "--print-address",
                                      "-c", "group.min.session.timeout.ms=500", stdout=subprocess.PIPE)
             assert self.broker.stdout.readline()
-        if self.consumer is None:
+        self.began = self.began or bool((self.root / "worker").read_text())
+        # A broker that is down while the command starts is an error, not an outage.
+        if self.consumer is None or (not self.began and self.consumer.poll() == 7):
+            self.began = False
+            (self.root / "worker").write_text("")
             where = ["-b", self.address, "-X", "session.timeout.ms=1500", "-X", "heartbeat.interval.ms=200",
                      "-X", "transaction.timeout.ms=3000"] if self.served else ["-d", "log"]
             self.consumer = self.start(*where, "consume", "in", "-g", "g", "-f", "--to", "out", "--retries", "99",
