@@ -39,16 +39,15 @@ Result<void> Replayer::note_origins() {
       notes.erase(old);
     if (!s.rule->keep) continue;
     const TopicInfo& to = target_->topic(s.target);
-    if (!noted && !logs.contains(s.target) && !created_.contains(to.name))
-      logs[s.target] = admin_->log_ranges(to, to.partitions).value_or(PerPartition<LogRange>());
-    const auto log = logs[s.target].find(s.at().partition);
-    // Offset 0 is a safe bound for an end that is unknown.
-    s.origin = {s.start, log != logs[s.target].end() && log->second ? log->second->end : Offset(0)};
-    if (noted) s.origin = *noted;
-    // An interrupted run of a version that noted no origin may have stored records past its start.
-    if (!noted && book_->found(s.number)) s.origin.target = Offset(0);
+    // Offset 0 is a safe bound, also if an interrupted run stored records and noted no origin.
+    s.origin = noted.value_or(OffsetPair{s.start, Offset(0)});
+    if (!noted && !created_.contains(to.name) && !book_->found(s.number)) {
+      const auto [all, is_new] = logs.try_emplace(s.target);
+      if (is_new) all->second = admin_->log_ranges(to, to.partitions).value_or(all->second);
+      const auto log = all->second.find(s.at().partition);
+      if (log != all->second.end() && log->second) s.origin.target = log->second->end;
+    }
     notes.insert(fmt::format("{}{} {}", prefix, s.origin.source.value(), s.origin.target.value()));
-    if (logs[s.target].empty()) logs.erase(s.target);
   }
   book_->set_notes({notes.begin(), notes.end()});
   return {};

@@ -145,6 +145,8 @@ Result<void> ClusterTarget::note_failure(Result<void> done) {
       (error.code == Errc::kIo || (error.code == Errc::kConflict && open_ && expired)))
     error.code = Errc::kUnreachable;
   failed_ = error;
+  // Retention may delete the witness of the last commit before the outage is over.
+  (void)save_last_commit();
   return done;
 }
 
