@@ -350,9 +350,10 @@ std::int64_t ConsumeLoop::await_pipe_reader() {
     if (left == 0 || !delivery_.is_pipe() || gone || taken >= output_.written()) return left;
     if (std::exchange(before, taken) != taken) since = steady_ms();
     // A reader that has begun is busy with a record. Any other may be waiting for spool to exit.
+    const auto& timeout = context_.common.timeout_ms;
     const std::int64_t limit = pending_signal() != 0 ? kPipeStallSignalMs
-                               : taken <= 0          ? kPipeStallMs
-                                            : context_.common.timeout_ms.value_or(INT64_MAX);
+                               : taken <= 0          ? std::max(kPipeStallMs, timeout.value_or(0))
+                                                     : timeout.value_or(INT64_MAX);
     stalled_ms_ = steady_ms() - since;
     if (stalled_ms_ >= limit) return left;
     if (stalled_ms_ >= kPipeStallSignalMs && !waiting)
