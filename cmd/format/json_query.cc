@@ -32,6 +32,8 @@ struct JsonQuery::Program {
   std::vector<JsonElement> literals;  ///< those of the syntax, then true, false and null
   std::atomic<std::int64_t> not_json = 0;
   std::atomic<std::int64_t> wrong_type = 0;
+  mutable std::atomic<bool> compared_numbers = false;
+  mutable std::atomic<bool> compared_digits = false;  ///< a number with a string of digits
 
   [[nodiscard]] JsonElement null() const { return literals.back(); }
   [[nodiscard]] JsonElement boolean(bool b) const { return literals.end()[b ? -3 : -2]; }
@@ -86,11 +88,26 @@ struct JsonQuery::Program {
     return true;
   }
 
+  /// Numbers in strings, as CSV gives them, are a mistake unless the field also has real numbers.
+  void note_comparison(const TypedJson& a, const TypedJson& b) const {
+    if (compared_numbers.load(std::memory_order_relaxed)) return;
+    const TypedJson& other = a.json.is_number() ? b : a;
+    if (!a.json.is_number() && !b.json.is_number()) return;
+    if (other.json.is_number() || other.type != nullptr) {
+      compared_numbers = true;
+    } else if (other.json.is_string()) {
+      const std::string_view digits = other.json.get_string().value_unsafe();
+      if (!digits.empty() && digits.find_first_not_of("-.0123456789") == std::string_view::npos)
+        compared_digits.store(true, std::memory_order_relaxed);
+    }
+  }
+
   bool apply_operator(const JsonExpression& e, const TypedJson& input, TypedJson& out) const {
     if (e.kind == Kind::kCompare) {
       TypedJson right;
       if (!evaluate(e.operands[0], input, out) || !evaluate(e.operands[1], input, right))
         return false;
+      note_comparison(out, right);
       const auto order = compare_typed(out, right);
       // Only != holds for unordered values.
       out = {boolean(std::is_eq(order)   ? e.if_equal
@@ -213,6 +230,9 @@ void JsonQuery::report_failures(std::string_view outcome) const {
   if (const std::int64_t n = p.wrong_type; n > 0)
     say(fmt::format("{} {} {} value{} in which a path indexes the wrong type", p.option, outcome, n,
                     n == 1 ? "" : "s"));
+  if (p.compared_digits && !p.compared_numbers)
+    say(fmt::format("{} compared a number with strings of digits, which always count as greater",
+                    p.option));
 }
 
 }  // namespace spool

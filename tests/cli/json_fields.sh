@@ -43,6 +43,9 @@ run spool consume wide -F '%v{.} ' \
 expect_out '9007199254740993 18446744073709551615 -9223372036854775808 '
 expect_eq 9007199254740992 "$(spool consume wide --where '. == 9007199254740992.0')"
 
+printf 'n\n5\n500\n' | spool produce cells --input csv
+run spool consume cells --where '.n > 100'
+expect_err_has 'strings of digits'
 for bad in '' '.a | not' '.a[]' '.a[1:]' '.a?' '..' '.a.' '.a = 1' '.a-b' '1 < 2 < 3' '(.a' \
 	'.a == DE' '.a == "x' '"\(.a)"' '.a andy' '[.a]' "$(printf '%9999s' '' | tr ' ' '(')"; do
 	run spool consume wide --where "$bad"
