@@ -205,10 +205,10 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
   if (added.error().code == Errc::kTooLarge && target_->flush())
     return fail(
         Errc::kTooLarge,
-        fmt::format("{}, offset {}: {} on the target; raise that config, or delete the "
-                    "record from the source with 'spool topics trim {} -p {} -o {}'",
+        fmt::format("{}, offset {}: {} on the target; raise that config, or trim the source "
+                    "partition to offset {}, which deletes this record and all before it",
                     source.name(), record.offset.value(), added.error().message(),
-                    source.at().topic, source.at().partition.value(), record.offset.value() + 1));
+                    record.offset.value() + 1));
   return fail(added.error());
 }
 
