@@ -521,7 +521,7 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   if (code == RD_KAFKA_RESP_ERR__TIMED_OUT && options_.tell)
     if (const auto why = check_advertised(options_, nodes_, Unreached::kAny);
         !why.empty() && is_new_warning(why))
-      options_.tell(why);
+      options_.tell_outage(why);
   while (code == RD_KAFKA_RESP_ERR__TIMED_OUT && steady_ms() < end && !gives_up()) {
     for (std::size_t i = 0; i < wanted.size(); ++i)
       list->elems[i].offset = wanted[i].second;

@@ -44,6 +44,7 @@ std::string check_advertised(const ClientOptions& options, const std::vector<Nod
   for (std::size_t i = 0; i < probes.size(); ++i) {
     const auto reached = probes[i].get();
     if (reached || reached.error().code != Errc::kUnreachable || !out.empty()) continue;
+    if (is_bootstrap(options.settings, addresses[i])) continue;  // it is simply down
     out = fmt::format(
         "the cluster answers at '{0}', but broker {1} advertises {2}, which cannot be reached "
         "({3}); through a port forward, use --connect-to {2}=HOST:PORT",
