@@ -4,24 +4,9 @@
 # brings what is new. And records into the broker and back, in transactions too.
 . "$(dirname "$0")/common.sh"
 
-tools=$(dirname "$SPOOL_KAFKA")
-if [ ! -x "$tools/start" ] || [ ! -x "$tools/stop" ]; then
-	skip "no start and stop beside $SPOOL_KAFKA"
-fi
-KAFKA_DATA=$T/kafka
-KAFKA_PORT=$((20000 + $$ % 4500 * 2))
-export KAFKA_DATA KAFKA_PORT
+need_broker
 unset SPOOL_DIR
 golden=${SPOOL_GOLDEN_DIR:?the unpacked golden data}
-
-stop_and_cleanup() {
-	code=$?
-	set +e
-	kafka_stop >/dev/null 2>&1
-	(exit "$code")
-	cleanup
-}
-trap stop_and_cleanup EXIT
 
 # The broker gets topics of the same names, and then their files.
 topics='append-time codec-gzip codec-lz4 codec-none codec-snappy codec-zstd crc32-keys

@@ -29,3 +29,22 @@ kafka_start() {
 kafka_stop() {
 	HOME=$kafka_home "$(dirname "$SPOOL_KAFKA")/stop"
 }
+stop_and_cleanup() {
+	code=$?
+	set +e
+	kafka_stop >/dev/null 2>&1
+	(exit "$code")
+	cleanup
+}
+# need_broker: skips without `start` and `stop`, which are in $tools. The broker gets a folder and
+# ports of its own, and is stopped at the end.
+need_broker() {
+	tools=$(dirname "$SPOOL_KAFKA")
+	if [ ! -x "$tools/start" ] || [ ! -x "$tools/stop" ]; then
+		skip "no start and stop beside $SPOOL_KAFKA"
+	fi
+	KAFKA_DATA=$T/kafka
+	KAFKA_PORT=$((20000 + $$ % 4500 * 2))
+	export KAFKA_DATA KAFKA_PORT
+	trap stop_and_cleanup EXIT
+}

@@ -3,24 +3,10 @@
 # batches; Kafka's dump tool finds nothing wrong with what spool made, and the broker serves it.
 . "$(dirname "$0")/common.sh"
 
-tools=$(dirname "$SPOOL_KAFKA")
-if [ ! -x "$tools/start" ] || [ ! -x "$tools/stop" ]; then
-	skip "no start and stop beside $SPOOL_KAFKA"
-fi
-KAFKA_DATA=$T/kafka
-KAFKA_PORT=$((20000 + $$ % 4500 * 2))
+need_broker
 # The broker's cleaner sleeps at first, and then looks every second.
 KAFKA_EXTRA='log.cleaner.enable=false'
-export KAFKA_DATA KAFKA_PORT KAFKA_EXTRA
-
-stop_and_cleanup() {
-	code=$?
-	set +e
-	kafka_stop >/dev/null 2>&1
-	(exit "$code")
-	cleanup
-}
-trap stop_and_cleanup EXIT
+export KAFKA_EXTRA
 
 kafka_start
 kafka org.apache.kafka.tools.TopicCommand --bootstrap-server "$broker" --create --topic t \

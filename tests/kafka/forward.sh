@@ -4,24 +4,10 @@
 # shellcheck disable=SC2119  # kafka_start without --keep begins a new cluster
 . "$(dirname "$0")/common.sh"
 
-tools=$(dirname "$SPOOL_KAFKA")
-if [ ! -x "$tools/start" ] || [ ! -x "$tools/stop" ]; then
-	skip "no start and stop beside $SPOOL_KAFKA"
-fi
-KAFKA_DATA=$T/kafka
-KAFKA_PORT=$((20000 + $$ % 4500 * 2))
+need_broker
 KAFKA_EXTRA=log.cleaner.backoff.ms=200
-export KAFKA_DATA KAFKA_PORT KAFKA_EXTRA
+export KAFKA_EXTRA
 unset SPOOL_DIR
-
-stop_and_cleanup() {
-	code=$?
-	set +e
-	kafka_stop >/dev/null 2>&1
-	(exit "$code")
-	cleanup
-}
-trap stop_and_cleanup EXIT
 
 unread_records() {
 	spool consume state -b "$broker" -g half --commit never -F '%p %k %T %v\n' | sort -s -k 1,1

@@ -3,22 +3,7 @@
 # their indexes. It goes on behind them, and spool reads its directory afterwards.
 . "$(dirname "$0")/common.sh"
 
-tools=$(dirname "$SPOOL_KAFKA")
-if [ ! -x "$tools/start" ] || [ ! -x "$tools/stop" ]; then
-	skip "no start and stop beside $SPOOL_KAFKA"
-fi
-KAFKA_DATA=$T/kafka
-KAFKA_PORT=$((20000 + $$ % 4500 * 2))
-export KAFKA_DATA KAFKA_PORT
-
-stop_and_cleanup() {
-	code=$?
-	set +e
-	kafka_stop >/dev/null 2>&1
-	(exit "$code")
-	cleanup
-}
-trap stop_and_cleanup EXIT
+need_broker
 
 # One segment with all kinds of records, and several segments, in two codecs.
 cat >kinds <<'IN'

@@ -4,22 +4,7 @@
 # for nothing, and goes on.
 . "$(dirname "$0")/common.sh"
 
-tools=$(dirname "$SPOOL_KAFKA")
-if [ ! -x "$tools/start" ] || [ ! -x "$tools/stop" ]; then
-	skip "no start and stop beside $SPOOL_KAFKA"
-fi
-KAFKA_DATA=$T/kafka
-KAFKA_PORT=$((20000 + $$ % 4500 * 2))
-export KAFKA_DATA KAFKA_PORT
-
-stop_and_cleanup() {
-	code=$?
-	set +e
-	kafka_stop >/dev/null 2>&1
-	(exit "$code")
-	cleanup
-}
-trap stop_and_cleanup EXIT
+need_broker
 
 # by_broker TOPIC: what is committed there, sorted.
 by_broker() {
