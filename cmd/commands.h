@@ -21,4 +21,10 @@ namespace spool {
 [[nodiscard]] int run_reset_offsets(const Args& args);
 [[nodiscard]] int run_replay(const Args& args);
 
+// The same with an endpoint from the caller, which may have a simulator's disk and network.
+struct Endpoint;
+[[nodiscard]] int produce_at(const Endpoint& endpoint, const Args& args);
+[[nodiscard]] int consume_at(const Endpoint& endpoint, const Args& args);
+[[nodiscard]] int replay_at(const Endpoint& from, const Args& args);
+
 }  // namespace spool

@@ -36,8 +36,10 @@ int status_of(const Error& error) {
     case Errc::kExists:
     case Errc::kServed:
     case Errc::kRebalancing:
+    case Errc::kFenced:
       return status::kConflict;
     case Errc::kUnreachable:
+    case Errc::kLoginRefused:
       return status::kUnreachable;
     case Errc::kInvalid:
     case Errc::kTooLarge:
@@ -183,7 +185,8 @@ void show_checking(const std::string& partition, std::int64_t done, std::int64_t
 
 Store::Options store_options(const Common& common) {
   static SystemClock clock;
-  Store::Options options = base_store_options(log_dir_fs(), clock);
+  Store::Options options =
+      base_store_options(common.fs != nullptr ? *common.fs : log_dir_fs(), clock);
   options.notice = [quiet = common.quiet](const std::string& text) {
     if (!quiet) say(text);
   };
@@ -191,6 +194,7 @@ Store::Options store_options(const Common& common) {
   options.any_fs = environment("SPOOL_ANY_FS") == "1";
   options.stop = [] { return pending_signal() != 0; };
   options.give_up = signal_overdue;
+  if (time_is_simulated()) return options;
   static Crew crew;
   options.helpers = &crew;
   if (!common.quiet) options.checking = show_checking;

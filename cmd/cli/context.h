@@ -15,6 +15,10 @@
 
 namespace spool {
 
+namespace client {
+class Transport;
+}
+
 /// The exit statuses of the contract.
 namespace status {
 inline constexpr int kOk = 0, kFailure = 1, kUsage = 2, kNotFound = 3, kConflict = 4, kBadInput = 5,
@@ -49,6 +53,9 @@ struct Common {
   bool quiet = false;
   bool verbose = false;
   std::optional<std::int64_t> timeout_ms;
+  // A simulator's, instead of the real ones: for log directories and state files, and for clusters.
+  Fs* fs = nullptr;
+  client::Transport* transport = nullptr;
 };
 [[nodiscard]] Result<Common> read_common(const Args& args);
 

@@ -195,6 +195,7 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     if (tell) client.tell = tell;
     client.on_outage = on_outage;
     client.log = common.verbose;
+    client.transport = common.transport;
     client.give_up = [] { return pending_signal() != 0; };
     if (common.timeout_ms) client.reach_ms = *common.timeout_ms;
     if (on_outage) client.write_patience_ms = client.reach_ms;

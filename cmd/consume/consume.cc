@@ -471,16 +471,14 @@ void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions
 
 }  // namespace
 
-int run_consume(const Args& args) {
-  const auto endpoint = read_endpoint("consume", args);
-  if (!endpoint) return usage_error("consume", endpoint.error());
+int consume_at(const Endpoint& endpoint, const Args& args) {
   auto options = read_consume_options(args, SystemClock().now());
   if (!options) return usage_error("consume", options.error());
-  options->read_committed = endpoint->read_committed;
-  apply_offset_reset(args, *endpoint, options->group);
+  options->read_committed = endpoint.read_committed;
+  apply_offset_reset(args, endpoint, options->group);
   const auto printer = Printer::make(*options);
   if (!printer) return usage_error("consume", printer.error());
-  auto serdes = schema::open_serdes(endpoint->schemas);
+  auto serdes = schema::open_serdes(endpoint.schemas);
   if (!serdes) return report_failure("consume", serdes.error());
 
   if (options->group.exec)
@@ -488,7 +486,7 @@ int run_consume(const Args& args) {
       return report_failure("consume", valid.error());
 
   if (const auto opened =
-          open_result_encoder(endpoint->result_schemas, options->json, options->group);
+          open_result_encoder(endpoint.result_schemas, options->json, options->group);
       !opened)
     return report_failure("consume", opened.error());
 
@@ -496,18 +494,24 @@ int run_consume(const Args& args) {
   if (options->group.grace_ms) set_signal_grace(*options->group.grace_ms);
   // A closed pipe must not end the process before its last commit.
   if (options->group.commits() || options->group.exec) std::signal(SIGPIPE, SIG_IGN);
-  const auto backend = open_source(*endpoint, *options);
+  const auto backend = open_source(endpoint, *options);
   if (!backend) return report_failure("consume", backend.error());
   std::int64_t damages = 0;
-  ConsumerOptions reading = consumer_options(*options, endpoint->common, *printer, damages);
+  ConsumerOptions reading = consumer_options(*options, endpoint.common, *printer, damages);
   reading.record_headers = !printer->value_as_it_stands() || !options->headers.empty();
   if (options->group.dead_letter || options->group.to || options->schemas.any())
     reading.record_headers = true;
   if (options->group.exec) reading.rebalance_timeout_ms = kExecRebalanceTimeoutMs;
   const auto consumer = (*backend)->consumer(reading);
   if (!consumer) return report_failure("consume", consumer.error());
-  ConsumeLoop loop(**consumer, *options, endpoint->common, *printer, std::move(*serdes), args);
+  ConsumeLoop loop(**consumer, *options, endpoint.common, *printer, std::move(*serdes), args);
   return loop.finish(loop.run(**backend), damages);
+}
+
+int run_consume(const Args& args) {
+  const auto endpoint = read_endpoint("consume", args);
+  if (!endpoint) return usage_error("consume", endpoint.error());
+  return consume_at(*endpoint, args);
 }
 
 }  // namespace spool

@@ -677,23 +677,21 @@ int ProduceLoop::run(ResumingProducer* resuming) {
 
 }  // namespace
 
-int run_produce(const Args& args) {
-  const auto endpoint = read_endpoint("produce", args);
-  if (!endpoint) return usage_error("produce", endpoint.error());
-  auto options = read_produce_options(args, SystemClock().now(), !endpoint->cluster);
+int produce_at(const Endpoint& endpoint, const Args& args) {
+  auto options = read_produce_options(args, SystemClock().now(), !endpoint.cluster);
   if (!options) return usage_error("produce", options.error());
   if (options->topic)
     if (const auto legal = check_topic_name(*options->topic); !legal)
       return usage_error("produce", legal.error());
-  options->producer.default_partitioner = endpoint->partitioner;
+  options->producer.default_partitioner = endpoint.partitioner;
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->framing);
   if (!framer) return usage_error("produce", framer.error());
-  auto serdes = schema::open_serdes(endpoint->schemas);
+  auto serdes = schema::open_serdes(endpoint.schemas);
   if (!serdes) return report_failure("produce", serdes.error());
   std::unique_ptr<Reporter> reporter;
   if (options->report) {
-    auto made = Reporter::make(options->report_format, endpoint->schemas);
+    auto made = Reporter::make(options->report_format, endpoint.schemas);
     if (!made) return usage_error("produce", made.error());
     reporter = std::move(*made);
     options->producer.report_contents = reporter->needs_contents();
@@ -702,10 +700,10 @@ int run_produce(const Args& args) {
       return !reporter->failed();
     };
   }
-  hint_before_input(*options, endpoint->common);
+  hint_before_input(*options, endpoint.common);
   install_signals();
   std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
-  const auto backend = endpoint->open(options->producer.create ? Intent::kCreate : Intent::kWrite);
+  const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
   if (!backend) return report_failure("produce", backend.error());
   ResumingProducer* resuming = nullptr;
   const auto producer = [&]() -> Result<std::unique_ptr<Producer>> {
@@ -716,9 +714,15 @@ int run_produce(const Args& args) {
   }();
   if (!producer && pending_signal() != 0) die_of(pending_signal());
   if (!producer) return report_failure("produce", producer.error());
-  return ProduceLoop(**producer, *options, endpoint->common, args, std::move(*framer),
+  return ProduceLoop(**producer, *options, endpoint.common, args, std::move(*framer),
                      std::move(*serdes), reporter.get())
       .run(resuming);
+}
+
+int run_produce(const Args& args) {
+  const auto endpoint = read_endpoint("produce", args);
+  if (!endpoint) return usage_error("produce", endpoint.error());
+  return produce_at(*endpoint, args);
 }
 
 }  // namespace spool

@@ -3,6 +3,8 @@
 #include <ctime>
 #include <limits>
 
+#include "base/clock.h"
+
 namespace spool {
 
 namespace {
@@ -15,9 +17,7 @@ constexpr double kFarNs = 4e18;
 }  // namespace
 
 std::int64_t Pacer::now_ns() {
-  timespec now{};
-  ::clock_gettime(CLOCK_MONOTONIC, &now);
-  return std::int64_t{now.tv_sec} * kNsPerSecond + now.tv_nsec;
+  return steady_ns();
 }
 
 std::int64_t Pacer::due_ns(TimestampMs timestamp, std::int64_t now) {

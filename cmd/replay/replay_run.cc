@@ -118,6 +118,8 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   if (options_.verbatim && from_.cluster) TRY(check_verbatim_from_cluster(options_));
   if (options_.to_cluster && !options_.backlog) {
     TRY_ASSIGN(to_, target_cluster_endpoint(args, from_));
+    to_->common.fs = from_.common.fs;
+    to_->common.transport = from_.common.transport;
   } else if (options_.to_dir) {
     to_.emplace(Endpoint{from_.common}).common.dir = *options_.to_dir;
   }
@@ -267,21 +269,24 @@ int ReplayCommand::run() {
 
 }  // namespace
 
-int run_replay(const Args& args) {
-  const auto from = read_endpoint("replay", args);
-  if (!from) return usage_error("replay", from.error());
+int replay_at(const Endpoint& from, const Args& args) {
   auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
   // A clone of a cluster ends before an open transaction, which may still be aborted.
-  options->read.read_committed =
-      options->verbatim ? from->cluster.has_value() : from->read_committed;
+  options->read.read_committed = options->verbatim ? from.cluster.has_value() : from.read_committed;
   const auto printer = Printer::make(options->read);
   if (!printer) return usage_error("replay", printer.error());
-  ReplayCommand command(args, *from, *options, *printer);
+  ReplayCommand command(args, from, *options, *printer);
   if (const auto ready = command.prepare(args); !ready)
     return report_failure("replay", ready.error());
   install_signals();
   return options->backlog ? command.print_backlog() : command.run();
+}
+
+int run_replay(const Args& args) {
+  const auto from = read_endpoint("replay", args);
+  if (!from) return usage_error("replay", from.error());
+  return replay_at(*from, args);
 }
 
 }  // namespace spool

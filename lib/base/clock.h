@@ -1,6 +1,9 @@
 #pragma once
 /// Wall-clock time for timestamps and age; tests replace it.
 
+#include <poll.h>
+#include <span>
+
 #include "base/ids.h"
 
 namespace spool {
@@ -14,6 +17,21 @@ class Clock {
 
 /// Milliseconds of a clock that never steps, from any moment; for waiting. Thread-safe.
 [[nodiscard]] std::int64_t steady_ms();
+/// The same clock in nanoseconds.
+[[nodiscard]] std::int64_t steady_ns();
+/// poll(2), by that clock. Without descriptors it sleeps.
+int wait_for(std::span<pollfd> fds, int timeout_ms);
+
+/// Replaces SystemClock and the functions above in a simulator.
+class SimulatedTime : public Clock {
+ public:
+  [[nodiscard]] virtual std::int64_t steady_ns() = 0;
+  virtual int wait_for(std::span<pollfd> fds, int timeout_ms) = 0;
+};
+/// For the whole process, while it has one thread. Null restores real time.
+void simulate_time(SimulatedTime* time);
+/// If so, work that would run on another thread runs on the caller's, so that a seed repeats.
+[[nodiscard]] bool time_is_simulated();
 
 class SystemClock final : public Clock {
  public:

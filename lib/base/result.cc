@@ -5,6 +5,22 @@
 
 namespace spool {
 
+Recovery recovery_of(Errc code) {
+  switch (code) {
+    case Errc::kUnreachable:
+    case Errc::kTimeout:
+    case Errc::kRebalancing:
+    case Errc::kNoSpace:
+    case Errc::kOutOfRange:  // retention overtook a reader; the next attempt reports the loss
+      return Recovery::kRetry;
+    case Errc::kFenced:
+    case Errc::kProducerLost:
+      return Recovery::kNewEpoch;
+    default:
+      return Recovery::kStop;
+  }
+}
+
 std::string Error::message() const {
   if (sys_errno == 0) return context;
   return context + ": " + std::generic_category().message(sys_errno);

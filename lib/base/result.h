@@ -27,7 +27,25 @@ enum class Errc {
   kTooLarge,     ///< a named limit is passed
   kTimeout,
   kCancelled,
-  kUsage,  ///< the caller's options make no sense
+  kUsage,         ///< the caller's options make no sense
+  kLoginRefused,  ///< a broker or a token issuer refused the credentials
+  kFenced,  ///< the producer's epoch is over: its transaction timed out, or another has its id
+  kProducerLost,  ///< the broker has forgotten the producer, or its transaction must be aborted
+};
+
+/// What cures an error.
+enum class Recovery {
+  kRetry,     ///< waiting
+  kNewEpoch,  ///< a new producer epoch, and sending again what was not committed
+  kStop,      ///< only the user
+};
+[[nodiscard]] Recovery recovery_of(Errc code);
+
+/// A cause that some callers treat differently from others of the same Errc.
+enum class Cause {
+  kOther,
+  kDisconnected,  ///< the peer closed a connection that it had accepted
+  kNameMismatch,  ///< the peer's certificate is for another host
 };
 
 /// One failure. `context` is a sentence part without a final stop; it names file and position.
@@ -35,6 +53,8 @@ struct Error {
   Errc code = Errc::kIo;
   int sys_errno = 0;
   std::string context;
+  Cause cause = Cause::kOther;
+  std::string subject = {};  ///< the property or the partition that it is about, if known
 
   /// "CONTEXT: REASON" where there is a system error, else the context.
   [[nodiscard]] std::string message() const;

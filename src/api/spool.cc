@@ -55,6 +55,7 @@ int result_of(const Error& error) {
     case Errc::kExists:
     case Errc::kServed:
     case Errc::kRebalancing:
+    case Errc::kFenced:
       return SPOOL_CONFLICT;
     case Errc::kInvalid:
     case Errc::kTooLarge:
@@ -62,6 +63,7 @@ int result_of(const Error& error) {
     case Errc::kCorrupt:
       return SPOOL_DAMAGED;
     case Errc::kUnreachable:
+    case Errc::kLoginRefused:
     case Errc::kTimeout:
       return SPOOL_UNREACHABLE;
     default:

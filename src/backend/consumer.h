@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "group/offset_store.h"
 #include "log/lookup.h"
 #include "log/record_stream.h"
@@ -132,7 +133,7 @@ struct WaitSet {
     if (timeout_ms < 0 || ms < timeout_ms)
       timeout_ms = static_cast<int>(std::clamp<std::int64_t>(ms, 0, INT32_MAX));
   }
-  void wait() { (void)::poll(fds.data(), fds.size(), timeout_ms); }
+  void wait() { wait_for(fds, timeout_ms); }
 };
 
 /// For one thread, except where a call says otherwise. It must outlive its fetchers.

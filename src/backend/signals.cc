@@ -77,6 +77,7 @@ extern "C" void on_signal(int signal) {
 }  // namespace
 
 void install_signals() {
+  if (signal_pipe[0] >= 0) return;
   if (::pipe2(signal_pipe.data(), O_CLOEXEC | O_NONBLOCK) != 0)
     throw std::system_error(errno, std::generic_category(), "cannot create a pipe");
   main_thread = ::pthread_self();

@@ -1,5 +1,6 @@
 #include "backend/worker.h"
 
+#include "base/clock.h"
 #include "base/signals_blocked.h"
 
 namespace spool {
@@ -14,6 +15,7 @@ Worker::~Worker() {
 }
 
 void Worker::run(std::function<void()> job) {
+  if (time_is_simulated()) return job();
   {
     const std::lock_guard guard(mutex_);
     if (!thread_.joinable()) {

@@ -138,6 +138,7 @@ Connection::~Connection() {
 tl::unexpected<Error> Connection::lost(int sys_errno) {
   if (fd_ >= 0) close_unforked(fd_);
   fd_ = -1;
+  stream_.reset();
   const std::string where = described();
   if (sys_errno == 0)
     return fail(Errc::kUnreachable, "the server at " + where + " closed the connection");
@@ -165,6 +166,10 @@ Result<void> Connection::wait(short events) {
 }
 
 Result<void> Connection::connect() {
+  if (options_.transport != nullptr) {
+    TRY_ASSIGN(stream_, options_.transport->connect(address_));
+    return {};
+  }
   const auto try_one = [&](int family, const sockaddr* address, socklen_t size) -> Result<void> {
     fd_ = open_unforked(
         [family] { return ::socket(family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0); });
@@ -253,7 +258,7 @@ Result<kafka::RequestHeader> Connection::next_header(kafka::ApiKey key) {
 
 /// Slices of files are not sent here: a request has none.
 Result<void> Connection::send_frame(const kafka::RequestHeader& header) {
-  if (fd_ < 0) return lost(0);
+  if (fd_ < 0 && !stream_) return lost(0);
   if (tls_) {
     if (const auto taken = tls_->send(out_.bytes.bytes()); !taken) return bad_tls(taken.error());
     TRY(write_secret());
@@ -266,6 +271,10 @@ Result<void> Connection::send_frame(const kafka::RequestHeader& header) {
 }
 
 Result<void> Connection::write_all(Bytes left) {
+  if (stream_) {
+    const auto done = stream_->write(left);
+    return done ? done : lost(done.error().sys_errno);
+  }
   while (!left.empty()) {
     const ssize_t n = ::send(fd_, left.data(), left.size(), MSG_NOSIGNAL);
     if (n > 0) {
@@ -290,6 +299,10 @@ Result<void> Connection::write_secret() {
 
 /// Waits for at least a byte.
 Result<void> Connection::read_some(Buffer& to, std::size_t wanted) {
+  if (stream_) {
+    const auto done = stream_->read(to, options_.timeout_ms);
+    return done ? done : lost(done.error().sys_errno);
+  }
   to.make_room(std::max(kReadBytes, wanted));
   for (;;) {
     const ssize_t n = ::recv(fd_, to.end(), to.capacity() - to.size(), 0);
@@ -331,7 +344,7 @@ Result<void> Connection::read_upto(std::size_t size) {
 }
 
 Result<Bytes> Connection::receive_frame(std::int16_t& version) {
-  if (fd_ < 0 || waiting_.empty()) return lost(0);
+  if ((fd_ < 0 && !stream_) || waiting_.empty()) return lost(0);
   in_.consume_front(std::exchange(in_used_, 0));
   if (in_.empty()) in_.shrink(kBufferKeep);
   std::size_t size = 0;

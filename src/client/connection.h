@@ -20,6 +20,7 @@
 #include "base/buffer.h"
 #include "base/result.h"
 #include "client/login.h"
+#include "client/transport.h"
 #include "kafka/api.h"
 #include "kafka/frame.h"
 #include "net/listener.h"
@@ -54,6 +55,7 @@ class Connection {
     std::shared_ptr<net::TlsClient> tls = {};  ///< empty: the bytes go as they are
     std::optional<Login> login = {};           ///< one by a token is repeated before it expires
     std::vector<Route> routes = {};            ///< the first that matches counts
+    Transport* transport = nullptr;            ///< instead of a socket
   };
 
   /// On return the server has said what it speaks, and has let us in.
@@ -139,6 +141,7 @@ class Connection {
   const net::Address address_;
   const Options options_;
   int fd_ = -1;
+  std::unique_ptr<Stream> stream_;  ///< instead of fd_
   std::unique_ptr<net::TlsSession> tls_;
   Buffer secret_;  ///< between tls_ and the network
   std::map<kafka::ApiKey, std::int16_t> versions_;

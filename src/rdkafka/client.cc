@@ -163,6 +163,7 @@ Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view sub
 
 Result<std::unique_ptr<Client>> Client::open(
     Role role, Options options, const std::function<void(rd_kafka_conf_t*)>& configure) {
+  if (options.transport != nullptr) return fail(Errc::kUnsupported, "librdkafka needs sockets");
   TRY_ASSIGN(const Rdkafka* const rd, load_rdkafka());
   std::unique_ptr<Client> client(new Client(*rd, std::move(options)));
   TRY(client->start(role, configure));

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <poll.h>
 
 #include "base/clock.h"
 #include "client/config/client_options.h"
@@ -18,7 +17,7 @@ inline constexpr std::int64_t kTellAfterMs = 2000;
 [[nodiscard]] inline Result<void> back_off(std::int64_t ms, const std::function<bool()>& give_up) {
   for (const std::int64_t end = steady_ms() + ms; steady_ms() < end;) {
     if (give_up && give_up()) return fail(Errc::kCancelled, "cancelled");
-    (void)::poll(nullptr, 0, static_cast<int>(std::min<std::int64_t>(ms, 20)));
+    wait_for({}, static_cast<int>(std::min<std::int64_t>(ms, 20)));
   }
   return {};
 }

@@ -143,6 +143,7 @@ Result<client::Connection::Options> own_connections(const ClientOptions& options
                             what, security.error().context));
   client::Connection::Options out;
   out.give_up = options.give_up;
+  out.transport = options.transport;
   if (const std::string* const id = options.settings.find("client.id")) out.client_id = *id;
   if (security->tls) {
     TRY_ASSIGN(const net::OpenSsl* const ssl, net::load_openssl());

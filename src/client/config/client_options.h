@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/config/settings.h"
+#include "client/transport.h"
 
 namespace spool::remote {
 
@@ -25,6 +26,7 @@ struct ClientOptions {
   std::function<void(const std::string&)> on_outage = {};
   /// How long the native client retries a write; by default librdkafka's message.timeout.ms.
   std::int64_t write_patience_ms = 300'000;
+  client::Transport* transport = nullptr;  ///< instead of sockets; librdkafka cannot use it
 
   void tell_outage(const std::string& text) const {
     if (const auto& to = on_outage ? on_outage : tell) to(text);
