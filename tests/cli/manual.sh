@@ -10,7 +10,11 @@ for page in "$(dirname "$script")"/../../man/*.[1-8]; do
 	examples=0
 	run_examples "$page" 1
 	case $page in
-	*.1 | */spool-security.7) [ "$examples" -gt 0 ] || fail "no example in $page was run" ;;
-	*/spool-tutorial.7) [ "$examples" -ge 60 ] || fail "only $examples examples in $page were run" ;;
+	*.1 | */spool-security.7 | */spool-cluster.7 | */spool-log.5)
+		[ "$examples" -gt 0 ] || fail "no example in $page was run"
+		;;
+	*/spool-tutorial.7 | */spool-pipelines.7)
+		[ "$examples" -ge 25 ] || fail "only $examples examples in $page were run"
+		;;
 	esac
 done

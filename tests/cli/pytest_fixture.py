@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The tutorial's pytest fixture gives each test of confluent-kafka a broker of its own, and stops it."""
+"""The manual's pytest fixture gives each test of confluent-kafka a broker of its own, and stops it."""
 
 import os
 import re
@@ -28,8 +28,8 @@ def test_round_trip(kafka, value):
     assert (record.offset(), record.value()) == (0, value)
 """
 
-tutorial = (TESTS.parent / "man/spool-tutorial.7").read_text()
-fixture = re.search(r'^\.\\" conftest\.py\n\.Bd .*?\n(.*?)^\.Ed', tutorial, re.M | re.S)[1]
+page = (TESTS.parent / "man/spool-serve.8").read_text()
+fixture = re.search(r'^\.\\" conftest\.py\n\.Bd .*?\n(.*?)^\.Ed', page, re.M | re.S)[1]
 assert len(fixture.splitlines()) <= 10, fixture
 with tempfile.TemporaryDirectory(prefix="spool-test.") as directory:
     root = Path(directory)

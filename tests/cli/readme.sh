@@ -3,16 +3,17 @@
 . "$(dirname "$0")/common.sh"
 # shellcheck source=examples.sh
 . "$(dirname "$script")/examples.sh"
+need jq
 need_librdkafka
 
 readme=$(dirname "$script")/../../README.md
 examples=0
 run_examples "$readme" 0
-[ "$examples" -ge 20 ] || fail "only $examples examples were found"
+[ "$examples" -ge 15 ] || fail "only $examples examples were found"
 
 # The two commands to paste.
 # shellcheck disable=SC2016  # the fences of Markdown
-sed -n '/^```sh$/,/^```$/p' "$readme" | grep -v '^```' >commands
+sed -n '/^```sh$/,/^```$/p' "$readme" | sed -e '/^```/d' -e 's/ *#.*//' >commands
 expect_eq 2 "$(wc -l <commands)" 'commands to paste'
 expect_eq 'sh tests/ci.sh' "$(tail -n 1 commands)" 'the second command'
 expect_eq 'sh tests/quickstart.sh' "$(head -n 1 commands)" 'the first command'
@@ -25,7 +26,7 @@ expect_ok
 grep -v spool out >consumed
 expect_file consumed '1\n2\n3\n'
 
-[ "$(wc -l <"$readme")" -le 200 ] || fail 'the README is longer than 200 lines'
+[ "$(wc -l <"$readme")" -lt 150 ] || fail 'the README has 150 lines or more'
 for page in "${readme%/*}"/man/*.[1-8]; do
 	grep -qF "(man/${page##*/})" "$readme" || fail "the README does not link to ${page##*/}"
 done

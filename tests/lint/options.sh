@@ -1,6 +1,7 @@
 #!/bin/sh
 # The options of --help and those of the manual are the same: letters, long names, aliases, values.
 # Common ones stand in spool(1), those of a command in its own page; and each command has a page.
+# The processing options of consume are in spool-pipelines(7).
 set -eu
 . tests/lint/common.sh
 : "${SPOOL:?the path of the program}"
@@ -40,7 +41,7 @@ of_help() {
 			}' | sort
 }
 
-# of_manual: from `.It Fl ..` lines.
+# of_manual PAGE..: from `.It Fl ..` lines.
 of_manual() {
 	awk '
 		/^\.It Fl / {
@@ -60,7 +61,7 @@ of_manual() {
 			}
 			if (optional) value = "[=" value "]"
 			print letter names (value == "" ? "" : " " value)
-		}' "$1" | sort
+		}' "$@" | sort
 }
 
 # compare PAGE: $dir/help and $dir/manual.
@@ -96,7 +97,10 @@ compare() {
 		fi
 		"$SPOOL" "$command" --help >"$dir/text"
 		of_help own <"$dir/text" >"$dir/help"
-		of_manual "$page" >"$dir/manual"
+		case $command in
+		consume) of_manual "$page" man/spool-pipelines.7 ;;
+		*) of_manual "$page" ;;
+		esac >"$dir/manual"
 		compare "$page"
 		of_help common <"$dir/text" >"$dir/help"
 		of_manual man/spool.1 >"$dir/manual"

@@ -48,7 +48,7 @@ Result<void> check_oauth_names(const Settings& settings) {
     const std::string rest = name.substr(kOauthPrefix.size());
     if (!listed(rest) && !listed(rest.substr(0, rest.find('.') + 1)) &&
         !listed(rest.substr(0, rest.rfind("client."))))
-      return fail(Errc::kUsage, fmt::format("unknown property {}; see spool(1)", name));
+      return fail(Errc::kUsage, fmt::format("unknown property {}; see spool-properties(5)", name));
   }
   return {};
 }
