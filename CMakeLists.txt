@@ -168,7 +168,7 @@ target_link_libraries(spool_vote_file PUBLIC spool_wire PRIVATE spool_flags fmt:
 file(GLOB SPOOL_DIRECTORY_SOURCES CONFIGURE_DEPENDS src/backend/*.cc src/backend/directory/*.cc)
 add_library(spool_directory STATIC ${SPOOL_DIRECTORY_SOURCES})
 target_link_libraries(spool_directory PUBLIC spool_client spool_tier
-  PRIVATE spool_vote_file spool_flags fmt::fmt Threads::Threads)
+  PRIVATE spool_vote_file spool_flags fmt::fmt Threads::Threads PkgConfig::XXHASH)
 spool_fewer_checks(spool_directory)
 
 add_subdirectory(src/api)

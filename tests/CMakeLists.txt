@@ -189,7 +189,8 @@ foreach(name writers topics verify members swap force transactions dead_letters)
 endforeach()
 
 # Against a real Apache Kafka, where SPOOL_KAFKA says how to run one; otherwise skipped.
-foreach(name append clone compact differential dump forward groups import metadata scenarios transactions)
+foreach(name append clone compact differential dump forward groups import metadata scenarios transactions
+    write_only)
   spool_test(kafka.${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/kafka/${name}.sh
     LABELS kafka COST 1 TIMEOUT 600)
 endforeach()

@@ -47,14 +47,6 @@ Progress::~Progress() {
   clear();
 }
 
-std::string human_seconds(std::int64_t seconds) {
-  if (seconds < 60) return fmt::format("{}s", seconds);
-  if (seconds < 3600) return fmt::format("{}m{:02}s", seconds / 60, seconds % 60);
-  if (const std::int64_t hours = seconds / 3600; hours >= 48)
-    return fmt::format("{}d{:02}h", hours / 24, hours % 24);
-  return fmt::format("{}h{:02}m", seconds / 3600, seconds / 60 % 60);
-}
-
 std::string progress_line(std::int64_t bytes, std::int64_t records, const Progress::Part& part,
                           std::int64_t elapsed_ms) {
   const double seconds = static_cast<double>(std::max<std::int64_t>(elapsed_ms, 1)) / 1000;

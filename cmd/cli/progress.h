@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "base/human_time.h"
 #include "cli/options.h"
 
 namespace spool {
@@ -40,8 +41,6 @@ class Progress {
 
 /// "12.3 MiB".
 [[nodiscard]] std::string human_bytes(std::int64_t bytes);
-/// "7s", "12m05s", "3h07m", "2d05h".
-[[nodiscard]] std::string human_seconds(std::int64_t seconds);
 /// The line after `elapsed_ms`.
 [[nodiscard]] std::string progress_line(std::int64_t bytes, std::int64_t records,
                                         const Progress::Part& part, std::int64_t elapsed_ms);

@@ -44,24 +44,6 @@ TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& confi
   return expires_soon || rejected || original == kNoTimestamp ? now : original;
 }
 
-/// How to create a missing topic, so that it takes what the input topics take.
-Result<ProducerOptions> like_sources(SinkContext& context, bool partitions, bool timestamps) {
-  ProducerOptions out;
-  out.transactional = out.commits_offsets = true;  // opens no partition
-  std::int64_t bytes_max = 0;
-  TRY_ASSIGN(const auto sources, context.subscription.topics_with_configs());
-  for (const TopicInfo& source : sources) {
-    if (partitions)
-      out.new_partitions = std::max(out.new_partitions, source.partitions.back().value() + 1);
-    bytes_max = std::max<std::int64_t>(bytes_max, source.config.max_message_bytes().value_or(0));
-    // A cluster's default would delete old records on arrival.
-    if (timestamps && source.config.is_set("retention.ms") && source.config.retention_ms() < 0)
-      TRY(out.new_config.set("retention.ms", "-1"));
-  }
-  if (bytes_max > 0) TRY(out.new_config.set("max.message.bytes", std::to_string(bytes_max)));
-  return out;
-}
-
 bool stdout_closed(const SinkContext& context) {
   return !context.options.group.to && context.delivery.reader_gone();
 }
@@ -93,21 +75,26 @@ Result<void> Results::open() {
   const ConsumeOptions& options = context_.options;
   const GroupOptions& group = options.group;
   const bool keeps_partition = options.json || !group.exec;
-  if (group.dead_letter) {
-    TRY_ASSIGN(ProducerOptions producing, like_sources(context_, false, false));
-    TRY(producing.new_config.set("retention.ms", "-1"));
-    TRY_ASSIGN(const auto creator, backend_.producer(producing));
-    TRY(creator->open_topic(*group.dead_letter));
-  }
-  TRY_ASSIGN(const ProducerOptions producing,
-             like_sources(context_, keeps_partition,
-                          keeps_partition || group.stream || group.keep_metadata));
+  ProducerOptions producing;
+  producing.transactional = producing.commits_offsets = true;  // opens no partition
+  producing.notice = [this](const std::string& text) { context_.notice(text); };
   TRY_ASSIGN(auto producer, backend_.producer(producing));
+  TRY_ASSIGN(const auto sources, context_.subscription.topics_with_configs());
+  const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
+    TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
+    return producer->open_topic(topic);
+  };
   if (group.dead_letter) {
-    TRY_ASSIGN(dead_letters_, producer->open_topic(*group.dead_letter));
+    TRY_ASSIGN(TopicSpec spec, topic_like(sources, {}));
+    TRY(spec.config.set("retention.ms", "-1"));
+    TRY_ASSIGN(dead_letters_, open_like(*group.dead_letter, std::move(spec)));
   }
   if (group.to) {
-    TRY_ASSIGN(topic_, producer->open_topic(*group.to));
+    const Likeness likeness{.partitions = keeps_partition,
+                            .timestamps = keeps_partition || group.stream || group.keep_metadata};
+    TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
+    if (backend_.store() != nullptr) spec.config.erase("retention.ms");  // it keeps all by default
+    TRY_ASSIGN(topic_, open_like(*group.to, std::move(spec)));
     framing_ = framing_of_outputs(options, topic_->record_bytes_max());
     TRY(framer());
   }

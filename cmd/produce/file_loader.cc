@@ -11,7 +11,7 @@
 namespace spool {
 namespace {
 
-using Save = ResumingProducer::Save;
+using Save = Producer::Save;
 
 constexpr std::int64_t kCheckpointMs = 500;
 /// Between looks: at least, while a record waits for a timeout, and at most with inotify.
@@ -39,19 +39,21 @@ std::string_view last_bytes(std::string_view text) {
 
 FileLoader::FileLoader(const ProduceOptions& options, FileTracker::Options tracking,
                        std::vector<TrackedFile> files, Framer& framer, TextTaker& taker,
-                       ResumingProducer* resuming)
+                       Producer& producer)
     : options_(options),
       quiet_(tracking.quiet),
       tracker_(std::move(tracking), std::move(files)),
       framer_(framer),
       taker_(taker),
-      resuming_(resuming),
+      producer_(producer),
       watcher_(options.follow) {}
 
 Result<std::unique_ptr<FileLoader>> FileLoader::open(const ProduceOptions& options,
                                                      FileTracker::Options tracking, Framer& framer,
-                                                     TextTaker& taker, ResumingProducer* resuming) {
-  const auto notes = resuming != nullptr ? resuming->notes() : std::vector<std::string>();
+                                                     TextTaker& taker, Producer& producer,
+                                                     const Handles& handles) {
+  const ResumeFile* const resume = producer.resume_file();
+  const auto notes = resume != nullptr ? resume->next.notes : std::vector<std::string>();
   std::vector<TrackedFile> files;
   for (const std::string& note : notes) {
     if (note.starts_with(kSettingsNote)) continue;
@@ -59,12 +61,22 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const ProduceOptions& optio
     if (!file)
       return fail(Errc::kConflict,
                   fmt::format("'{}' was written by a newer spool, or is damaged", tracking.state));
+    if (const auto open = handles.find(file->source); open != handles.end())
+      if (const auto version = open->second->version(); version && version->id == file->version.id)
+        file->open = open->second;
     files.push_back(std::move(*file));
   }
   std::unique_ptr<FileLoader> out(
-      new FileLoader(options, std::move(tracking), std::move(files), framer, taker, resuming));
+      new FileLoader(options, std::move(tracking), std::move(files), framer, taker, producer));
   out->saved_ = notes;
   TRY(out->tracker_.check());
+  return out;
+}
+
+FileLoader::Handles FileLoader::handles() {
+  Handles out;
+  for (const TrackedFile& f : tracker_.files())
+    if (f.open) out[f.source] = f.open;
   return out;
 }
 
@@ -73,20 +85,26 @@ void FileLoader::notice(TrackedFile& file, const std::string& text) const {
 }
 
 Result<void> FileLoader::checkpoint(Save save) {
-  if (resuming_ == nullptr) return {};
+  if (numbers_ == nullptr) return {};
   std::vector<std::string> notes{settings_note_};
   for (const TrackedFile& f : tracker_.files())
     notes.push_back(f.note());
   dirty_ = false;
+  if (save != Save::kBeside || notes != saved_) {
+    ResumeFile& file = *producer_.resume_file();
+    file.next.notes = saved_ = std::move(notes);
+    file.ended = save == Save::kLast;
+    const std::int64_t before = file.state.done.count;
+    TRY(producer_.checkpoint(save));
+    if (file.state.done.count > before) taker_.note_working();
+  }
   checkpoint_ms_ = steady_ms() + kCheckpointMs;
-  if (save == Save::kBeside && notes == saved_) return {};
-  saved_ = notes;
-  return resuming_->checkpoint(std::move(notes), save);
+  return {};
 }
 
 Result<void> FileLoader::checkpoint_if_due() {
-  if (resuming_ == nullptr || !dirty_) return {};
-  if (steady_ms() < checkpoint_ms_ && !resuming_->wants_checkpoint()) return {};
+  if (numbers_ == nullptr || !dirty_) return {};
+  if (steady_ms() < checkpoint_ms_ && !producer_.checkpoint_due(false)) return {};
   return checkpoint(Save::kBeside);
 }
 
@@ -206,7 +224,7 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
     if (!*more) return Next::kStop;
     if (resumed) return Next::kLookAgain;
   }
-  if (resuming_ != nullptr) resuming_->abandon(f.source);
+  if (numbers_ != nullptr) numbers_->abandon(f.source);
   if (closed) f.open.reset();
   f.done = buffer_.empty() && framer_.at_record();
   const bool timed = !f.done && (f.rotated() || (!idle && (lines > 0 || options_.follow)));
@@ -238,7 +256,7 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
   buffer_.clear();
   taker_.begin_file(f.path, f.name);
   if (f.stored.bytes > 0) framer_.resume(f.mark, f.dialect);
-  if (resuming_ != nullptr) resuming_->select(f.source);
+  if (numbers_ != nullptr) numbers_->select(f.source);
   for (;;) {
     std::size_t got = 0;
     TRY(read_more(r, got));
@@ -262,9 +280,9 @@ Result<FileLoader::Next> FileLoader::read_all() {
   for (TrackedFile& f : tracker_.files()) {
     if (f.rotated() && f.open && f.done && tracker_.is_closed(f, *f.open) && !f.gone)
       f.open.reset();
-    if (resuming_ == nullptr) continue;
-    TRY(resuming_->add_source(f.source));
-    if (std::exchange(f.fresh, false) || (f.gone && !f.open)) resuming_->abandon(f.source);
+    if (numbers_ == nullptr) continue;
+    TRY(numbers_->add(f.source));
+    if (std::exchange(f.fresh, false) || (f.gone && !f.open)) numbers_->abandon(f.source);
   }
   bytes_total_ = bytes_done_;
   for (TrackedFile* f : files) {
@@ -277,7 +295,7 @@ Result<FileLoader::Next> FileLoader::read_all() {
     if ((f->stalled && !f->rotated()) || (f->done && !f->gone)) continue;
     auto next = read(*f);
     // Text that is not stored may still be corrected.
-    const bool ahead = resuming_ != nullptr && resuming_->is_ahead(f->source);
+    const bool ahead = numbers_ != nullptr && numbers_->is_ahead(f->source);
     if (!ahead && f->stored.bytes < f->head.bytes && (next || next.error().code != Errc::kDeleted))
       f->head = f->stored;
     if (!next || *next != Next::kOn) return next;
@@ -297,7 +315,8 @@ bool FileLoader::wait() {
   std::int64_t until =
       now + (covered && !timed_ ? std::clamp(look_ms_ * kIdleLookShare, kLookIdleMs, kLookIdleMaxMs)
                                 : kLookTimedMs);
-  if (dirty_ && resuming_ != nullptr) until = std::min(until, checkpoint_ms_);
+  if (dirty_ && numbers_ != nullptr) until = std::min(until, checkpoint_ms_);
+  if (!dirty_) taker_.note_working();
   if (!taker_.pause(now + rest, -1) || !taker_.pause(until, watcher_.fd())) return false;
   bool overflow = false;
   if (watcher_.fd() >= 0) (void)watcher_.drain(overflow);
@@ -307,8 +326,7 @@ bool FileLoader::wait() {
 Result<void> FileLoader::load() {
   for (;;) {
     const auto next = read_all();
-    if (!next &&
-        (next.error().code != Errc::kDeleted || (resuming_ != nullptr && resuming_->failed())))
+    if (!next && (next.error().code != Errc::kDeleted || producer_.failed()))
       return fail(next.error());
     if (next == Next::kStop) return {};
     TRY(checkpoint_if_due());
@@ -323,21 +341,22 @@ Result<void> FileLoader::load() {
   }
 }
 
-Result<void> FileLoader::run(const Settings& settings) {
-  if (resuming_ == nullptr) return load();
+Result<void> FileLoader::run(const Settings& settings, RecordNumbers* numbers) {
+  numbers_ = numbers;
+  if (numbers_ == nullptr) return load();
   const std::string framing =
       fmt::format("{}{:08x} ", kSettingsNote, Sample::of(settings.framing).crc);
   const std::string contents = fmt::format(" {:08x}", Sample::of(settings.contents).crc);
   const std::string records = fmt::format("{}{:08x}", framing, Sample::of(settings.records).crc);
   settings_note_ = records + contents;
   for (const TrackedFile& f : tracker_.files()) {
-    TRY(resuming_->add_source(f.source));
+    TRY(numbers_->add(f.source));
     if (f.stored.bytes > 0 && !saved_.front().starts_with(framing))
       return fail(Errc::kConflict,
                   fmt::format("'{}' belongs to a load with other framing options, such as --input: "
                               "use the same options, or another file to load everything again",
                               *options_.resume));
-    if (resuming_->is_ahead(f.source) && !saved_.front().starts_with(records))
+    if (numbers_->is_ahead(f.source) && !saved_.front().starts_with(records))
       return fail(Errc::kConflict,
                   fmt::format("the load of '{}' was interrupted, and had other options for "
                               "parsing, keys or partitions; finish it with the same options",
@@ -353,8 +372,8 @@ Result<void> FileLoader::run(const Settings& settings) {
   // Marks the run as unfinished before its first record.
   unsaved_start_ = true;
   auto loaded = load();
-  if (!resuming_->failed()) (void)checkpoint(Save::kLast);  // finish() has its error
-  return resuming_->failed() ? Result<void>() : loaded;
+  if (!producer_.failed()) (void)checkpoint(Save::kLast);  // finish() has its error
+  return producer_.failed() ? Result<void>() : loaded;
 }
 
 }  // namespace spool

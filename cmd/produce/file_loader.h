@@ -5,10 +5,10 @@
 #include <memory>
 #include <string>
 
-#include "backend/resuming_producer.h"
 #include "io/watch.h"
 #include "produce/file_tracker.h"
 #include "produce/produce_options.h"
+#include "produce/record_numbers.h"
 
 namespace spool {
 
@@ -35,15 +35,21 @@ class TextTaker {
   /// Waits until that time of the steady clock, or until `fd` is readable. False to stop.
   [[nodiscard]] virtual bool pause(std::int64_t until_ms, int fd) = 0;
   virtual void show_progress(std::int64_t done, std::int64_t total) = 0;
+  /// A checkpoint has new records, or there are none to store.
+  virtual void note_working() = 0;
 };
 
 class FileLoader {
  public:
-  /// `resuming` is null without --resume. Fails if a named file cannot be read.
+  /// The open files by TrackedFile::source. They outlast a restart, in case they were deleted.
+  using Handles = std::map<std::int32_t, std::shared_ptr<OpenFile>>;
+  /// Fails if a named file cannot be read.
   [[nodiscard]] static Result<std::unique_ptr<FileLoader>> open(const ProduceOptions& options,
                                                                 FileTracker::Options tracking,
                                                                 Framer& framer, TextTaker& taker,
-                                                                ResumingProducer* resuming);
+                                                                Producer& producer,
+                                                                const Handles& handles);
+  [[nodiscard]] Handles handles();
 
   /// Options in any spelling that is the same for each run.
   struct Settings {
@@ -51,8 +57,8 @@ class FileLoader {
     std::string records;   ///< must not change after a kill: which records, and their partitions
     std::string contents;  ///< a change is probably a mistake
   };
-  /// Requires that the topic is open.
-  [[nodiscard]] Result<void> run(const Settings& settings);
+  /// `numbers` is null without --resume.
+  [[nodiscard]] Result<void> run(const Settings& settings, RecordNumbers* numbers);
 
  private:
   /// One pass over the new text of a file.
@@ -68,9 +74,8 @@ class FileLoader {
   enum class Next : std::uint8_t { kOn, kLookAgain, kStop };
 
   FileLoader(const ProduceOptions& options, FileTracker::Options tracking,
-             std::vector<TrackedFile> files, Framer& framer, TextTaker& taker,
-             ResumingProducer* resuming);
-  [[nodiscard]] Result<void> checkpoint(ResumingProducer::Save save);
+             std::vector<TrackedFile> files, Framer& framer, TextTaker& taker, Producer& producer);
+  [[nodiscard]] Result<void> checkpoint(Producer::Save save);
   [[nodiscard]] Result<void> checkpoint_if_due();
   [[nodiscard]] Result<std::shared_ptr<OpenFile>> open_file(TrackedFile& file);
   [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
@@ -89,7 +94,8 @@ class FileLoader {
   FileTracker tracker_;
   Framer& framer_;
   TextTaker& taker_;
-  ResumingProducer* const resuming_;
+  Producer& producer_;
+  RecordNumbers* numbers_ = nullptr;  ///< with --resume
   Watcher watcher_;
   Buffer buffer_;
   std::string settings_note_;

@@ -14,6 +14,7 @@
 #include "cli/child.h"
 #include "cli/endpoint.h"
 #include "cli/progress.h"
+#include "cli/restarts.h"
 #include "commands.h"
 #include "format/escapes.h"
 #include "produce/feed_run.h"
@@ -54,12 +55,21 @@ FileLoader::Settings record_settings(const Args& args) {
                 "source-header", "subject", "schema-id"})};
 }
 
+/// What outlasts the ProduceLoops of a command.
+struct ProduceRun {
+  Restarts restarts;
+  FileLoader::Handles handles = {};
+  std::optional<std::int64_t> stored_before = {};  ///< by earlier commands with the resume file
+};
+
 class ProduceLoop final : private TextTaker {
  public:
   /// `reporter` is null without --report.
-  ProduceLoop(Producer& producer, const ProduceOptions& options, const Common& common,
-              const Args& args, Framer framer, schema::Serdes serdes, const Reporter* reporter)
+  ProduceLoop(Producer& producer, ProduceRun& run, const ProduceOptions& options,
+              const Common& common, const Args& args, Framer framer, schema::Serdes serdes,
+              const Reporter* reporter)
       : producer_(producer),
+        run_(run),
         options_(options),
         common_(common),
         reporter_(reporter),
@@ -70,13 +80,15 @@ class ProduceLoop final : private TextTaker {
         framer_(std::move(framer)),
         encoder_(std::move(serdes), framer_.json() != nullptr) {}
 
-  /// The exit status. `resuming` is the producer with --resume, and otherwise null.
-  int run(ResumingProducer* resuming);
+  /// The exit status.
+  int run();
 
  private:
   enum class Flow { kOn, kStop };
 
-  [[nodiscard]] bool count_reached() const { return options_.count && taken_ >= *options_.count; }
+  [[nodiscard]] bool count_reached() const {
+    return options_.count && taken_earlier_ + taken_ >= *options_.count;
+  }
   /// Whether the next records need no parsing or validation beyond finding the delimiter.
   [[nodiscard]] bool at_plain_lines() const {
     return options_.plain_lines() && !topic_->needs_key() && framer_.at_record();
@@ -109,7 +121,7 @@ class ProduceLoop final : private TextTaker {
   void show_progress(std::int64_t done, std::int64_t total) override {
     progress_.update(done, taken_, {done, total});
   }
-  void warn_if_expired(TimestampMs timestamp);
+  void note_working() override { run_.restarts.note_working(); }
   [[nodiscard]] Flow pace();
   void tee(std::string_view text);
   void warn_about(const ParsedRecord& parsed);
@@ -132,6 +144,7 @@ class ProduceLoop final : private TextTaker {
   void finish_transaction(const Result<void>& pumped);
 
   Producer& producer_;
+  ProduceRun& run_;
   const ProduceOptions& options_;
   const Common& common_;
   const Reporter* const reporter_;
@@ -141,7 +154,8 @@ class ProduceLoop final : private TextTaker {
   const std::int64_t input_bytes_;
   Progress progress_;
   Framer framer_;
-  std::unique_ptr<FileLoader> loader_;  ///< with --resume or -f, instead of input_
+  std::unique_ptr<FileLoader> loader_;    ///< with --resume or -f, instead of input_
+  std::optional<RecordNumbers> numbers_;  ///< with --resume
   RecordEncoder encoder_;
   JsonTranscoder transcoder_;
   Buffer buffer_;
@@ -152,16 +166,14 @@ class ProduceLoop final : private TextTaker {
   std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
   SystemClock clock_;
   TimestampMs now_;
-  int feed_pause_ = 0;            ///< reads before feed() tries again
-  std::int64_t taken_ = 0;        ///< valid records, including one that the producer failed to send
-  std::int64_t flush_at_ms_ = 0;  ///< when --linger ends; 0 if no record lingers
+  int feed_pause_ = 0;      ///< reads before feed() tries again
+  std::int64_t taken_ = 0;  ///< valid records, including one that the producer failed to send
+  std::int64_t taken_earlier_ = 0;  ///< by this command, up to the checkpoint that it resumes from
+  std::int64_t flush_at_ms_ = 0;    ///< when --linger ends; 0 if no record lingers
   std::int64_t last_input_ms_ = 0;
   std::int64_t rate_start_ms_ = 0;
   std::size_t tee_lost_ = 0;  ///< bytes of the failed write to stdout
   bool warned_of_seconds_ = false;
-  bool warned_of_retention_ = false;
-  std::optional<std::int64_t> retention_ms_;
-  const TopicProducer* retention_of_ = nullptr;
   bool timed_out_ = false;
   bool interrupted_ = false;  ///< exit by the pending signal, even after an error
   int output_problem_ = 0;
@@ -239,19 +251,6 @@ void ProduceLoop::warn_about(const ParsedRecord& parsed) {
         fmt::format("timestamp {} is read as milliseconds, a date in 1970, so retention may delete "
                     "the record at once; if it is in seconds, multiply it by 1000",
                     ms));
-}
-
-void ProduceLoop::warn_if_expired(TimestampMs timestamp) {
-  if (std::exchange(retention_of_, topic_) != topic_) retention_ms_ = topic_->retention_ms();
-  if (!retention_ms_ || now_.value() - timestamp.value() <= *retention_ms_ || common_.quiet ||
-      std::exchange(warned_of_retention_, true))
-    return;
-  progress_.clear();
-  say(
-      fmt::format("warning: a record is {0} old, but topic '{1}' has a retention of {2} and may "
-                  "delete it at once; to keep it: spool topics alter {1} -c retention.ms=-1",
-                  human_seconds((now_.value() - timestamp.value()) / 1000), topic_->name(),
-                  human_seconds(*retention_ms_ / 1000)));
 }
 
 Result<TimestampMs> ProduceLoop::field_timestamp(std::string_view json) {
@@ -347,19 +346,22 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   const auto partition = topic_->assign(record, parsed.partition, kProduceHints);
   if (!partition) return reject(partition.error().code, partition.error().context);
   if (parsed.timestamp || framer_.json() != nullptr) warn_about(parsed);
-  if (record.timestamp < now_) warn_if_expired(record.timestamp);
   note_taken(1);
-  return topic_->send(*partition, record) && !count_reached() ? Flow::kOn : Flow::kStop;
+  const bool sent =
+      numbers_ ? numbers_->send(*partition, record) : topic_->send(*partition, record);
+  return sent && !count_reached() ? Flow::kOn : Flow::kStop;
 }
 
 /// Sends lines a batch at a time. The framer handles whatever this leaves in the buffer.
 ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& taken) {
   for (;;) {
-    const auto sent = topic_->send_delimited(options_.timestamp, text.substr(taken.used),
-                                             options_.framing.delimiter.front(), line_bytes_max());
+    const auto send_by = [&](auto& sender) {
+      return sender.send_delimited(options_.timestamp, text.substr(taken.used),
+                                   options_.framing.delimiter.front(), line_bytes_max());
+    };
+    const auto sent = numbers_ ? send_by(*numbers_) : send_by(*topic_);
     if (!sent) return Flow::kStop;
     if (sent->records == 0) return Flow::kOn;
-    if (options_.timestamp) warn_if_expired(*options_.timestamp);
     note_taken(sent->records);
     framer_.count_lines(sent->records);
     taken = {taken.used + sent->bytes, taken.used + sent->bytes, false, framer_.mark()};
@@ -465,8 +467,8 @@ Result<void> ProduceLoop::send_given() {
 Result<void> ProduceLoop::pump() {
   if (!options_.read_input) return send_given();
   last_input_ms_ = steady_ms();
-  if (options_.count == 0) return {};
-  if (loader_) return loader_->run(record_settings(args_));
+  if (count_reached()) return {};
+  if (loader_) return loader_->run(record_settings(args_), numbers_ ? &*numbers_ : nullptr);
   TRY(input_.open_next());
   begin_file(input_.name(), input_.name());
   if (options_.framing.mode == FramingOptions::Mode::kWhole && input_.size_hint() > 0)
@@ -536,10 +538,6 @@ std::int64_t ProduceLoop::count_rest() {
 /// After a failure: how many of the records are stored, and in which topics.
 /// `rest`: what was read and not looked at.
 void ProduceLoop::say_counts(std::int64_t rest, bool closing_failed) {
-  if (options_.resume) {
-    if (!producer_.doubt().empty()) say(std::string(producer_.doubt()));
-    return;
-  }
   const std::int64_t read = taken_ + rest;
   std::int64_t stored = 0;
   for (const auto& [name, topic] : producer_.topics())
@@ -570,15 +568,17 @@ void ProduceLoop::say_lost_output() {
                     tee_lost_));
 }
 
-/// Reports an error, if there is one, and sets the exit status by it.
+/// Reports an error, if there is one, and sets the exit status by it; or leaves it to a restart.
 bool ProduceLoop::check(const Result<void>& done) {
   if (done) return true;
   progress_.clear();
   const Error& error = done.error();
+  if ((options_.resume || (options_.follow && taken_ == 0)) && run_.restarts.absorb(error))
+    return false;
   if (pending_signal() != 0 && error.code == Errc::kCancelled) {
     interrupted_ = true;
-    // Mention an interrupted operation only if that tells the user something new.
-    if (error.context == "cancelled" || error.context == producer_.doubt()) return false;
+    // Mention an interrupted operation only if it names what did not answer.
+    if (error.subject.empty()) return false;
   }
   if (std::exchange(last_error_, error.message()) != error.message()) status_ = report_error(error);
   return false;
@@ -595,8 +595,13 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (closing_failed) check(closed);
   if (reporter_ != nullptr && reporter_->failed()) output_problem_ = reporter_->problem();
   const auto skipped = framer_.skipped();
-  // The input after a bad record does not count as read.
-  say_counts(pumped ? count_rest() : 0, closing_failed);
+  if (run_.restarts.wanted() && status_ == status::kOk) return;
+  if (!options_.resume) {
+    // The input after a bad record does not count as read.
+    say_counts(pumped ? count_rest() : 0, closing_failed);
+  } else if (!done && done.error().code != Errc::kConflict) {
+    say("run the same command again to store the rest");
+  }
   if (skipped > 0 && !common_.quiet)
     say(fmt::format("{} bad {} skipped", skipped, skipped == 1 ? "record was" : "records were"));
   if (skipped > 0 && taken_ == 0 && options_.resume && !common_.quiet)
@@ -633,7 +638,7 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
   interrupted_ = pending_signal() != 0;
 }
 
-int ProduceLoop::run(ResumingProducer* resuming) {
+int ProduceLoop::run() {
   const auto open_input = [&]() -> Result<void> {
     if (!options_.read_input || !options_.command.empty()) return {};
     if (!options_.tracks_files()) return input_.open_next();
@@ -643,7 +648,8 @@ int ProduceLoop::run(ResumingProducer* resuming) {
                                   options_.framing.mode == FramingOptions::Mode::kWhole,
                                   options_.follow,
                                   common_.quiet};
-    TRY_ASSIGN(loader_, FileLoader::open(options_, std::move(tracking), framer_, *this, resuming));
+    TRY_ASSIGN(loader_, FileLoader::open(options_, std::move(tracking), framer_, *this, producer_,
+                                         run_.handles));
     return {};
   };
   // Do not create a topic for an input that cannot be read.
@@ -656,14 +662,18 @@ int ProduceLoop::run(ResumingProducer* resuming) {
       TRY(encoder_.prepare(*options_.topic));
       TRY_ASSIGN(topic_, producer_.open_topic(*options_.topic));
     }
-    if (resuming != nullptr && resuming->interrupted() && topic_->needs_key() && !common_.quiet)
-      say(
-          fmt::format("warning: the last run was interrupted; if topic '{}' was compacted since, "
-                      "its last records may be stored again",
-                      topic_->name()));
+    if (ResumeFile* const file = producer_.resume_file()) {
+      numbers_.emplace(*file, *topic_);
+      if (!run_.stored_before) run_.stored_before = file->state.done.count;
+      taken_earlier_ = file->state.done.count - *run_.stored_before;
+    }
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
   };
   if (check(start())) options_.producer.transactional ? finish_transaction(pump()) : finish(pump());
+  if (run_.restarts.wanted() && status_ == status::kOk) {
+    if (loader_) run_.handles = loader_->handles();
+    return status_;
+  }
   if (untimed_ > 0 && !common_.quiet)
     say(fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",
                     untimed_, untimed_ == 1 ? "" : "s"));
@@ -677,7 +687,8 @@ int ProduceLoop::run(ResumingProducer* resuming) {
 
 }  // namespace
 
-int produce_at(const Endpoint& endpoint, const Args& args) {
+int produce_at(const Endpoint& given, const Args& args) {
+  Endpoint endpoint = given;
   auto options = read_produce_options(args, SystemClock().now(), !endpoint.cluster);
   if (!options) return usage_error("produce", options.error());
   if (options->topic)
@@ -703,20 +714,34 @@ int produce_at(const Endpoint& endpoint, const Args& args) {
   hint_before_input(*options, endpoint.common);
   install_signals();
   std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
-  const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
-  if (!backend) return report_failure("produce", backend.error());
-  ResumingProducer* resuming = nullptr;
-  const auto producer = [&]() -> Result<std::unique_ptr<Producer>> {
-    if (!options->resume) return (*backend)->producer(options->producer);
-    TRY_ASSIGN(auto opened, ResumingProducer::open(**backend, options->producer, *options->resume));
-    resuming = opened.get();
-    return opened;
-  }();
-  if (!producer && pending_signal() != 0) die_of(pending_signal());
-  if (!producer) return report_failure("produce", producer.error());
-  return ProduceLoop(**producer, *options, endpoint.common, args, std::move(*framer),
-                     std::move(*serdes), reporter.get())
-      .run(resuming);
+  ProduceRun run{Restarts(endpoint.common, options->follow, "loading")};
+  if (options->resume) {
+    run.restarts.attach(endpoint);
+    options->producer.resume->fs = endpoint.common.fs;
+  }
+  options->producer.notice = std::bind_front(&Restarts::say_once, &run.restarts);
+  options->producer.outlasts_outages = options->follow || options->live_pipe;
+  const auto not_opened = [&](const Error& error) {
+    if (pending_signal() != 0) die_of(pending_signal());
+    return run.restarts.absorb(error) ? status::kOk : report_failure("produce", error);
+  };
+  bool used = false;  // the framer and the schemas
+  const int result = run.restarts.run([&] {
+    const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
+    if (!backend) return not_opened(backend.error());
+    const auto producer = (*backend)->producer(options->producer);
+    if (!producer) return not_opened(producer.error());
+    if (std::exchange(used, true)) {
+      framer = Framer::make(options->framing);
+      serdes = schema::open_serdes(endpoint.schemas);
+    }
+    if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
+    return ProduceLoop(**producer, run, *options, endpoint.common, args, std::move(*framer),
+                       std::move(*serdes), reporter.get())
+        .run();
+  });
+  if (result == status::kOk && pending_signal() != 0) die_of(pending_signal());
+  return result;
 }
 
 int run_produce(const Args& args) {

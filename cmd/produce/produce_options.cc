@@ -11,6 +11,7 @@
 #include "cli/config_values.h"
 #include "cli/context.h"
 #include "cli/offset_spec.h"
+#include "cli/restarts.h"
 #include "format/escapes.h"
 #include "format/utf8.h"
 #include "log/lookup.h"
@@ -249,14 +250,15 @@ Result<void> read_creation(const Args& args, bool validate_config, ProduceOption
   out.producer.create = !args.has("no-create");
   if (const auto p = args.value("partitions")) {
     TRY_ASSIGN(const std::int64_t n, read_number("partitions", *p, 1, kPartitionsMax));
-    out.producer.new_partitions = static_cast<std::int32_t>(n);
+    out.producer.new_topic.partitions = static_cast<std::int32_t>(n);
   }
-  TRY_ASSIGN(out.producer.new_config,
+  TRY_ASSIGN(out.producer.new_topic.config,
              read_topic_config(args.list("config-topic"), validate_config));
   return {};
 }
 
 Result<void> read_tracking(const Args& args, ProduceOptions& out) {
+  TRY_ASSIGN(out.producer.resume, read_resume(args, ResumeKind::kProduce));
   out.resume = args.value("resume");
   out.live_pipe = args.has("follow") && out.files.empty() && out.framing.record_start;
   out.follow = args.has("follow") && !out.live_pipe;
@@ -284,7 +286,6 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   if (!out.resume) return {};
   for (const std::string_view name : {"transaction", "tee", "report"})
     TRY(exclusive(args, {"resume", name}));
-  if (out.resume->empty()) return fail(Errc::kUsage, "--resume requires a file name");
   if (out.producer.fsync.value_or(Fsync::kBatch) != Fsync::kBatch)
     return fail(Errc::kUsage, "--resume syncs at each checkpoint, and requires --fsync batch");
   if (const std::string acks = out.producer.acks.value_or("all"); acks != "all" && acks != "-1")

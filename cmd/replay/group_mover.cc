@@ -5,16 +5,26 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/crc32c.h"
 
 namespace spool {
 namespace {
 
-/// The metadata of a translated offset. A consumer's commit replaces it.
+using PlaceKind = OffsetTranslator::Place::Kind;
+
+/// A verbatim copy has no notes, so this replaces empty metadata to mark a copied offset. It is
+/// base64, because Kafka Streams decodes metadata.
+constexpr std::string_view kCopiedMark = "c3Bvb2wgcmVwbGF5";
+/// The mark of older releases.
 constexpr std::string_view kTranslated = "spool replay";
 constexpr std::int64_t kActiveGroupRetryMs = 2000;
 
-std::string target_place(const CopiedRange& range) {
-  return fmt::format("{}-{}", range.target->name, range.partition.value());
+std::string target_place(const CopiedPartition& copy) {
+  return fmt::format("{}-{}", copy.target->name, copy.partition.value());
+}
+
+std::string moved_key(const std::string& group, const CopiedPartition& copy) {
+  return fmt::format("moved {}/{:08x}", target_place(copy), crc32c(as_bytes(group)));
 }
 
 }  // namespace
@@ -53,88 +63,112 @@ Result<std::unique_ptr<GroupMover>> GroupMover::open(Backend& from, Backend& to,
   searching.skip_damaged = reading.skip_damaged;
   TRY_ASSIGN(out->source_reader_, from.consumer(searching));
   out->translator_.emplace(*out->source_reader_, *out->target_reader_, std::move(selects),
-                           !options.timestamps_now);
+                           options.filter);
   return out;
 }
 
-Result<void> GroupMover::move(const std::vector<CopiedRange>& ranges) {
+Result<bool> GroupMover::move(const std::vector<CopiedPartition>& copies, Notes& notes) {
+  bool changed = false;
   for (const std::string& name : options_.groups) {
     Group& group = groups_[name];
     if (steady_ms() < group.retry_ms) continue;
     TRY_ASSIGN(const auto record, source_->fetch_offsets(name));
-    Due due;
-    for (const CopiedRange& range : ranges) {
-      const TopicPartition at{range.source->name, range.partition};
+    std::vector<Due> due;
+    for (const CopiedPartition& copy : copies) {
+      const TopicPartition at{copy.source->name, copy.partition};
       const auto committed = committed_offset(record, at);
       if (!committed) continue;
-      const Offset offset = std::min(*committed, range.end.source);
-      if (offset != group.moved[at].source) due.emplace_back(&range, offset);
+      const Offset offset = std::min(*committed, copy.done);
+      if (offset == group.moved[at].source) continue;
+      std::string metadata = record->offsets.at(at).metadata;
+      if (metadata == kTranslated || metadata == kCopiedMark) metadata.clear();
+      if (metadata.empty() && options_.verbatim) metadata = kCopiedMark;
+      due.push_back({&copy, offset, std::move(metadata)});
     }
     if (due.empty()) continue;
-    auto done = commit(name, group, due);
+    auto done = commit(name, group, due, notes);
     if (!done && done.error().code != Errc::kConflict) return done;
+    changed = changed || done.value_or(false);
     if (!std::exchange(group.active, !done) && !done)
       notice_(fmt::format("group '{}' is active on the target, so its offsets are left alone{}",
                           name, options_.read.follow ? " until its members have left" : ""));
     if (!done) group.retry_ms = steady_ms() + kActiveGroupRetryMs;
   }
-  return {};
+  return changed;
 }
 
-/// Errc::kConflict if the group has members.
-Result<void> GroupMover::commit(const std::string& name, Group& group, const Due& due) {
+/// Whether it has committed anything. Errc::kConflict if the group has members.
+Result<bool> GroupMover::commit(const std::string& name, Group& group, const std::vector<Due>& due,
+                                Notes& notes) {
   std::set<std::string> topics;
   OffsetUpdate update;
-  for (const auto& [range, offset] : due)
-    if (topics.insert(range->target->name).second) update.topics.push_back(*range->target);
+  for (const Due& d : due)
+    if (topics.insert(d.copy->target->name).second) update.topics.push_back(*d.copy->target);
   TRY_ASSIGN(const auto lock, target_->lock_idle_group(name, topics));
-  TRY_ASSIGN(const auto present, target_->fetch_offsets(name));
+  TRY_ASSIGN(const auto record, target_->fetch_offsets(name));
   auto moved = group.moved;
-  for (const auto& [range, offset] : due) {
-    Moved& last = moved[{range->source->name, range->partition}];
-    OffsetTranslator::Place place{offset};
-    if (!options_.verbatim) {
-      TRY_ASSIGN(place, translator_->translate(*range, offset, last.found));
-    }
+  Notes noted;
+  for (const auto& [copy, offset, metadata] : due) {
+    Moved& last = moved[{copy->source->name, copy->partition}];
+    const TopicPartition at{copy->target->name, copy->partition};
+    const std::optional<Offset> present = committed_offset(record, at);
+    const auto note = notes.find(moved_key(name, *copy));
+    const bool ours =
+        present && (record->offsets.at(at).metadata == kTranslated ||
+                    record->offsets.at(at).metadata == kCopiedMark ||
+                    (note != notes.end() && note->second == std::to_string(present->value())));
     const bool first = std::exchange(last.source, offset) < Offset(0);
-    if (place.found && offset >= range->begin.source) last.found = {offset, place.offset};
-    const TopicPartition at{range->target->name, range->partition};
-    if (present && present->offsets.contains(at)) {
-      TRY_ASSIGN(const bool replace, replaces(name, *range, present->offsets.at(at), place, first));
-      if (!replace) continue;
+    OffsetTranslator::Place place{offset};
+    if (copy->ranges != nullptr) {
+      // An offset that is left from before the copy says nothing of what was read.
+      const Offset read = copy->fresh && first ? Offset(0) : present.value_or(Offset(0));
+      TRY_ASSIGN(place, translator_->translate(*copy, offset, read, last.found));
+      if (place.kind == PlaceKind::kExact && offset >= copy->ranges->begin().source)
+        last.found = {offset, place.offset};
     }
-    if (!place.found)
-      notice_(
-          fmt::format("group '{}' continues at offset {} of {} and may read records again: its "
-                      "first unread record is gone from the source or the copy",
-                      name, place.offset.value(), target_place(*range)));
-    update.changes.push_back({at, place.offset, std::string(kTranslated)});
+    bool replace = true;
+    if (present) {
+      TRY_ASSIGN(replace, replaces(name, *copy, *present, place, ours, first));
+    }
+    if (place.kind != PlaceKind::kExact && (replace || present == place.offset))
+      notice_(fmt::format("group '{}' continues at offset {} of {} and may read records again: {}",
+                          name, place.offset.value(), target_place(*copy),
+                          place.kind == PlaceKind::kBeforeForeign
+                              ? "it must not skip what other writers have stored there"
+                              : "its place is not known exactly, because records were deleted or "
+                                "copied with other options"));
+    if (!replace) continue;
+    update.changes.push_back({at, place.offset, metadata});
+    noted[moved_key(name, *copy)] = std::to_string(place.offset.value());
   }
   if (!update.changes.empty()) TRY(target_->alter_offsets(name, update));
   group.moved = std::move(moved);
-  return {};
+  noted.merge(notes);
+  notes = std::move(noted);
+  return !update.changes.empty();
 }
 
-/// Whether the translated offset replaces the one that the group has on the target.
-Result<bool> GroupMover::replaces(const std::string& name, const CopiedRange& range,
-                                  const OffsetValue& present, OffsetTranslator::Place place,
+/// Whether the translated offset replaces the one that the group has on the target. That is `ours`
+/// if it was translated too.
+Result<bool> GroupMover::replaces(const std::string& name, const CopiedPartition& copy,
+                                  Offset present, OffsetTranslator::Place place, bool ours,
                                   bool first) {
   const auto leave = [&](std::string_view why) {
-    notice_(fmt::format("group '{}' keeps offset {} of {}, because {}", name,
-                        present.offset.value(), target_place(range), why));
+    notice_(fmt::format("group '{}' keeps offset {} of {}, because {}", name, present.value(),
+                        target_place(copy), why));
     return false;
   };
-  if (present.offset == place.offset) return false;
-  if (present.offset < std::min(range.begin.target, place.offset)) {
-    TRY_ASSIGN(const bool unread, target_->has_records(*range.target, range.partition,
-                                                       {present.offset, range.begin.target}));
+  if (present == place.offset) return false;
+  const Offset begin = copy.ranges != nullptr ? copy.ranges->begin().target : Offset(0);
+  if (present < std::min(begin, place.offset)) {
+    TRY_ASSIGN(const bool unread,
+               target_->has_records(*copy.target, copy.partition, {present, begin}));
     if (unread) return leave("it has not read the records that were there before the copy");
   }
-  if (present.offset < place.offset || (range.fresh && first)) return true;
-  if (present.metadata == kTranslated) return place.found;
-  TRY_ASSIGN(const auto logs, target_->log_ranges(*range.target, {range.partition}));
-  TRY_ASSIGN(const LogRange log, logs.at(range.partition));
-  return present.offset > log.end || leave("it has read further there than on the source");
+  if (present < place.offset || (copy.fresh && first) || ours) return true;
+  TRY_ASSIGN(const auto logs, target_->log_ranges(*copy.target, {copy.partition}));
+  TRY_ASSIGN(const LogRange log, logs.at(copy.partition));
+  return present > log.end || leave("it has read further there than on the source");
 }
 
 }  // namespace spool

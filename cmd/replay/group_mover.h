@@ -21,8 +21,11 @@ class GroupMover {
                                                                 const ReplayOptions& options,
                                                                 const ConsumerOptions& reading,
                                                                 OffsetTranslator::Selects selects);
-  /// Does nothing on the target for a group whose position and copy have not changed.
-  [[nodiscard]] Result<void> move(const std::vector<CopiedRange>& ranges);
+  /// The offsets that were committed on the target, which tells them from those of its consumers.
+  using Notes = std::map<std::string, std::string>;
+  /// Does nothing on the target for a group whose position and copy have not changed. True if it
+  /// has changed the notes.
+  [[nodiscard]] Result<bool> move(const std::vector<CopiedPartition>& copies, Notes& notes);
 
  private:
   /// What was last translated for a partition.
@@ -35,13 +38,18 @@ class GroupMover {
     bool active = false;  ///< on the target, at the last look
     std::int64_t retry_ms = 0;
   };
-  using Due = std::vector<std::pair<const CopiedRange*, Offset>>;
+  struct Due {
+    const CopiedPartition* copy = nullptr;
+    Offset offset;
+    std::string metadata;
+  };
 
   GroupMover(const ReplayOptions& options, std::function<void(const std::string&)> notice)
       : options_(options), notice_(std::move(notice)) {}
-  [[nodiscard]] Result<void> commit(const std::string& name, Group& group, const Due& due);
-  [[nodiscard]] Result<bool> replaces(const std::string& name, const CopiedRange& range,
-                                      const OffsetValue& present, OffsetTranslator::Place place,
+  [[nodiscard]] Result<bool> commit(const std::string& name, Group& group,
+                                    const std::vector<Due>& due, Notes& notes);
+  [[nodiscard]] Result<bool> replaces(const std::string& name, const CopiedPartition& copy,
+                                      Offset present, OffsetTranslator::Place place, bool ours,
                                       bool first);
 
   const ReplayOptions& options_;

@@ -1,7 +1,6 @@
 #include "replay/offset_translator.h"
 
 #include <algorithm>
-#include <unordered_map>
 
 #include "backend/signals.h"
 #include "base/clock.h"
@@ -9,32 +8,12 @@
 namespace spool {
 namespace {
 
-/// So many unread records are looked for in a copy that may have lost some of them.
-constexpr std::size_t kUnreadWindow = 4096;
+using Kind = OffsetTranslator::Place::Kind;
+
 /// A cluster shows a transaction a moment after it has committed it.
 constexpr std::int64_t kVisibleWithinMs = 5000;
 constexpr int kVisiblePollMs = 10;
-
-std::uint64_t mix(std::uint64_t hash, std::uint64_t more) {
-  constexpr std::uint64_t kOdd = 0x9e3779b97f4a7c15;
-  return (hash ^ (hash >> 29U)) * kOdd + more;
-}
-
-/// Of all that a replay preserves, apart from the timestamp.
-std::uint64_t contents_hash(const RecordView& record) {
-  std::uint64_t hash = 0;
-  const auto add = [&](const std::optional<std::string_view>& text) {
-    hash = mix(hash, text ? std::hash<std::string_view>()(*text) : 1);
-  };
-  add(record.key);
-  add(record.value);
-  for (const HeaderView& header : *record.headers) {
-    if (header.name.starts_with("spool.origin.")) continue;
-    add(header.name);
-    add(header.value);
-  }
-  return hash;
-}
+constexpr std::size_t kVerdictsMax = 100'000;
 
 /// Calls `visit` for the records of [from, to) until it returns false.
 template <class Visit>
@@ -52,7 +31,7 @@ Result<void> scan_range(PartitionReader& reader, Offset from, Offset to, const V
 }
 
 Result<void> await_visible(Consumer& consumer, Fetcher& log, Offset end) {
-  for (const std::int64_t since = steady_ms();; (void)::poll(nullptr, 0, kVisiblePollMs)) {
+  for (const std::int64_t since = steady_ms();; wait_for({}, kVisiblePollMs)) {
     TRY(consumer.load_offsets({&log}, {.last_stable = true}));
     if (log.last_stable >= std::min(end, log.high_watermark) ||
         steady_ms() - since > kVisibleWithinMs || pending_signal() != 0)
@@ -60,71 +39,106 @@ Result<void> await_visible(Consumer& consumer, Fetcher& log, Offset end) {
   }
 }
 
+/// Whether the log still has every record that it had from this offset on.
+bool is_intact(const TopicInfo& topic, const Fetcher& log, Offset from) {
+  return from >= log.log_start && (topic.dense || (topic.config_known && !topic.config.compacts()));
+}
+
 }  // namespace
 
-Result<OffsetTranslator::Place> OffsetTranslator::translate(const CopiedRange& range, Offset offset,
-                                                            std::optional<OffsetPair> known) {
-  if (offset >= range.end.source) return Place{range.end.target};
-  PartitionReader original(source_, *range.source, range.partition);
-  PartitionReader copy(target_, *range.target, range.partition);
-  TRY(source_.load_offsets({original.fetcher.get()}, {.last_stable = true}));
-  TRY(await_visible(target_, *copy.fetcher, range.end.target));
-  const Offset source_start = original.fetcher->log_start;
-  const Offset copy_start = copy.fetcher->log_start;
-  // Unread records precede this copy. An earlier one may have brought them.
-  if (std::max(offset, source_start) < range.begin.source)
-    return Place{copy_start, copy_start >= range.begin.target};
-
-  OffsetPair from = known && known->source <= offset ? *known : range.begin;
-  const Offset bound = std::max(from.target, copy_start);
-  if (offset <= from.source) return Place{bound};
-  if (offset < source_start) return Place{bound, false};
-
-  const TopicConfig& config = range.target->config;
-  const bool lossy = config.compacts() || copy_start > from.target;
-  std::vector<std::pair<std::uint64_t, TimestampMs>> unread;
-  TRY(scan_range(original, offset, range.end.source, [&](const RecordView& r) -> Result<bool> {
-    TRY_ASSIGN(const bool selected, selects_(original));
-    if (selected) unread.emplace_back(contents_hash(r), r.timestamp);
-    return unread.size() < (lossy ? kUnreadWindow : 1);
-  }));
-  if (unread.empty()) return Place{range.end.target};
-
-  const TimestampMs oldest = std::ranges::min(unread, {}, [](auto& u) { return u.second; }).second;
-  // A cluster may replace a timestamp of 0 or less.
-  const bool timed = timestamps_kept_ && !config.log_append_time() && oldest > TimestampMs(0);
-  const auto identity = [&](std::uint64_t contents, TimestampMs timestamp) {
-    return timed ? mix(contents, static_cast<std::uint64_t>(timestamp.value())) : contents;
+Result<std::int64_t> OffsetTranslator::count_selected(Logs& logs, Offset from, Offset to) {
+  std::int64_t count = 0;
+  const auto visit = [&](const RecordView& /*record*/) -> Result<bool> {
+    TRY_ASSIGN(const bool selected, selects_(logs.source));
+    count += selected ? 1 : 0;
+    return true;
   };
-  if (timed) {
-    TRY_ASSIGN(const auto in_source, source_.offsets_for_time({original.fetcher.get()}, oldest));
-    TRY_ASSIGN(const auto in_copy, target_.offsets_for_time({copy.fetcher.get()}, oldest));
-    from = {std::max(from.source, in_source.at(original.at())),
-            std::max(from.target, in_copy.at(copy.at()))};
+  TRY(scan_range(logs.source, from, to, visit));
+  return count;
+}
+
+/// Whether a shared range may have a committed record of another writer.
+Result<bool> OffsetTranslator::has_foreign(Logs& logs, Range range) {
+  const Fetcher& log = *logs.target.fetcher;
+  const std::tuple key(log.at, range.begin.target, range.end.target);
+  if (const auto verdict = foreign_.find(key); verdict != foreign_.end()) return verdict->second;
+  const bool recorded = range.records >= 0;
+  if (!recorded) {
+    TRY_ASSIGN(range.records, count_selected(logs, range.begin.source, range.end.source));
   }
-
-  std::unordered_map<std::uint64_t, std::int64_t> twins;  // read records that are identical
-  for (const auto& [contents, timestamp] : unread)
-    twins[identity(contents, timestamp)] = 0;
-  const auto twins_of = [&](const RecordView& r) {
-    return twins.find(identity(contents_hash(r), r.timestamp));
+  if (range.dense() && range.records > 0) return false;
+  if (log.last_stable < range.end.target ||
+      (range.records > 0 && !is_intact(*logs.copy.target, log, range.begin.target)))
+    return true;
+  std::int64_t count = 0;
+  const auto visit = [&](const RecordView& /*record*/) -> Result<bool> {
+    return ++count <= range.records;
   };
-  // If the copy has lost twins, passing over as many would skip an unread record.
-  if (!lossy)
-    TRY(scan_range(original, from.source, offset, [&](const RecordView& r) -> Result<bool> {
-      const auto at = twins_of(r);
-      if (at == twins.end()) return true;
-      TRY_ASSIGN(const bool selected, selects_(original));
-      at->second += selected ? 1 : 0;
-      return true;
-    }));
-  Place place{bound, false};
-  TRY(scan_range(copy, from.target, range.end.target, [&](const RecordView& r) -> Result<bool> {
-    const auto at = twins_of(r);
-    if (at == twins.end() || at->second-- > 0) return true;
-    place = {r.offset};
-    return false;
-  }));
+  TRY(scan_range(logs.target, range.begin.target, range.end.target, visit));
+  if (foreign_.size() >= kVerdictsMax) foreign_.clear();
+  return foreign_[key] = recorded ? count > range.records : count != range.records;
+}
+
+/// For a source offset within a range that has no records of other writers.
+Result<OffsetTranslator::Place> OffsetTranslator::place_in(Logs& logs, const Range& range,
+                                                           Offset offset,
+                                                           std::optional<OffsetPair> known) {
+  const bool nearer = known && known->source >= range.begin.source && known->source <= offset &&
+                      known->target >= range.begin.target;
+  const OffsetPair from = nearer ? *known : range.begin;
+  if (offset == from.source || range.records == 0) return Place{from.target};
+  std::int64_t before = offset - from.source;  // copied records
+  Kind kind = Kind::kExact;
+  if (!range.whole()) {
+    if (range.filter != filter_) return Place{from.target, Kind::kEarlier};
+    TRY_ASSIGN(before, count_selected(logs, from.source, offset));
+    if (!is_intact(*logs.copy.source, *logs.source.fetcher, from.source)) {
+      TRY_ASSIGN(const std::int64_t all,
+                 count_selected(logs, range.begin.source, range.end.source));
+      if (all != range.records) kind = Kind::kEarlier;
+    }
+  }
+  // Markers and aborted records can only put it later.
+  Offset place = std::min(from.target + before, range.end.target);
+  if (range.dense()) return Place{place, kind};
+  if (!is_intact(*logs.copy.target, *logs.target.fetcher, from.target))
+    return Place{place, Kind::kEarlier};
+  const auto visit = [&](const RecordView& record) -> Result<bool> {
+    place = std::max(place, record.offset + 1);
+    return --before > 0;
+  };
+  if (before > 0) TRY(scan_range(logs.target, from.target, range.end.target, visit));
+  return Place{place, before == 0 ? kind : Kind::kEarlier};
+}
+
+Result<OffsetTranslator::Place> OffsetTranslator::translate(const CopiedPartition& copy,
+                                                            Offset offset, Offset read,
+                                                            std::optional<OffsetPair> known) {
+  const OffsetRanges& ranges = *copy.ranges;
+  Logs logs{copy, {source_, *copy.source, copy.partition}, {target_, *copy.target, copy.partition}};
+  TRY(source_.load_offsets({logs.source.fetcher.get()}, {.last_stable = true}));
+  TRY(await_visible(target_, *logs.target.fetcher, ranges.end().target));
+  const Offset start = logs.target.fetcher->log_start;
+  // Unread records precede this copy. An earlier one may have brought them.
+  if (std::max(offset, logs.source.fetcher->log_start) < ranges.begin().source)
+    return Place{start, start >= ranges.begin().target ? Kind::kExact : Kind::kEarlier};
+  offset = std::max(offset, ranges.begin().source);
+  read = std::max(read, start);
+  Place place{ranges.end().target};
+  for (const Range& range : ranges.ranges()) {
+    if (range.shared && range.end.target > read) {
+      TRY_ASSIGN(const bool foreign, has_foreign(logs, range));
+      if (foreign)
+        return Place{std::max(range.begin.target, read),
+                     offset == range.begin.source ? Kind::kExact : Kind::kBeforeForeign};
+    }
+    if (offset >= range.end.source) continue;
+    if (range.shared && range.end.target <= read)  // the group has read all of it
+      return Place{std::max(range.begin.target, start), Kind::kEarlier};
+    TRY_ASSIGN(place, place_in(logs, range, offset, known));
+    break;
+  }
+  place.offset = std::max(place.offset, start);
   return place;
 }
 

@@ -18,8 +18,8 @@ namespace spool {
 
 namespace {
 
-/// So much brings a directory's next checkpoint forward. A cluster's would only stall the sender.
-constexpr std::int64_t kCopySyncBytes = std::int64_t{32} << 20;
+/// Half of what sequence numbers can tell, because the file may be one checkpoint behind.
+constexpr std::int64_t kOffsetsPerSave = kSequenceReach / 2;
 /// A record that is due waits so long for others to share its batch, where the replay is late.
 constexpr std::int64_t kLingerNs = 2 * kNanosPerMs;
 /// The last part of a wait is slept, and not polled: that is more exact.
@@ -30,12 +30,9 @@ constexpr std::int64_t kRecordsPerLook = 256;
 }  // namespace
 
 Result<void> Replayer::work() {
-  if (options_.resume) {
-    TRY_ASSIGN(book_, target_->open_book(*options_.resume, ResumeKind::kReplay));
-    if (options_.read.include) book_->accept_new_topics();
-  }
   TRY(add_sources());
   left_ = options_.read.count;
+  if (file_ != nullptr && !options_.verbatim) track_ranges();
   if (target_ != nullptr) TRY(add_targets());
   if (!options_.groups.empty()) {
     const auto selects = [this](const PartitionReader& reader) -> Result<bool> {
@@ -45,26 +42,15 @@ Result<void> Replayer::work() {
     TRY_ASSIGN(groups_,
                GroupMover::open(*ends_.from, *ends_.to, options_, consumer_.options, selects));
   }
-  if (book_) {
-    if (!options_.verbatim) TRY(note_origins());
-    // Before the first batch that could be found by it.
-    TRY(target_->sync_now(saving(false)));
-    if (left_) *left_ -= book_->count();
+  if (file_ != nullptr) {
+    TRY(checkpoint(Producer::Save::kNow));
+    if (left_) *left_ -= target_->stored_before();
   }
   begun_ = run_.begun = true;
   if (ends_.writer != nullptr && pacer_.paces() && !options_.verbatim) TRY(open_targets());
   last_record_ns_ = Pacer::now_ns();
   next_sync_ns_ = last_record_ns_ + kSyncEveryNs;
   return options_.verbatim ? copy() : replay();
-}
-
-/// What is to happen when all that was added until now is on disk.
-ReplayTarget::Then Replayer::saving(bool ended) {
-  if (!book_) return {};
-  ReplayBook::Positions next;
-  for (const ReplaySource& s : sources_)
-    next.emplace_back(s.number, s.done);
-  return book_->saving(next, ended);
 }
 
 void Replayer::show_progress() {
@@ -80,30 +66,33 @@ void Replayer::show_progress() {
     part.total += stop - s.start;
     part.done += std::min(std::max(s.done, s.start), stop) - s.start;
   }
-  run_.progress.update(target_ != nullptr ? run_.bytes + target_->bytes() : output_.bytes(),
-                       run_.records, part);
+  run_.progress.update(target_ != nullptr ? run_.bytes : output_.bytes(), run_.records, part);
 }
 
 /// What is to be done from time to time.
 Result<void> Replayer::look_after(std::int64_t now) {
   show_progress();
   if (target_ == nullptr || !changed_) return {};
-  const bool much = ends_.writer != nullptr && target_->unsynced_bytes() >= kCopySyncBytes;
-  if (now < next_sync_ns_ && !much) return {};
-  if (!target_->may_sync()) return {};
-  return checkpoint();
+  return target_->checkpoint_due(now >= next_sync_ns_) ? checkpoint() : Result<void>();
 }
 
-Result<void> Replayer::checkpoint() {
-  if (ends_.writer != nullptr || !book_) TRY(push_out());
+Result<void> Replayer::checkpoint(Producer::Save save) {
   TRY(sync_source());
+  if (file_ != nullptr)
+    for (const ReplaySource& s : sources_) {
+      ResumePoint::Source& saved = file_->source(s.number);
+      saved.next = std::max(saved.next, s.done);
+      saved.last = s.last;
+    }
+  open_since_ns_ = 0;
   changed_ = false;
-  unsettled_ = true;
+  unsettled_ = ends_.writer != nullptr;
+  TRY(target_->checkpoint(save));
   synced_ns_ = Pacer::now_ns();
   next_sync_ns_ = synced_ns_ + kSyncEveryNs;
-  TRY(target_->sync_beside(saving(false)));
   for (ReplaySource& s : sources_)
     if (std::exchange(s.first_unsaved, kNoLimit) != kNoLimit) stored_some_ = true;
+  if (stored_some_ && !options_.read.follow) run_.restarts.note_working();
   return {};
 }
 
@@ -118,7 +107,8 @@ Result<bool> Replayer::push_out() {
     piece_.clear();
     return good;
   }
-  TRY(target_->flush());
+  (void)target_->flush();
+  if (target_->failed()) TRY(target_->finish());
   return true;
 }
 
@@ -182,34 +172,29 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
     return fail(Errc::kInvalid,
                 fmt::format("{}, offset {}: {}", source.name(), record.offset.value(),
                             missing_key(target_name(source.at().topic)).context));
-  OutgoingRecord out;
-  out.timestamp = options_.timestamps_now ? clock_.now() : record.timestamp;
-  out.key = record.key;
-  out.value = record.value;
-  out.headers = options_.origin_headers ? origin_headers_.with(source, record)
-                                        : std::span<const HeaderView>(*record.headers);
-  out.codec = source.batch().codec();
-  out.source_offset = record.offset;
-  if (book_) {
-    out.producer_id = book_->producer_id(source.number);
-    if (book_->must_save(source.number, record.offset)) {
-      TRY(push_out());
-      source.done = record.offset;  // nothing lies between
-      TRY(target_->sync_now(saving(false)));
-    }
+  const ProducerRecord out{options_.timestamps_now ? clock_.now() : record.timestamp,
+                           record.key,
+                           record.value,
+                           options_.origin_headers ? origin_headers_.with(source, record)
+                                                   : std::span<const HeaderView>(*record.headers),
+                           {source.number, record.offset, source.batch().codec()}};
+  const std::size_t bytes = out.bytes();
+  if (bytes > source.target->record_bytes_max())
+    return fail(Errc::kTooLarge,
+                fmt::format("{}, offset {}: a record of {} bytes exceeds max.message.bytes of "
+                            "topic '{}' on the target; raise that config, or trim the source "
+                            "partition to offset {}, which deletes this record and all before it",
+                            source.name(), record.offset.value(), bytes, source.target->name(),
+                            record.offset.value() + 1));
+  if (file_ != nullptr && record.offset - file_->source(source.number).next >= kOffsetsPerSave) {
+    source.done = record.offset;  // nothing lies between
+    TRY(checkpoint(Producer::Save::kNow));
   }
   source.first_unsaved = std::min(source.first_unsaved, record.offset);
-  auto added = target_->add(source.target, partition, out);
-  if (added) return true;
-  // A broker's refusal, unlike this check, may be of an earlier record.
-  if (added.error().code == Errc::kTooLarge && target_->flush())
-    return fail(
-        Errc::kTooLarge,
-        fmt::format("{}, offset {}: {} on the target; raise that config, or trim the source "
-                    "partition to offset {}, which deletes this record and all before it",
-                    source.name(), record.offset.value(), added.error().message(),
-                    record.offset.value() + 1));
-  return fail(added.error());
+  run_.bytes += static_cast<std::int64_t>(bytes);
+  if (source.target->send(partition, out)) return true;
+  if (target_->failed()) TRY(target_->finish());
+  return fail(Errc::kCancelled, "cancelled");
 }
 
 Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
@@ -217,10 +202,10 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
   TRY_ASSIGN(const RecordView* const selected, decoder_.select(source));
-  const bool wanted =
-      selected != nullptr && !(book_ && book_->has(source.number, target_name(source.at().topic),
-                                                   partition, record.offset));
-  if (wanted) {
+  if (selected != nullptr && ends_.writer != nullptr &&
+      source.target->stored_ahead(source.number, partition) >= record.offset) {
+    TRY(emit(source, record, partition));  // it is only compared
+  } else if (selected != nullptr) {
     TRY_ASSIGN(const Flow flow, wait_until_due(record.timestamp));
     if (flow == Flow::kStop) return flow;
     ++run_.records;
@@ -234,6 +219,10 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   } else if ((++looks_ & (kRecordsPerLook - 1)) == 0) {
     TRY(look_after(Pacer::now_ns()));
   }
+  // A log loses whole batches, so one record of each is witness enough.
+  if (file_ != nullptr && (!source.last || source.last->offset < source.batch().base_offset ||
+                           source.between_batches()))
+    source.last = Witness{record.offset, source_checksum(record)};
   source.done = record.offset + 1;
   changed_ = true;  // only now, because a checkpoint may have come before the record
   return Flow::kOn;
@@ -297,14 +286,14 @@ Result<void> Replayer::copy() {
   ReplaySource* source = nullptr;
   VerbatimCopy* now_copying = nullptr;
   const std::int64_t records_before = run_.records;
+  const std::int64_t bytes_before = run_.bytes;
   VerbatimCopy copy(*ends_.store, *ends_.writer, [&]() -> Result<bool> {
     if (now_copying->end() > source->done) {
       source->done = now_copying->end();
       run_.records = records_before + now_copying->records();
+      run_.bytes = bytes_before + ends_.writer->bytes();
       changed_ = true;
-      if (book_)
-        book_->note_appended(target_name(source->at().topic), source->at().partition, source->done,
-                             0);
+      ends_.writer->note_copied({source->target->name(), source->at().partition}, source->done);
     }
     TRY(look_after(Pacer::now_ns()));
     return pending_signal() == 0;
@@ -344,9 +333,9 @@ Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool fir
   const bool from_log_start = first && s.start == s.fetcher->log_start;
   TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
   s.start = retained_from(consumer_, *s.fetcher, from_log_start ? s.fetcher->log_start : s.start);
-  const TopicInfo& to = target_->topic(s.target);
+  const TopicInfo& to = s.target->info();
   const bool rewritten = ends_.clone && s.info->id && to.id == s.info->id && to.config.compacts();
-  TRY_ASSIGN(const bool all, copy.copy(s, s.target, rewritten || !first));
+  TRY_ASSIGN(const bool all, copy.copy(s, to, rewritten || !first));
   s.fetcher->close();
   if (!all) return false;
   s.finish();
@@ -357,10 +346,20 @@ Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool fir
 
 /// Stores what was taken. `good`: everything below ReplaySource::done was.
 Result<void> Replayer::store_rest(bool good) {
-  if (good) TRY(target_->flush());
-  if (good) TRY(sync_source());
-  TRY(target_->sync_now(good ? saving(ended_) : ReplayTarget::Then()));
-  return target_->close();
+  if (file_ != nullptr) file_->ended = ended_;
+  auto stored = good ? checkpoint(Producer::Save::kLast) : Result<void>();
+  const auto closed = target_->close();
+  if (stored || file_ != nullptr || target_->doubt().empty()) return stored ? closed : stored;
+  std::int64_t sent = 0;
+  std::int64_t acknowledged = 0;
+  for (const auto& [name, topic] : target_->topics()) {
+    sent += topic->sent();
+    acknowledged += topic->acknowledged();
+  }
+  const Error& error = stored.error();
+  return fail(
+      error.code == Errc::kCancelled ? Errc::kUnreachable : error.code,
+      fmt::format("{}; {} of {} records were acknowledged", error.message(), acknowledged, sent));
 }
 
 /// A broker rejects a batch or a transaction, and does not say for which record.
@@ -369,10 +368,12 @@ Error Replayer::with_first_unstored(Error error) const {
   for (const ReplaySource& s : sources_) {
     if (s.first_unsaved == kNoLimit) continue;
     const PartitionId partition = s.at().partition;
-    const std::string place = fmt::format("{}-{}:", target_name(s.at().topic), partition.value());
-    if (first == nullptr || error.context.starts_with(place)) first = &s;
+    const std::string place = fmt::format("{}-{}", target_name(s.at().topic), partition.value());
+    if (first == nullptr || error.subject == place) first = &s;
   }
-  if (first == nullptr || !options_.read.follow || is_outage(error)) return error;
+  if (first == nullptr || !options_.read.follow || recovery_of(error.code) != Recovery::kStop ||
+      error.code == Errc::kConflict)
+    return error;
   error.context = fmt::format("{}, offset {}: cannot forward: {}", first->name(),
                               first->first_unsaved.value(), error.context);
   return error;
@@ -389,11 +390,12 @@ Replayer::Outcome Replayer::run() {
     return out;
   }
   // What failed in reading does not touch what was read before; a writer that failed refuses.
+  const bool target_failed = begun_ && target_->failed();  // then `stored` has the error again
+  // The last checkpoint notes where the groups were put. If this one fails, that has the error.
+  if (done && groups_ && pending_signal() == 0 && checkpoint(Producer::Save::kNow))
+    done = move_groups();
   const auto stored = store_rest(begun_);
-  run_.bytes += target_->bytes();
-  if (done && stored && groups_ && pending_signal() == 0) done = move_groups();
-  if (!done && (stored || done.error().message() != stored.error().message()))
-    out.errors.push_back(done.error());
+  if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
   if (!options_.read.follow)
     for (const auto& [topic, error] : refused_)
       out.errors.push_back(error);

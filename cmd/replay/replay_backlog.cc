@@ -10,15 +10,14 @@ namespace spool {
 namespace {
 
 Result<PartitionOffsets> checkpointed_offsets(const ReplayEnds& ends, const std::string& path) {
-  TRY_ASSIGN(auto progress, load_progress(posix_fs(), path));
+  TRY_ASSIGN(auto state, ResumeFile::read(posix_fs(), path, ResumeKind::kReplay));
   PartitionOffsets out;
-  if (!progress) return out;
-  for (ReplayProgress::Source& source : progress->sources) {
-    const auto topic = std::ranges::find(ends.topics, source.topic, &TopicInfo::name);
-    if (topic != ends.topics.end() && is_noted(source.id, topic->id))
-      out[{source.topic, source.partition}] = source.next;
+  if (!state) return out;
+  for (ResumePoint::Source& source : state->done.sources) {
+    const auto topic = std::ranges::find(ends.topics, source.at.topic, &TopicInfo::name);
+    if (topic != ends.topics.end() && is_noted(source.id, topic->id)) out[source.at] = source.next;
   }
-  if (out.empty() && !progress->sources.empty())
+  if (out.empty() && !state->done.sources.empty())
     ends.consumer->options.notice(fmt::format("'{}' has no checkpoint for these topics", path));
   return out;
 }
@@ -49,9 +48,9 @@ Result<PartitionOffsets> copied_offsets(const ReplayEnds& ends, const ReplayOpti
 
 Result<std::vector<Backlog>> read_backlog(const ReplayEnds& ends, const ReplayOptions& options,
                                           const Common& common) {
-  TRY_ASSIGN(const PartitionOffsets done,
-             options.verbatim ? copied_offsets(ends, options, common)
-                              : checkpointed_offsets(ends, options.resume.value_or("")));
+  TRY_ASSIGN(const PartitionOffsets done, options.verbatim
+                                              ? copied_offsets(ends, options, common)
+                                              : checkpointed_offsets(ends, options.resume->path));
   TRY_ASSIGN(const auto readers, selected_ranges(ends, options.read));
   std::vector<Backlog> out;
   for (const PartitionReader& r : readers) {

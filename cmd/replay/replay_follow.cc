@@ -59,7 +59,7 @@ Result<void> Replayer::drop_deleted(const std::string& topic) {
 /// A power failure must not take records from the source that a checkpoint counts as forwarded.
 /// Others would get their offsets, and be skipped.
 Result<void> Replayer::sync_source() {
-  if (!options_.read.follow || ends_.from->store() == nullptr) return {};
+  if ((!options_.read.follow && file_ == nullptr) || ends_.from->store() == nullptr) return {};
   for (ReplaySource& s : sources_) {
     if (std::exchange(s.synced, s.done) == s.done) continue;
     Consumer::CommitTarget nowhere;
@@ -92,18 +92,15 @@ Result<void> Replayer::tend(bool caught_up) {
   if (groups_due && changed_) TRY(checkpoint());
   if (groups_due || (unsettled_ && !changed_ && now >= synced_ns_ + kSyncEveryNs)) {
     unsettled_ = false;
-    if (ends_.writer != nullptr) TRY(target_->sync_now({}));  // waits for a background sync
-    TRY(target_->flush());  // notes that the last transaction was committed
+    TRY(target_->await_checkpoint());
   }
   if (groups_due) {
     TRY(move_groups());
     next_groups_ns_ = Pacer::now_ns() + kGroupsEveryNs;
   }
   const bool target_works = std::exchange(stored_some_, false) || (caught_up && !changed_);
-  if (target_works && run_.outage.lasts()) {
-    TRY(load_source_ends());
-    run_.outage.end();
-  }
+  if (target_works && run_.restarts.in_outage()) TRY(load_source_ends());
+  if (target_works) run_.restarts.note_working();
   return {};
 }
 

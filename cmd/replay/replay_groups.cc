@@ -1,5 +1,8 @@
-/// What a replay remembers for --groups: where the copy of each partition begins. It does so even
-/// without that option, which is often added only for the last run of a migration.
+/// What a replay keeps in its resume file for --groups, as notes:
+///
+///   ranges TOPIC PARTITION TEXT        of a source partition, as OffsetRanges::text() has it
+///   moved KEY OFFSET                   what was last committed for a group and a target partition
+///   origin TOPIC PARTITION FROM TO     in older files: where the copy begins
 
 #include <fmt/format.h>
 
@@ -9,65 +12,86 @@
 namespace spool {
 namespace {
 
-std::string origin_prefix(const TopicPartition& at) {
-  return fmt::format("origin {} {} ", at.topic, at.partition.value());
+/// The file is rewritten at every checkpoint, so all partitions share this many.
+std::size_t ranges_max(std::size_t partitions) {
+  constexpr std::size_t kRangesMax = 128;
+  constexpr std::size_t kRangesPerPartitionMin = 8;
+  return std::max(kRangesMax / partitions, kRangesPerPartitionMin);
 }
 
-/// From a note `origin TOPIC PARTITION SOURCE-OFFSET TARGET-OFFSET`.
-std::optional<OffsetPair> noted_origin(const std::set<std::string>& notes,
-                                       const TopicPartition& at) {
-  const std::string prefix = origin_prefix(at);
-  const auto note = notes.lower_bound(prefix);
-  if (note == notes.end() || !note->starts_with(prefix)) return std::nullopt;
-  const auto fields = split(std::string_view(*note).substr(prefix.size()), ' ');
-  std::int64_t source = 0;
-  std::int64_t target = 0;
-  if (fields.size() != 2 || !number(fields[0], source) || !number(fields[1], target))
-    return std::nullopt;
-  return OffsetPair{Offset(source), Offset(target)};
+std::string note_key(std::string_view kind, const TopicPartition& at) {
+  return fmt::format("{} {} {}", kind, at.topic, at.partition.value());
 }
 
 }  // namespace
 
-Result<void> Replayer::note_origins() {
-  std::set<std::string> notes(book_->progress().notes.begin(), book_->progress().notes.end());
-  std::map<std::size_t, PerPartition<LogRange>> logs;
-  for (ReplaySource& s : sources_) {
-    const std::string prefix = origin_prefix(s.at());
-    const auto noted = s.resumed ? noted_origin(notes, s.at()) : std::nullopt;
-    if (const auto old = notes.lower_bound(prefix); old != notes.end() && old->starts_with(prefix))
-      notes.erase(old);
-    if (!s.rule->keep) continue;
-    const TopicInfo& to = target_->topic(s.target);
-    // Offset 0 is a safe bound, also if an interrupted run stored records and noted no origin.
-    s.origin = noted.value_or(OffsetPair{s.start, Offset(0)});
-    if (!noted && !created_.contains(to.name) && !book_->found(s.number)) {
-      const auto [all, is_new] = logs.try_emplace(s.target);
-      if (is_new) all->second = admin_->log_ranges(to, to.partitions).value_or(all->second);
-      const auto log = all->second.find(s.at().partition);
-      if (log != all->second.end() && log->second) s.origin.target = log->second->end;
-    }
-    notes.insert(fmt::format("{}{} {}", prefix, s.origin.source.value(), s.origin.target.value()));
+/// Before the targets are opened, because that tells what a killed run has stored.
+void Replayer::track_ranges() {
+  for (const std::string& note : file_->next.notes) {
+    std::string_view text = note;
+    const int key_fields = take_field(text) == "moved" ? 1 : 2;
+    for (int i = 0; i < key_fields; ++i)
+      (void)take_field(text);
+    notes_[note.substr(0, note.size() - text.size() - 1)] = text;
   }
-  book_->set_notes({notes.begin(), notes.end()});
-  return {};
+  std::map<std::int32_t, ReplaySource*> by_number;
+  for (ReplaySource& s : sources_) {
+    by_number[s.number] = &s;
+    const auto noted = [&](std::string_view kind) {
+      const auto note = notes_.extract(note_key(kind, s.at()));
+      return note && s.resumed ? OffsetRanges::parse(note.mapped()) : std::nullopt;
+    };
+    s.ranges = noted("ranges");
+    const auto origin = noted("origin");
+    const auto end = file_->next.ends.find({target_name(s.at().topic), s.at().partition});
+    if (s.resumed && !s.ranges && end != file_->next.ends.end())
+      s.ranges.emplace(origin ? origin->begin() : OffsetPair{},
+                       OffsetPair{file_->source(s.number).next, end->second.offset},
+                       options_.filter);
+    if (s.ranges) s.ranges->skip_to(s.start, options_.filter);
+  }
+  file_->on_stored = [this, by_number = std::move(by_number)](const StoredRun& run) {
+    const auto source = by_number.find(run.source);
+    if (source == by_number.end()) return;
+    ReplaySource& s = *source->second;
+    if (!s.ranges || run.at.partition != s.at().partition) return;
+    s.ranges->add(run.source_end, run.base, run.records, options_.filter,
+                  ends_.writer == nullptr && std::exchange(s.after_commit, false));
+    s.ranges->shrink(ranges_max(sources_.size()));
+  };
+  file_->before_checkpoint = [this] { note_ranges(); };
 }
 
-/// Everything below ReplaySource::done must be durable, and in the book.
-Result<void> Replayer::move_groups() {
-  PartitionOffsets target_ends;
-  if (book_)
-    for (const ReplayProgress::End& end : book_->progress().ends)
-      target_ends[{end.topic, end.partition}] = end.offset;
-  std::vector<CopiedRange> ranges;
-  for (const ReplaySource& s : sources_) {
-    if (refused_.contains(s.at().topic)) continue;
-    const TopicInfo& to = target_->topic(s.target);
-    const Offset end = std::max(s.origin.target, target_ends[{to.name, s.at().partition}]);
-    ranges.push_back(
-        {s.info, &to, s.at().partition, s.origin, {s.done, end}, !s.resumed && !options_.verbatim});
+void Replayer::note_ranges() {
+  std::vector<std::string>& notes = file_->next.notes;
+  notes.clear();
+  for (const auto& [key, text] : notes_)
+    notes.push_back(fmt::format("{} {}", key, text));
+  const bool merged = rules_.size() < ends_.topics.size();
+  for (ReplaySource& s : sources_) {
+    if (!s.rule->keep || merged) {
+      s.ranges.reset();
+      continue;
+    }
+    if (!s.ranges)
+      s.ranges.emplace(
+          OffsetPair{s.start, file_->next.ends[{s.target->name(), s.at().partition}].offset});
+    s.after_commit = s.ranges->end().target > s.ranges->begin().target;
+    s.ranges->shrink(ranges_max(sources_.size()));
+    notes.push_back(fmt::format("{} {}", note_key("ranges", s.at()), s.ranges->text()));
   }
-  return groups_->move(ranges);
+}
+
+/// Everything below ReplaySource::done must be in a durable checkpoint.
+Result<void> Replayer::move_groups() {
+  std::vector<CopiedPartition> copies;
+  for (const ReplaySource& s : sources_)
+    if (!refused_.contains(s.at().topic))
+      copies.push_back({s.info, &s.target->info(), s.at().partition, s.done,
+                        s.ranges ? &*s.ranges : nullptr, !s.resumed && !options_.verbatim});
+  TRY_ASSIGN(const bool moved, groups_->move(copies, notes_));
+  changed_ = changed_ || (moved && file_ != nullptr);
+  return {};
 }
 
 }  // namespace spool

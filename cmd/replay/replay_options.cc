@@ -6,7 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/endpoint.h"
+#include "base/crc32c.h"
+#include "cli/restarts.h"
 #include "store/store.h"
 
 namespace spool {
@@ -75,6 +76,17 @@ Result<void> check_verbatim(const Args& args) {
   return {};
 }
 
+std::uint32_t filter_of(const Args& args) {
+  std::string text;
+  for (const std::string_view name : {"key", "header", "grep", "where"})
+    for (const std::string& value : args.list(name))
+      text += fmt::format("{}={}\n", name, value);
+  for (const std::string_view name : {"ignore-case", "invert-match", "skip-undecodable",
+                                      "key-schema", "value-schema", "isolation-level"})
+    if (args.has(name)) text += fmt::format("{}={}\n", name, args.value(name).value_or(""));
+  return crc32c(as_bytes(text)) | 1U;
+}
+
 Result<void> read_groups(const Args& args, ReplayOptions& out) {
   for (const std::string& list : args.list("groups")) {
     const auto names = split(list, ',');
@@ -122,12 +134,12 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
     out.partitions =
         *partitions == "keep" ? ReplayOptions::Partitions::kKeep : ReplayOptions::Partitions::kHash;
   out.origin_headers = args.has("origin-headers");
-  out.resume = args.value("resume");
-  if (out.resume && out.resume->empty()) return fail(Errc::kUsage, "--resume needs a file, not ''");
+  TRY_ASSIGN(out.resume, read_resume(args, ResumeKind::kReplay));
   out.verbatim = args.has("verbatim");
   out.backlog = args.has("backlog");
   TRY(check_target(args, out));
   TRY(read_groups(args, out));
+  out.filter = filter_of(args);
   if (out.verbatim) {
     TRY(check_verbatim(args));
     if (out.to_cluster)

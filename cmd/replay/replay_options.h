@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "backend/resume_file.h"
 #include "consume/consume_options.h"
 
 namespace spool {
@@ -24,9 +25,10 @@ struct ReplayOptions {
   };
   Partitions partitions = Partitions::kAuto;
   bool origin_headers = false;
-  std::optional<std::string> resume;  ///< path of the file
+  std::optional<ResumeOptions> resume;
   bool verbatim = false;
   std::vector<std::string> groups;
+  std::uint32_t filter = 0;  ///< the same for the same options that select records; never 0
   bool backlog = false;
 
   [[nodiscard]] bool to_target() const { return to_topic || to_dir || to_cluster; }

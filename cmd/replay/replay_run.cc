@@ -85,7 +85,8 @@ class ReplayCommand {
       : from_(std::move(from)),
         options_(options),
         printer_(printer),
-        run_{Progress(args, options.to_target() || stdout_is_file()), Outage(from_.common.quiet)} {}
+        run_{Progress(args, options.to_target() || stdout_is_file()),
+             Restarts(from_.common, options.read.follow, "forwarding")} {}
 
   Result<void> prepare(const Args& args);
   int print_backlog();
@@ -101,9 +102,9 @@ class ReplayCommand {
   };
   Result<void> open(Source& source);
   Result<std::unique_ptr<Backend>> open_destination(const ReplayEnds& source);
-  Result<Replayer::Outcome> attempt(bool& outdated);
+  Result<Replayer::Outcome> attempt();
   Result<std::vector<Backlog>> backlog();
-  bool outlasts(const std::vector<Error>& errors);
+  void show_backlog();
 
   Endpoint from_;
   std::optional<Endpoint> to_;  ///< unless the target is with the source
@@ -130,15 +131,17 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   }
   const bool follow = options_.read.follow;
   if (!options_.resume && !options_.verbatim && (follow || !options_.groups.empty())) {
-    TRY_ASSIGN(options_.resume, temporary_.create());
+    TRY_ASSIGN(options_.resume.emplace(ResumeOptions{}).path, temporary_.create());
     if (follow)
-      run_.outage.say_once("without --resume, the next run cannot continue where this one stops");
+      run_.restarts.say_once("without --resume, the next run cannot continue where this one stops");
   }
-  if (!follow) return {};
-  for (Endpoint* const end : {&from_, to_ ? &*to_ : &from_}) {
-    if (!end->common.verbose) end->tell = std::bind_front(&Outage::say_once, &run_.outage);
-    end->on_outage = std::bind_front(&Outage::begin, &run_.outage);
+  if (options_.resume) {
+    options_.resume->fs = from_.common.fs;
+    options_.resume->accepts_new_topics = options_.read.include.has_value();
   }
+  if (!follow && !options_.resume) return {};
+  run_.restarts.attach(from_);
+  if (to_) run_.restarts.attach(*to_);
   return {};
 }
 
@@ -148,7 +151,7 @@ Result<void> ReplayCommand::open(Source& source) {
   ConsumerOptions reading = consumer_options(options_.read, from_.common, printer_, run_.damages);
   reading.stored = options_.verbatim;
   reading.resumable = options_.resume || options_.read.follow;
-  if (options_.read.follow) reading.notice = std::bind_front(&Outage::say_once, &run_.outage);
+  if (reading.resumable) reading.notice = std::bind_front(&Restarts::say_once, &run_.restarts);
   TRY_ASSIGN(source.consumer, source.backend->consumer(reading));
   const auto found = [this, &source](TopicInfo topic,
                                      const std::vector<PartitionId>& partitions) -> Result<void> {
@@ -170,6 +173,7 @@ Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnd
   TRY_ASSIGN(auto destination, to_->open(Intent::kCreate));
   if (!from_.cluster && !to_->cluster) return destination;
   // A directory that a node of the cluster serves has the cluster's topics.
+  if (!from_.cluster && source.from->cluster_id().value_or("").empty()) return destination;
   TRY_ASSIGN(const std::string id, destination->cluster_id());
   if (id.empty() || source.from->cluster_id().value_or("") != id) return destination;
   std::vector<std::string> names;
@@ -179,7 +183,7 @@ Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnd
   return destination;
 }
 
-Result<Replayer::Outcome> ReplayCommand::attempt(bool& outdated) {
+Result<Replayer::Outcome> ReplayCommand::attempt() {
   TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas));
   // The source is checked before anything is created at the destination.
   Source source;
@@ -198,16 +202,21 @@ Result<Replayer::Outcome> ReplayCommand::attempt(bool& outdated) {
   if (to_) {
     TRY_ASSIGN(destination, open_destination(ends));
   }
-  std::unique_ptr<ReplayTarget> target;
+  std::unique_ptr<Producer> target;
   if (options_.to_target()) {
     ends.to = to_ ? destination.get() : ends.from;
-    target = ends.to->replay_target({});
+    ProducerOptions writing;
+    writing.resume = options_.resume;
+    writing.copy =
+        options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
+    writing.notice = std::bind_front(&Restarts::say_once, &run_.restarts);
+    TRY_ASSIGN(target, ends.to->producer(writing));
     ends.target = target.get();
     ends.store = ends.to->store();
     ends.writer = target->directory();
   }
   auto outcome = Replayer(ends, run_, options_, from_.common, printer_, std::move(serdes)).run();
-  outdated = ends.outdated;
+  if (ends.outdated) run_.restarts.again();
   return outcome;
 }
 
@@ -220,42 +229,35 @@ Result<std::vector<Backlog>> ReplayCommand::backlog() {
 int ReplayCommand::print_backlog() {
   const auto all = backlog();
   if (!all) return report_failure("replay", all.error());
-  if (options_.resume && !posix_fs().stat(*options_.resume))
-    run_.outage.say_once(fmt::format("'{}' does not exist yet", *options_.resume));
+  if (options_.resume && !posix_fs().stat(options_.resume->path))
+    run_.restarts.say_once(fmt::format("'{}' does not exist yet", options_.resume->path));
   return spool::print_backlog(*all, options_.read.json);
 }
 
-/// Waits before the next attempt, if one may succeed.
-bool ReplayCommand::outlasts(const std::vector<Error>& errors) {
-  if (!options_.read.follow || !std::ranges::all_of(errors, is_outage)) return false;
-  if (pending_signal() != 0) return true;
-  const auto& timeout = from_.common.timeout_ms;
-  if (timeout && run_.outage.duration_ms() >= *timeout) return false;
-  run_.outage.begin(errors.front().message() + "; trying again");
-  if (run_.progress.enabled())
-    if (const auto all = backlog()) {
-      Progress::Part part{.backlog = 0};
-      for (const Backlog& b : *all)
-        *part.backlog += b.offsets();
-      run_.progress.update(run_.bytes, run_.records, part);
-    }
-  WaitSet wait;
-  wait.add(signal_fd());
-  wait.at_most(run_.outage.next_pause_ms());
-  wait.wait();
-  return true;
+/// During an outage.
+void ReplayCommand::show_backlog() {
+  if (!run_.progress.enabled() || !options_.read.follow) return;
+  const auto all = backlog();
+  if (!all) return;
+  Progress::Part part{.backlog = 0};
+  for (const Backlog& b : *all)
+    *part.backlog += b.offsets();
+  run_.progress.update(run_.bytes, run_.records, part);
 }
 
 int ReplayCommand::run() {
   Replayer::Outcome outcome;
-  for (bool again = true; again && pending_signal() == 0;) {
-    again = false;
-    auto attempted = attempt(again);
+  const auto once = [&] {
+    auto attempted = attempt();
     outcome = attempted ? std::move(*attempted) : Replayer::Outcome{{attempted.error()}};
-    if (outcome.errors.empty()) continue;
-    again = outlasts(outcome.errors);
-    if (again) outcome.errors.clear();
-  }
+    const auto lasts = [](const Error& e) { return recovery_of(e.code) == Recovery::kStop; };
+    const auto absorbed = [&](const Error& e) { return run_.restarts.absorb(e); };
+    if ((options_.resume || options_.read.follow) && std::ranges::none_of(outcome.errors, lasts) &&
+        std::ranges::all_of(outcome.errors, absorbed))
+      outcome.errors.clear();
+    return outcome.errors.empty() ? outcome.status : status::kFailure;
+  };
+  (void)run_.restarts.run(once, [this] { show_backlog(); });
   temporary_.remove();
   run_.progress.clear();
   int result = outcome.status;

@@ -5,8 +5,8 @@
 
 #include "base/clock.h"
 #include "consume/read_range.h"
+#include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
-#include "store/internal_topics.h"
 #include "store/shared_id.h"
 
 namespace spool {
@@ -37,12 +37,11 @@ Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
 Result<void> Replayer::add_sources() {
   std::map<TopicPartition, std::optional<Uuid>> noted;
   std::set<std::string> noted_topics;
-  if (book_)
-    for (const ReplayProgress::Source& source : book_->progress().sources) {
-      noted[{source.topic, source.partition}] = source.id;
-      noted_topics.insert(source.topic);
+  if (file_ != nullptr)
+    for (const ResumePoint::Source& source : file_->next.sources) {
+      noted[source.at] = source.id;
+      noted_topics.insert(source.at.topic);
     }
-  has_run_ = !noted.empty();
   const ConsumeOptions& read = options_.read;
   std::vector<PartitionReader*> positioned;  // by -o or --from
   std::vector<PartitionReader*> others;
@@ -52,7 +51,7 @@ Result<void> Replayer::add_sources() {
     // What has appeared since a forwarder first ran is forwarded whole.
     const bool later =
         run_.begun ||
-        (read.follow && has_run_ &&
+        (read.follow && !noted.empty() &&
          (noted_topics.contains(topic.name) || std::ranges::count(read.topics, topic.name) == 0));
     for (const PartitionId partition : partitions) {
       ReplaySource& s = sources_.emplace_back(consumer_, topic, partition);
@@ -79,31 +78,80 @@ Result<void> Replayer::add_sources() {
   for (ReplaySource& s : sources_) {
     if (const auto first = run_.first_ranges.find(s.at()); first != run_.first_ranges.end())
       s.until = std::min(s.until, first->second.end);
-    if (const auto known =
-            s.resumed ? book_->known(s.at().topic, s.at().partition) : std::nullopt) {
-      if (*known > s.fetcher->high_watermark)
-        return fail(Errc::kConflict,
-                    fmt::format("{} was replayed up to offset {} according to '{}', but now ends "
-                                "at {}: remove the file to start over",
-                                s.name(), known->value(), *options_.resume,
-                                s.fetcher->high_watermark.value()));
-      s.start = retained_from(consumer_, *s.fetcher, *known);
+    if (file_ != nullptr) {
+      TRY_ASSIGN(s.number, file_->add_source(s.at(), s.info->id, s.start));
     }
+    if (s.resumed) TRY(resume_source(s));
     s.done = s.synced = s.start;
-    if (!book_) continue;
-    TRY_ASSIGN(s.number, book_->add_source(*s.info, s.at().partition, s.start));
   }
   return {};
+}
+
+std::uint64_t source_checksum(const RecordView& record) {
+  return record_checksum(record.key, record.value) +
+         static_cast<std::uint64_t>(record.timestamp.value());
+}
+
+/// The evidence that a source no longer has what was copied from it; empty if there is none.
+Result<std::string> Replayer::change_in(ReplaySource& s, const ResumePoint::Source& saved) {
+  Fetcher& log = *s.fetcher;
+  if (saved.next > log.high_watermark)
+    return fmt::format("now ends at {}", log.high_watermark.value());
+  if (!saved.last || saved.last->offset < log.log_start) return std::string();
+  const Offset offset = saved.last->offset;
+  PartitionReader reader(consumer_, *s.info, s.at().partition);
+  reader.fetcher->log_start = log.log_start;
+  reader.fetcher->last_stable = log.last_stable;
+  reader.fetcher->high_watermark = log.high_watermark;
+  reader.end = offset + 1;
+  TRY(reader.open(offset, Access::kScan, 1));
+  TRY_ASSIGN(const bool found, reader.next());
+  if (found && reader.record().offset == offset)
+    return source_checksum(reader.record()) == saved.last->value
+               ? std::string()
+               : fmt::format("offset {} now has another record", offset.value());
+  // Only in a directory is it known that no compaction has removed it.
+  if (!s.info->dense || !consumer_.options.read_committed) return std::string();
+  TRY(consumer_.load_offsets({reader.fetcher.get()}, {}));
+  if (offset < reader.fetcher->log_start) return std::string();
+  return fmt::format("its record at offset {} is gone", offset.value());
+}
+
+/// Sets the start of a source that the file knows.
+Result<void> Replayer::resume_source(ReplaySource& s) {
+  ResumePoint::Source& saved = file_->source(s.number);
+  TRY_ASSIGN(const std::string change, change_in(s, saved));
+  if (!change.empty()) {
+    const Offset later = std::min(saved.next, s.fetcher->high_watermark);
+    TRY_ASSIGN(const ResumeFile::Answer answer,
+               file_->decide(fmt::format("the source has lost records: {} was copied up to offset "
+                                         "{}, but {}, so records below that may not be in the copy",
+                                         s.name(), saved.next.value(), change),
+                             "copy that partition again from its first offset",
+                             fmt::format("continue at offset {}", later.value())));
+    file_->restart_source(s.number,
+                          answer == ResumeFile::Answer::kSkip ? later : s.fetcher->log_start);
+    s.resumed = false;
+  }
+  s.start = retained_from(consumer_, *s.fetcher, saved.next);
+  s.last = saved.last;
+  return {};
+}
+
+Result<Admin*> Replayer::target_admin() {
+  if (!admin_) {
+    TRY_ASSIGN(admin_, ends_.to->admin());
+  }
+  return admin_.get();
 }
 
 /// A target that has the partitions of its source gets those that the source has gained.
 Result<TopicInfo> Replayer::grow(TopicInfo topic, std::int32_t partitions) {
   bool follows_source = options_.verbatim;
-  if (book_)
-    for (const ReplayProgress::Target& t : book_->progress().targets)
-      if (t.topic == topic.name && t.keep)
-        follows_source =
-            follows_source || options_.read.follow || !options_.groups.empty() || t.partitions != 0;
+  if (file_ != nullptr && file_->next.targets.contains(topic.name))
+    if (const ResumePoint::Target& t = file_->next.targets.at(topic.name); t.keep)
+      follows_source =
+          follows_source || options_.read.follow || !options_.groups.empty() || t.partitions != 0;
   if (const auto& chosen = options_.read.partitions; chosen && !options_.verbatim)
     partitions = std::min(partitions, chosen->back().value() + 1);
   if (!follows_source || std::ssize(topic.partitions) >= partitions ||
@@ -111,7 +159,8 @@ Result<TopicInfo> Replayer::grow(TopicInfo topic, std::int32_t partitions) {
     return topic;
   TopicChange change;
   change.partitions = partitions;
-  TRY(admin_->alter_topic(topic, change, false));
+  TRY_ASSIGN(Admin* const admin, target_admin());
+  TRY(admin->alter_topic(topic, change, false));
   for (const std::int64_t since = steady_ms();; (void)::poll(nullptr, 0, kGrowthPollMs)) {
     TRY_ASSIGN(topic, target_->find_topic(topic.name));
     if (std::ssize(topic.partitions) >= partitions) return topic;
@@ -123,40 +172,15 @@ Result<TopicInfo> Replayer::grow(TopicInfo topic, std::int32_t partitions) {
 
 /// The target's topic; where it is missing, made as those are that go there.
 Result<TopicInfo> Replayer::find_or_create(const std::string& name) {
-  // A copy of a whole directory has the groups' offsets, too, and a copy is what they are then.
-  TRY(options_.verbatim ? check_creatable(name) : check_not_state(name));
-  const TopicInfo* model = nullptr;
-  std::int32_t partitions = 1;
-  for (const TopicInfo& topic : ends_.topics) {
-    if (target_name(topic.name) != name) continue;
-    if (model == nullptr) model = &topic;
-    partitions = std::max(partitions, topic.partitions.back().value() + 1);
-  }
-  auto found = target_->find_topic(name);
-  if (found) return grow(std::move(*found), partitions);
-  if (found.error().code != Errc::kNotFound) return found;
-  if (book_ && has_run_) {  // refuses a file of other targets before one is created
-    TopicInfo missing;
-    missing.name = name;
-    missing.id = Uuid::random();
-    ReplayProgress progress = book_->progress();
-    TRY(agree_on_rule(progress, true, *options_.resume, missing, {}));
-  }
-  TopicConfig config = model->config;
-  if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
-  // Records that keep their times have none of the log.
-  if (!options_.timestamps_now && !options_.verbatim) config.erase("message.timestamp.type");
-  auto made = target_->create_topic(name, partitions, config);
-  if (!made && made.error().code == Errc::kUsage && config.remote_storage()) {
-    for (const TopicConfigDef& def : topic_config_defs())
-      if (def.use == ConfigUse::kTiered) config.erase(def.name);
-    made = target_->create_topic(name, partitions, config);
-    if (made && !common_.quiet)
-      say(fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
-  }
-  if (!made && made.error().code == Errc::kExists) return target_->find_topic(name);
-  created_.insert(name);
-  return made;
+  std::vector<TopicInfo> sources;
+  for (const TopicInfo& topic : ends_.topics)
+    if (target_name(topic.name) == name) sources.push_back(topic);
+  TRY_ASSIGN(const TopicSpec spec, topic_like(sources, {.contents = true,
+                                                        .partitions = true,
+                                                        .timestamps = !options_.timestamps_now,
+                                                        .batches = options_.verbatim}));
+  TRY_ASSIGN(TopicInfo topic, target_->find_or_create(name, spec));
+  return grow(std::move(topic), spec.partitions);
 }
 
 /// For all that goes to one target.
@@ -184,9 +208,6 @@ Result<PartitionRule> Replayer::rule_for(const TopicInfo& target) {
 }
 
 Result<void> Replayer::add_targets() {
-  if (book_ || options_.verbatim) {
-    TRY_ASSIGN(admin_, ends_.to->admin());
-  }
   for (const TopicInfo& topic : ends_.topics) {
     const std::string name = target_name(topic.name);
     if (rules_.contains(name)) continue;
@@ -194,16 +215,9 @@ Result<void> Replayer::add_targets() {
     if (ends_.clone && topic.id) {
       TRY_ASSIGN(made, share_topic_id(*ends_.store, made, *topic.id));
     }
-    if (book_ && ends_.store == nullptr) {  // the book notices a target that was created again
-      std::vector<TopicInfo> identified{made};
-      admin_->load_ids_and_replicas(identified);
-      made.id = identified.front().id;
-    }
-    const std::size_t number = target_->add_topic(std::move(made));
-    TRY_ASSIGN(PartitionRule rule, rule_for(target_->topic(number)));
-    if (book_) {
-      TRY_ASSIGN(rule, book_->add_target(number, rule));
-    }
+    TRY_ASSIGN(PartitionRule rule, rule_for(made));
+    TRY_ASSIGN(TopicProducer* const target, target_->open_topic(made));
+    if (file_ != nullptr) rule = file_->pin_rule(name, std::move(rule));
     if (!rule.keep && !options_.groups.empty())
       return fail(Errc::kUsage,
                   fmt::format("--groups cannot translate offsets, because the records of '{}' are "
@@ -211,10 +225,10 @@ Result<void> Replayer::add_targets() {
                               "--partitions keep needs at least as many",
                               topic.name, topic.partitions.size(), rule.partitions.size()));
     const PartitionRule& kept = rules_[name] = std::move(rule);
-    const bool compacts = target_->topic(number).config.compacts();
+    const bool compacts = made.config.compacts();
     for (ReplaySource& s : sources_) {
       if (target_name(s.at().topic) != name) continue;
-      s.target = number;
+      s.target = target;
       // In a compacted source its end is near as well; but a cluster does not even take it.
       s.needs_key = compacts && (ends_.writer == nullptr || !s.info->config.compacts());
       s.rule = &kept;
@@ -225,7 +239,7 @@ Result<void> Replayer::add_targets() {
 
 /// Making a partition, or repairing its end, takes syncs of the disk: before the pace begins.
 Result<void> Replayer::open_targets() {
-  std::set<std::pair<std::size_t, PartitionId>> wanted;
+  std::set<std::pair<const TopicProducer*, PartitionId>> wanted;
   for (const ReplaySource& s : sources_) {
     if (s.start >= s.limit()) continue;
     if (s.rule->keep) {
@@ -237,7 +251,7 @@ Result<void> Replayer::open_targets() {
   }
   if (wanted.size() > kOpenAheadMax) return {};
   for (const auto& [target, partition] : wanted) {
-    TRY_ASSIGN(const auto appender, ends_.writer->appender(target, partition));
+    TRY_ASSIGN(const auto appender, ends_.writer->appender(target->info(), partition));
     TRY(appender->open());
   }
   return {};

@@ -20,9 +20,9 @@ bool same_batch(Bytes a, Bytes b) {
 
 }  // namespace
 
-Result<void> VerbatimCopy::open(PartitionId partition, std::size_t number) {
+Result<void> VerbatimCopy::open(PartitionId partition, const TopicInfo& to) {
   appender_.reset();
-  TRY_ASSIGN(appender_, writer_.appender(number, partition));
+  TRY_ASSIGN(appender_, writer_.appender(to, partition));
   TRY(appender_->open_alone());  // what others left is recovered before anything is compared
   end_ = appender_->next_offset();
   return {};
@@ -55,8 +55,8 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const Partit
   return {};
 }
 
-Result<bool> VerbatimCopy::copy(PartitionReader& source, std::size_t number, bool rewritten) {
-  TRY(open(source.at().partition, number));
+Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& to, bool rewritten) {
+  TRY(open(source.at().partition, to));
   const PartitionPlace place = appender_->place();
   TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
   // What a copy had may have expired there: it goes on where that ended.

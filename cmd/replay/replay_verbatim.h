@@ -21,17 +21,17 @@ class VerbatimCopy {
   /// If set, a copy that ends below the start of its source continues there, after this call.
   std::function<void(Offset end)> on_gap;
 
-  /// Copies the batches of a source to the same partition of the writer's topic `number`. That must
+  /// Copies the batches of a source to the same partition of the writer's topic `to`. That must
   /// be empty or end where a batch of the source ends, with the very batch that ends there:
   /// Errc::kConflict. Where there is nothing to copy, an empty one begins where the source's window
   /// ends. `rewritten`: compaction may have changed that batch since. False when `go_on` ended it.
-  [[nodiscard]] Result<bool> copy(PartitionReader& source, std::size_t number, bool rewritten);
+  [[nodiscard]] Result<bool> copy(PartitionReader& source, const TopicInfo& to, bool rewritten);
   /// Where the target ends, behind the last batch of the source that copy() was called for.
   [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] std::int64_t records() const { return records_; }
 
  private:
-  [[nodiscard]] Result<void> open(PartitionId partition, std::size_t number);
+  [[nodiscard]] Result<void> open(PartitionId partition, const TopicInfo& to);
   [[nodiscard]] Result<void> check_continues(PartitionReader& source, const PartitionPlace& place,
                                              const PartitionView& target, bool rewritten);
   [[nodiscard]] Result<bool> copy_batches(PartitionReader& source, Offset from);

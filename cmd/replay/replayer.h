@@ -1,7 +1,7 @@
 #pragma once
 /// The work of `spool replay`: replay_sources.cc finds what is replayed and where to, replay.cc
 /// does it, and replay_follow.cc waits for more. A Replayer has a fixed set of partitions and fails
-/// in an outage; under -f, replay_run.cc then starts another, which resumes.
+/// in an outage; replay_run.cc may then start another, which resumes.
 
 #include <array>
 #include <cstdint>
@@ -16,16 +16,16 @@
 #include <vector>
 
 #include "backend/partition_reader.h"
-#include "backend/replay_target.h"
+#include "backend/producer.h"
 #include "base/clock.h"
 #include "cli/context.h"
 #include "cli/progress.h"
+#include "cli/restarts.h"
 #include "consume/topic_finder.h"
 #include "format/output.h"
 #include "format/printer.h"
 #include "format/record_decoder.h"
 #include "replay/group_mover.h"
-#include "replay/outage.h"
 #include "replay/pacer.h"
 #include "replay/replay_options.h"
 
@@ -40,15 +40,17 @@ struct ReplaySource : PartitionReader {
   using PartitionReader::PartitionReader;
 
   const TopicInfo* info = nullptr;
-  std::size_t target = 0;               ///< the target's number for its topic
+  TopicProducer* target = nullptr;
   bool needs_key = false;               ///< the target takes no record without one
   const PartitionRule* rule = nullptr;  ///< chooses the target's partition
-  std::size_t number = 0;               ///< in the resume file
+  std::int32_t number = -1;             ///< in the resume file
+  std::optional<Witness> last;          ///< a record of the last batch that was read
   Offset done;                          ///< everything below is replayed
   Offset synced;                        ///< everything below is durable in the source
   Offset first_unsaved = kNoLimit;      ///< of the records sent since the last checkpoint
   bool resumed = false;                 ///< the resume file knew it
-  OffsetPair origin;                    ///< where its copy begins
+  std::optional<OffsetRanges> ranges;   ///< of its copy, if that has a partition of its own
+  bool after_commit = true;             ///< a checkpoint has come since the last of them
 };
 
 /// The headers that --origin-headers adds.
@@ -73,10 +75,10 @@ class OriginHeaders {
 /// What outlasts the Replayers of a command.
 struct ReplayRun {
   Progress progress;
-  Outage outage;
+  Restarts restarts;
   std::int64_t damages = 0;  ///< that the consumers have skipped
   std::int64_t records = 0;
-  std::int64_t bytes = 0;  ///< stored by the Replayers that have ended
+  std::int64_t bytes = 0;  ///< given to the target
   /// Under -f, what the options selected when the source was first reached, as for -o end.
   std::map<TopicPartition, LogRange> first_ranges = {};
   bool begun = false;  ///< the start positions were used
@@ -91,8 +93,8 @@ struct ReplayEnds {
   std::vector<TopicInfo> topics = {};
   bool outdated = false;  ///< topics or partitions have come or gone since
   Backend* to = nullptr;
-  bool clone = false;              ///< a verbatim copy that keeps the topic ids
-  ReplayTarget* target = nullptr;  ///< null: records are printed
+  bool clone = false;          ///< a verbatim copy that keeps the topic ids
+  Producer* target = nullptr;  ///< null: records are printed
   // Set where the target is a directory.
   ReplayWriter* writer = nullptr;
   Store* store = nullptr;  ///< the writer's
@@ -102,6 +104,9 @@ struct ReplayEnds {
 [[nodiscard]] Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
                                                                  const ConsumeOptions& options);
 
+/// What a checkpoint notes of a record of the source.
+[[nodiscard]] std::uint64_t source_checksum(const RecordView& record);
+
 class VerbatimCopy;
 
 class Replayer {
@@ -110,6 +115,7 @@ class Replayer {
            const Printer& printer, schema::Serdes serdes)
       : consumer_(*ends.consumer),
         target_(ends.target),
+        file_(target_ != nullptr ? target_->resume_file() : nullptr),
         ends_(ends),
         run_(run),
         options_(options),
@@ -130,12 +136,16 @@ class Replayer {
 
   [[nodiscard]] Result<void> work();
   [[nodiscard]] Result<void> add_sources();
+  [[nodiscard]] Result<std::string> change_in(ReplaySource& source,
+                                              const ResumePoint::Source& saved);
+  [[nodiscard]] Result<void> resume_source(ReplaySource& source);
   [[nodiscard]] Result<void> add_targets();
   [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name);
   [[nodiscard]] Result<TopicInfo> grow(TopicInfo topic, std::int32_t partitions);
   [[nodiscard]] Result<PartitionRule> rule_for(const TopicInfo& target);
   [[nodiscard]] Result<void> open_targets();
-  [[nodiscard]] Result<void> note_origins();
+  void track_ranges();
+  void note_ranges();
   [[nodiscard]] Result<void> move_groups();
   [[nodiscard]] Result<void> replay();
   [[nodiscard]] Result<void> copy();
@@ -148,7 +158,7 @@ class Replayer {
   [[nodiscard]] Result<void> drop_deleted(const std::string& topic);
   [[nodiscard]] Result<void> sync_source();
   [[nodiscard]] Result<void> load_source_ends();
-  [[nodiscard]] Result<void> checkpoint();
+  [[nodiscard]] Result<void> checkpoint(Producer::Save save = Producer::Save::kBeside);
   [[nodiscard]] Result<Flow> handle(ReplaySource& source);
   [[nodiscard]] Result<Flow> wait_until_due(TimestampMs timestamp);
   [[nodiscard]] Result<Flow> wait(std::int64_t due);
@@ -156,7 +166,7 @@ class Replayer {
                                   PartitionId partition);
   [[nodiscard]] Result<bool> push_out();
   [[nodiscard]] Result<void> look_after(std::int64_t now);
-  [[nodiscard]] ReplayTarget::Then saving(bool ended);
+  [[nodiscard]] Result<Admin*> target_admin();
   [[nodiscard]] bool full() const { return left_ && *left_ <= 0; }
   [[nodiscard]] std::string target_name(const std::string& topic) const {
     return options_.to_topic.value_or(topic);
@@ -166,7 +176,8 @@ class Replayer {
   [[nodiscard]] Error with_first_unstored(Error error) const;
 
   Consumer& consumer_;
-  ReplayTarget* const target_;
+  Producer* const target_;
+  ResumeFile* const file_;  ///< the target's, with --resume
   ReplayEnds& ends_;
   ReplayRun& run_;
   const ReplayOptions& options_;
@@ -178,10 +189,9 @@ class Replayer {
   Pacer pacer_;
   std::map<std::string, PartitionRule> rules_;  ///< by target topic; addresses stay
   std::list<ReplaySource> sources_;             ///< the same
-  std::unique_ptr<ReplayBook> book_;            ///< with --resume
   std::unique_ptr<Admin> admin_;                ///< of the target
   std::unique_ptr<GroupMover> groups_;
-  std::set<std::string> created_;
+  GroupMover::Notes notes_;               ///< of the resume file, but for the ranges of `sources_`
   std::map<std::string, Error> refused_;  ///< topics that a verbatim copy leaves out
   std::list<ReplaySource>::iterator turn_;
   std::int64_t turn_end_ = -1;  ///< in PartitionReader::bytes(); -1: the turn has not begun
@@ -197,11 +207,10 @@ class Replayer {
   std::int64_t last_record_ns_ = 0;
   std::int64_t looks_ = 0;
   bool changed_ = false;      ///< since the last sync
-  bool has_run_ = false;      ///< the resume file is of an earlier run
   bool begun_ = false;        ///< everything is opened: ReplaySource::done counts
   bool ended_ = false;        ///< all that was asked for is done
   bool stored_some_ = false;  ///< since the last round
-  bool unsettled_ = false;    ///< the resume file may not have the last checkpoint yet
+  bool unsettled_ = false;    ///< the last checkpoint may still be under way
 };
 
 }  // namespace spool

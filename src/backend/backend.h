@@ -13,7 +13,6 @@ namespace spool {
 class Admin;
 class Consumer;
 class Producer;
-class ReplayTarget;
 class Store;
 struct ConsumerOptions;
 struct ProducerOptions;
@@ -29,9 +28,6 @@ class Backend {
   [[nodiscard]] virtual Result<std::unique_ptr<Producer>> producer(const ProducerOptions&) = 0;
 
   [[nodiscard]] virtual Result<std::unique_ptr<Admin>> admin() = 0;
-
-  /// Of the options, only those for batching and compression apply.
-  [[nodiscard]] virtual std::unique_ptr<ReplayTarget> replay_target(const ProducerOptions&) = 0;
 
   /// For the commands that work on segment files; null for a cluster.
   [[nodiscard]] virtual Store* store() = 0;

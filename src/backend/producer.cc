@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "base/clock.h"
+#include "base/human_time.h"
 #include "store/internal_topics.h"
 
 namespace spool {
@@ -36,18 +38,31 @@ TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
   if (const auto limit = info_.config.max_message_bytes())
     record_bytes_max_ =
         std::max(static_cast<std::size_t>(*limit), kRecordOverhead) - kRecordOverhead;
-}
-
-void TopicProducer::reseed(std::uint64_t seed) {
-  partitioner_ = Partitioner(options_.partitioner.value_or(options_.default_partitioner),
-                             static_cast<std::int32_t>(partition_count()), seed);
-}
-
-std::optional<std::int64_t> TopicProducer::retention_ms() const {
   const TopicConfig& c = info_.config;
-  if (!info_.config_known || !c.deletes() || c.log_append_time() || c.retention_ms() < 0)
-    return std::nullopt;
-  return c.retention_ms();
+  if (options.notice && info_.config_known && c.deletes() && !c.log_append_time() &&
+      c.retention_ms() >= 0)
+    retention_ms_ = c.retention_ms();
+}
+
+void TopicProducer::reseed(std::uint64_t seed, std::size_t partitions) {
+  partitioner_ =
+      Partitioner(options_.partitioner.value_or(options_.default_partitioner),
+                  static_cast<std::int32_t>(std::min(partitions, partition_count())), seed);
+}
+
+void TopicProducer::warn_if_expired(TimestampMs timestamp) {
+  // A record that is stamped as it is sent is a moment old by now.
+  constexpr std::int64_t kFreshMs = 1000;
+  expired_before_ = TimestampMs(INT64_MIN);
+  if (!retention_ms_) return;
+  const std::int64_t now = SystemClock().now().value();
+  expired_before_ = TimestampMs(now - std::max(*retention_ms_, kFreshMs));
+  if (timestamp >= expired_before_ || timestamp < TimestampMs(0)) return;
+  options_.notice(
+      fmt::format("warning: a record is {0} old, but topic '{1}' has a retention of {2} and may "
+                  "delete it at once; to keep it: spool topics alter {1} -c retention.ms=-1",
+                  human_seconds((now - timestamp.value()) / 1000), info_.name,
+                  human_seconds(*std::exchange(retention_ms_, std::nullopt) / 1000)));
 }
 
 Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
@@ -62,16 +77,29 @@ Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
   return *named;
 }
 
-Result<TopicInfo> Producer::find_or_create(const std::string& name) {
-  TRY(check_not_state(name));
+Result<TopicInfo> Producer::find_or_create(const std::string& name, TopicSpec spec) {
+  // A copy of a whole directory has the groups' offsets too.
+  TRY(options_.copy == ProducerOptions::Copy::kBatches ? check_creatable(name)
+                                                       : check_not_state(name));
   auto found = find_topic(name);
-  if (found || found.error().code != Errc::kNotFound || !options_.create) return found;
-  if (options_.partition && *options_.partition >= PartitionId(options_.new_partitions))
+  if (!found && found.error().code != Errc::kNotFound) return found;
+  if (resume_) TRY(resume_->check_target(name, found ? &*found : nullptr));
+  if (found || !options_.create) return found;
+  if (options_.partition && *options_.partition >= PartitionId(spec.partitions))
     return fail(Errc::kNotFound,
                 fmt::format("topic '{}' does not exist, and would have no partition {} (use "
                             "--partitions to create more than {})",
-                            name, options_.partition->value(), options_.new_partitions));
-  auto created = create_topic(name);
+                            name, options_.partition->value(), spec.partitions));
+  auto created = create_topic(name, spec);
+  if (!created && created.error().code == Errc::kUsage && spec.config.remote_storage() &&
+      options_.copy != ProducerOptions::Copy::kNothing) {
+    for (const TopicConfigDef& def : topic_config_defs())
+      if (def.use == ConfigUse::kTiered) spec.config.erase(def.name);
+    created = create_topic(name, spec);
+    if (created && options_.notice)
+      options_.notice(
+          fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
+  }
   if (created || created.error().code != Errc::kExists) return created;
   // Either another process created it first, or the name collides with that of another topic.
   found = find_topic(name);
@@ -80,10 +108,24 @@ Result<TopicInfo> Producer::find_or_create(const std::string& name) {
 
 Result<TopicProducer*> Producer::open_topic(std::string_view name) {
   if (const auto open = topics_.find(name); open != topics_.end()) return open->second;
-  TRY_ASSIGN(const TopicInfo info, find_or_create(std::string(name)));
+  TRY_ASSIGN(const TopicInfo info, find_or_create(std::string(name), options_.new_topic));
+  return open_topic(info);
+}
+
+Result<TopicProducer*> Producer::open_topic(const TopicInfo& info) {
   if (options_.partition) TRY(check_partition(info, *options_.partition, Errc::kNotFound, {}));
+  if (resume_) TRY(resume_->check_target(info.name, &info));
   TRY_ASSIGN(TopicProducer* const topic, add_topic(info));
-  return topics_[std::string(name)] = topic;
+  return topics_[info.name] = topic;
+}
+
+Result<void> Producer::checkpoint(Save save) {
+  if (save == Save::kBeside) (void)flush();
+  return save == Save::kBeside && !failed() ? Result<void>() : finish();
+}
+
+Result<void> Producer::commit_transaction(const TransactionOffsets* /*offsets*/) {
+  return fail(Errc::kUsage, "the producer is not transactional");
 }
 
 }  // namespace spool

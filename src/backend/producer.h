@@ -1,5 +1,10 @@
 #pragma once
 /// Writes records to the topics of a Backend. Records sent to one partition are stored in order.
+///
+/// There are two ways to store each record exactly once. A transaction holds its records, and
+/// commits them with a group's offsets. With a resume file, each record names its origin, and a
+/// checkpoint saves how far the sources are stored; after a failure the caller opens another
+/// Producer, and sends again what follows the checkpoint.
 
 #include <functional>
 #include <map>
@@ -10,6 +15,8 @@
 #include <string_view>
 
 #include "backend/backend.h"
+#include "backend/new_topic.h"
+#include "backend/resume_file.h"
 #include "record/builder.h"
 #include "store/partitioner.h"
 #include "store/store.h"
@@ -29,12 +36,22 @@ enum class Fsync : std::uint8_t {
   kRecord,  ///< each record on disk before the next one
 };
 
+class ReplayWriter;
+
+/// Where a record comes from.
+struct RecordOrigin {
+  std::int32_t source = -1;  ///< as ResumeFile::add_source() numbers it
+  Offset offset;
+  Codec codec = Codec::kNone;  ///< of its batch, which a copy in a directory keeps
+};
+
 /// Borrowed for the call that takes it.
 struct ProducerRecord {
   TimestampMs timestamp;
   std::optional<std::string_view> key;
   std::optional<std::string_view> value;
   std::span<const HeaderView> headers;
+  RecordOrigin origin = {};
 
   /// Of the key, the value and the headers. A batch needs up to kRecordOverhead more.
   [[nodiscard]] std::size_t bytes() const {
@@ -61,9 +78,17 @@ struct ProducerOptions {
   std::optional<PartitionerKind> partitioner;  ///< overrides the partition that a record names
   PartitionerKind default_partitioner = PartitionerKind::kMurmur2;
 
-  bool create = true;  ///< missing topics, with the next two
-  std::int32_t new_partitions = 1;
-  TopicConfig new_config;
+  bool create = true;  ///< missing topics, as the next says
+  TopicSpec new_topic;
+  /// For warnings, such as that records will expire on arrival. May be empty.
+  std::function<void(const std::string&)> notice;
+
+  std::optional<ResumeOptions> resume;
+  /// Whether records, or whole batches, are copied from other topics at the caller's pace. Then
+  /// flush() does not wait, and checkpoint() makes them durable even without `resume`.
+  enum class Copy : std::uint8_t { kNothing, kRecords, kBatches };
+  Copy copy = Copy::kNothing;
+  bool outlasts_outages = false;  ///< without `resume`: a record is retried for ever
 
   std::optional<Codec> codec;
   std::optional<int> level;
@@ -115,13 +140,11 @@ class TopicProducer {
   virtual ~TopicProducer() = default;
 
   [[nodiscard]] const std::string& name() const { return info_.name; }
+  [[nodiscard]] const TopicInfo& info() const { return info_; }
   [[nodiscard]] const TopicConfig& config() const { return info_.config; }
   [[nodiscard]] bool needs_key() const { return needs_key_; }
   /// The limit on ProducerRecord::bytes() that follows from max.message.bytes, or SIZE_MAX.
   [[nodiscard]] std::size_t record_bytes_max() const { return record_bytes_max_; }
-
-  /// The age at which retention deletes a record by its own timestamp, if that is known to happen.
-  [[nodiscard]] std::optional<std::int64_t> retention_ms() const;
 
   /// What a command adds to the errors of assign(), to name its own options.
   struct Hints {
@@ -143,15 +166,30 @@ class TopicProducer {
   }
   /// Moves records without a key to another partition. Sending does so after each full batch.
   void rotate() { partitioner_.batch_done(); }
+  /// Makes the following choices of partition_for() repeatable, among the first `partitions`.
+  void reseed(std::uint64_t seed, std::size_t partitions);
 
   /// Blocks while too much is in flight. False on failure: Producer::finish() has the error.
-  [[nodiscard]] virtual bool send(PartitionId partition, const ProducerRecord& record) = 0;
+  [[nodiscard]] bool send(PartitionId partition, const ProducerRecord& record) {
+    check_age(record.timestamp);
+    return write(partition, record);
+  }
   /// Sends up to a batch of the delimited values at the front of `text`, without keys, stopping at
   /// one longer than `value_max`. It may take none: use send() then. No timestamp means now.
   /// nullopt on failure.
-  [[nodiscard]] virtual std::optional<BatchBuilder::Taken> send_delimited(
+  [[nodiscard]] std::optional<BatchBuilder::Taken> send_delimited(
       std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
-      std::size_t value_max) = 0;
+      std::size_t value_max, const RecordOrigin& first = {}) {
+    const auto taken = write_delimited(timestamp, text, delimiter, value_max, first);
+    if (timestamp && taken && taken->records > 0) check_age(*timestamp);
+    return taken;
+  }
+  /// The last offset of a source that a killed run stored beyond the checkpoint, in one partition
+  /// or in any. Up to there, send() compares records with the stored ones instead of storing them.
+  [[nodiscard]] virtual std::optional<Offset> stored_ahead(
+      std::int32_t /*source*/, std::optional<PartitionId> /*partition*/) const {
+    return std::nullopt;
+  }
   /// Calls `run` with a writer for each of two threads, if the backend and the options allow it.
   using BulkRun = std::function<void(BulkWriter&, BulkWriter&)>;
   virtual void write_bulk(const BulkRun& /*run*/) {}
@@ -161,13 +199,23 @@ class TopicProducer {
   [[nodiscard]] virtual std::int64_t acknowledged() = 0;
 
  protected:
-  /// Makes the following choices of partition_for() repeatable.
-  void reseed(std::uint64_t seed);
-
   const TopicInfo info_;
   const ProducerOptions& options_;
 
  private:
+  [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;
+  [[nodiscard]] virtual std::optional<BatchBuilder::Taken> write_delimited(
+      std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
+      std::size_t value_max, const RecordOrigin& first) = 0;
+  void check_age(TimestampMs timestamp) {
+    constexpr std::uint32_t kRecordsPerClock = 1024;
+    if (timestamp < expired_before_ || ++aged_ % kRecordsPerClock == 0) warn_if_expired(timestamp);
+  }
+  void warn_if_expired(TimestampMs timestamp);
+
+  std::optional<std::int64_t> retention_ms_;  ///< while a warning about it is still to be given
+  TimestampMs expired_before_{INT64_MAX};     ///< as of the last look at the clock
+  std::uint32_t aged_ = 0;
   const bool needs_key_;
   std::size_t record_bytes_max_ = SIZE_MAX;
   Partitioner partitioner_;
@@ -182,6 +230,32 @@ class Producer {
   /// Finds the topic, or creates it if the options allow. Cheap for one that is open already.
   [[nodiscard]] Result<TopicProducer*> open_topic(std::string_view name);
   [[nodiscard]] const auto& topics() const { return topics_; }
+  // The steps of that, for a caller that has its own `spec` or changes the topic in between.
+  [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name, TopicSpec spec);
+  /// Errc::kNotFound.
+  [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
+  /// With a resume file, Errc::kConflict if the topic is not as the file knows it.
+  [[nodiscard]] Result<TopicProducer*> open_topic(const TopicInfo& topic);
+
+  /// Null without ProducerOptions::resume.
+  [[nodiscard]] ResumeFile* resume_file() const { return resume_.get(); }
+  enum class Save : std::uint8_t {
+    kBeside,  ///< may complete in the background
+    kNow,
+    kLast,  ///< no record follows
+  };
+  /// Saves ResumeFile::next once all that was sent is durable; it must describe exactly that. The
+  /// first one comes after the topics are open, and before the first record. After an error no
+  /// other one succeeds.
+  [[nodiscard]] virtual Result<void> checkpoint(Save save);
+  /// Whether to call it now. `timed`: the caller's interval is over.
+  [[nodiscard]] virtual bool checkpoint_due(bool timed) { return timed; }
+  /// Waits for one in the background.
+  [[nodiscard]] virtual Result<void> await_checkpoint() { return {}; }
+  /// Records that all runs with the resume file have stored, as known when the topics were opened.
+  [[nodiscard]] virtual std::int64_t stored_before() const { return resume_->state.done.count; }
+  /// For copying stored batches; null unless this copies into a directory.
+  [[nodiscard]] virtual ReplayWriter* directory() { return nullptr; }
 
   /// Readable when poll() and flush() should be called again.
   [[nodiscard]] virtual int wake_fd() const = 0;
@@ -197,28 +271,31 @@ class Producer {
   /// If the outcome of a failed finish() or commit is unknown, a message that says so; else empty.
   [[nodiscard]] virtual std::string_view doubt() const = 0;
 
+  // These four require ProducerOptions::transactional.
   /// Commits the held records and the offsets atomically. The records stay held after an error.
   [[nodiscard]] virtual Result<void> commit_transaction(
-      const TransactionOffsets* offsets = nullptr) = 0;
+      const TransactionOffsets* offsets = nullptr);
   /// Drops the held records.
-  virtual void discard() = 0;
+  virtual void discard() {}
   /// After a failed commit: whether it took effect nevertheless.
-  [[nodiscard]] virtual Result<bool> settle() = 0;
+  [[nodiscard]] virtual Result<bool> settle() { return false; }
   /// Drops the held records and ends whatever a failed commit left open.
-  [[nodiscard]] virtual Result<void> abort_transaction() = 0;
+  [[nodiscard]] virtual Result<void> abort_transaction() {
+    discard();
+    return {};
+  }
   /// Closes files, and waits until consumers can see the last commit. An error loses no records.
   [[nodiscard]] virtual Result<void> close() = 0;
 
  protected:
   const ProducerOptions options_;
+  std::unique_ptr<ResumeFile> resume_;
 
  private:
-  /// Errc::kNotFound.
-  [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
   /// Errc::kExists.
-  [[nodiscard]] virtual Result<TopicInfo> create_topic(const std::string& name) = 0;
+  [[nodiscard]] virtual Result<TopicInfo> create_topic(const std::string& name,
+                                                       const TopicSpec& spec) = 0;
   [[nodiscard]] virtual Result<TopicProducer*> add_topic(const TopicInfo& topic) = 0;
-  [[nodiscard]] Result<TopicInfo> find_or_create(const std::string& name);
 
   std::map<std::string, TopicProducer*, std::less<>> topics_;
 };

@@ -1,231 +1,213 @@
 #include "backend/resume_file.h"
 
 #include <algorithm>
-#include <charconv>
-#include <limits>
+#include <random>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "backend/user_file.h"
 #include "base/decode_text.h"
-#include "io/atomic_file.h"
+#include "base/long_wait.h"
+#include "io/posix_fs.h"
+#include "log/producers.h"
+#include "store/partitioner.h"
 
 namespace spool {
-
 namespace {
 
 constexpr std::uint32_t kResumeMode = 0644;
-constexpr std::int64_t kSequences = std::int64_t{1} << 31;
 
-std::string_view command_of(ResumeKind kind) {
-  return kind == ResumeKind::kReplay ? "replay" : "produce";
-}
-
-std::string_view first_line_of(ResumeKind kind) {
-  return kind == ResumeKind::kReplay ? "spool replay 2" : "spool produce 1";
-}
-
-std::string id_text(const std::optional<Uuid>& id) {
-  return id ? id->text() : "-";
-}
-
-/// The blank-separated fields of a line.
-class ResumeFields {
- public:
-  explicit ResumeFields(std::string_view line) : rest_(line) {}
-
-  std::string_view text() {
-    const std::size_t end = rest_.find(' ');
-    const std::string_view field = rest_.substr(0, end);
-    rest_ = end == std::string_view::npos ? std::string_view() : rest_.substr(end + 1);
-    good_ = good_ && !field.empty();
-    return field;
-  }
-  std::int64_t number(std::int64_t max) {
-    const std::string_view field = text();
-    std::int64_t n = 0;
-    const auto [end, problem] = std::from_chars(field.data(), field.data() + field.size(), n);
-    good_ =
-        good_ && problem == std::errc() && end == field.data() + field.size() && n >= 0 && n <= max;
-    return n;
-  }
-  std::int64_t number() { return number(std::numeric_limits<std::int64_t>::max()); }
-  PartitionId partition() {
-    return PartitionId(static_cast<std::int32_t>(number(std::numeric_limits<std::int32_t>::max())));
-  }
-  std::optional<Uuid> id() {
-    const std::string_view field = text();
-    if (field == "-") return std::nullopt;
-    const auto parsed = Uuid::parse(field);
-    good_ = good_ && parsed.has_value();
-    if (!parsed) return std::nullopt;
-    return *parsed;
-  }
-  ReplayProgress::End end() { return {std::string(text()), partition(), Offset(number())}; }
-  std::string_view rest() { return std::exchange(rest_, {}); }
-  bool keep() {
-    const std::string_view field = text();
-    good_ = good_ && (field == "keep" || field == "hash");
-    return field == "keep";
-  }
-  [[nodiscard]] bool good() const { return good_ && rest_.empty(); }
-
- private:
-  std::string_view rest_;
-  bool good_ = true;
-};
-
-bool parse_line(std::string_view line, ReplayProgress& out) {
-  ResumeFields f(line);
-  const std::string_view what = f.text();
-  if (what == "source") {
-    auto& s = out.sources.emplace_back();
-    s.topic = f.text();
-    s.id = f.id();
-    s.partition = f.partition();
-    s.producer_id = f.number();
-    s.next = Offset(f.number());
-  } else if (what == "target") {
-    auto& t = out.targets.emplace_back();
-    t.topic = f.text();
-    t.id = f.id();
-    t.keep = f.keep();
-    t.partitions = f.partition().value();
-  } else if (what == "end") {
-    out.ends.push_back(f.end());
-  } else if (what == "count") {
-    out.count = f.number();
-  } else if (what == "note") {
-    out.notes.emplace_back(f.rest());
-  } else if (what == "then-note" && out.open) {
-    out.open->notes.emplace_back(f.rest());
-  } else if (what == "transactions") {
-    out.transactional_id = f.text();
-  } else if (what == "open") {
-    auto& o = out.open.emplace(ReplayProgress::Open{});
-    o.record = f.end();
-    o.count = f.number();
-  } else if (what == "then" && out.open) {
-    out.open->next.push_back(f.end());
-  } else if (what == "then-end" && out.open) {
-    out.open->ends.push_back(f.end());
-  } else {
-    return false;
-  }
-  return f.good();
+/// Far from the producer ids of brokers and of other files.
+std::int64_t first_source_id() {
+  std::random_device seed;
+  const std::uint64_t bits = (std::uint64_t{seed()} << 32 | seed()) >> 3;
+  return (static_cast<std::int64_t>(bits) | kMarkingIds) & ~kSourceIdBits;
 }
 
 }  // namespace
 
-ReplayProgress::Source* ReplayProgress::source(std::string_view topic, PartitionId partition) {
-  const auto at = std::find_if(sources.begin(), sources.end(), [&](const Source& s) {
-    return s.partition == partition && s.topic == topic;
-  });
-  return at == sources.end() ? nullptr : &*at;
+PartitionId PartitionRule::choose(PartitionId source, Offset offset,
+                                  const std::optional<std::string_view>& key) const {
+  if (keep) return source;
+  const auto count = static_cast<std::int64_t>(partitions.size());
+  const std::int64_t at = key ? (murmur2(*key) & INT32_MAX) % count
+                              : (source.value() + offset.value() / kKeylessRun) % count;
+  return partitions[static_cast<std::size_t>(at)];
 }
 
-ReplayProgress::Target* ReplayProgress::target(std::string_view topic) {
-  const auto at = std::find_if(targets.begin(), targets.end(),
-                               [&](const Target& t) { return t.topic == topic; });
-  return at == targets.end() ? nullptr : &*at;
+ResumeFile::ResumeFile(ResumeOptions given, Notice notice)
+    : options(std::move(given)),
+      fs_(options.fs != nullptr ? *options.fs : posix_fs()),
+      real_path_(behind_links(options.path)),
+      notice_(notice ? std::move(notice) : [](const std::string& /*text*/) {}) {}
+
+ResumeFile::~ResumeFile() {
+  if (created_ && locked_) (void)fs_.unlink(real_path_);
 }
 
-ReplayProgress::End* ReplayProgress::end(std::string_view topic, PartitionId partition) {
-  const auto at = std::find_if(ends.begin(), ends.end(), [&](const End& e) {
-    return e.partition == partition && e.topic == topic;
-  });
-  return at == ends.end() ? nullptr : &*at;
-}
-
-bool ReplayProgress::unfinished() const {
-  return open || std::ranges::any_of(targets, [](const Target& t) { return t.partitions != 0; });
-}
-
-bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
-  if (!noted) noted = id;
-  return !id || noted == id;
-}
-
-std::string format_progress(const ReplayProgress& progress) {
-  std::string out = fmt::format("{}\n", first_line_of(progress.kind));
-  for (const auto& s : progress.sources)
-    out += fmt::format("source {} {} {} {} {}\n", s.topic, id_text(s.id), s.partition.value(),
-                       s.producer_id, s.next.value());
-  for (const auto& t : progress.targets)
-    out += fmt::format("target {} {} {} {}\n", t.topic, id_text(t.id), t.keep ? "keep" : "hash",
-                       t.partitions);
-  for (const auto& e : progress.ends)
-    out += fmt::format("end {} {} {}\n", e.topic, e.partition.value(), e.offset.value());
-  out += fmt::format("count {}\n", progress.count);
-  for (const std::string& note : progress.notes)
-    out += fmt::format("note {}\n", note);
-  if (!progress.transactional_id.empty())
-    out += fmt::format("transactions {}\n", progress.transactional_id);
-  if (progress.open) {
-    const auto& o = *progress.open;
-    out += fmt::format("open {} {} {} {}\n", o.record.topic, o.record.partition.value(),
-                       o.record.offset.value(), o.count);
-    for (const auto& n : o.next)
-      out += fmt::format("then {} {} {}\n", n.topic, n.partition.value(), n.offset.value());
-    for (const auto& e : o.ends)
-      out += fmt::format("then-end {} {} {}\n", e.topic, e.partition.value(), e.offset.value());
-    for (const std::string& note : o.notes)
-      out += fmt::format("then-note {}\n", note);
-  }
-  return out;
-}
-
-Result<ReplayProgress> parse_progress(std::string_view text, const std::string& path,
-                                      ResumeKind kind) {
-  const auto bad = [&] {
-    return fail(Errc::kConflict, fmt::format("'{}' is damaged or is not a {} --resume file; check "
-                                             "the name, or remove it to start over",
-                                             path, command_of(kind)));
-  };
-  const auto body = without_checksum(text, path);
-  if (!body) return bad();
-  std::string_view rest = *body;
-  ReplayProgress out;
-  out.kind = kind;
-  const std::string version_1 = fmt::format("spool {} 1", command_of(kind));
-  for (bool first = true; !rest.empty(); first = false) {
-    const std::size_t end = rest.find('\n');
-    if (end == std::string_view::npos) return bad();
-    const std::string_view line = rest.substr(0, end);
-    rest.remove_prefix(end + 1);
-    if (first ? line != version_1 && line != first_line_of(kind) : !parse_line(line, out))
-      return bad();
-  }
-  return out;
-}
-
-Result<std::optional<ReplayProgress>> load_progress(Fs& fs, const std::string& path,
+Result<std::optional<ResumeState>> ResumeFile::read(Fs& fs, const std::string& path,
                                                     ResumeKind kind) {
   TRY(check_replaceable(path));
   const auto text = read_file(fs, path);
-  if (!text && text.error().code == Errc::kNotFound) return std::optional<ReplayProgress>();
-  if (!text) return fail(text.error());
+  if (!text && text.error().code == Errc::kNotFound) return std::nullopt;
+  TRY(text);
   // A file that is not text fails the checksum below.
   std::string decoded = decode_text(*text, path).value_or(*text);
-  if (decoded.empty()) return std::optional<ReplayProgress>();  // as mktemp(1) leaves it
+  if (decoded.empty()) return std::nullopt;           // as mktemp(1) leaves it
   decoded.erase(decoded.find_last_not_of('\n') + 1);  // editors add and drop final newlines
-  TRY_ASSIGN(ReplayProgress progress, parse_progress(decoded + '\n', path, kind));
-  return std::optional(std::move(progress));
+  TRY_ASSIGN(ResumeState state, parse_resume_state(decoded + '\n', path, kind));
+  return std::optional(std::move(state));
 }
 
-Result<void> save_progress(Fs& fs, const std::string& path, const ReplayProgress& progress) {
-  return replace_file(fs, behind_links(path), with_checksum(format_progress(progress)), kResumeMode,
-                      Durability::kNamed);
+/// The lock is on the file itself, and save() takes that of its successor before the rename.
+Result<void> ResumeFile::lock() {
+  TRY(check_replaceable(options.path));
+  const LongWait waiting(fmt::format("another process that uses '{}'", options.path));
+  for (;;) {
+    created_ = !fs_.stat(real_path_);
+    TRY_ASSIGN(auto file, fs_.open(real_path_, OpenMode::kCreate, kResumeMode));
+    TRY(file->lock(LockKind::kExclusive, 0, 0));
+    TRY_ASSIGN(const FileStat held, file->stat());
+    const auto named = fs_.stat(real_path_);
+    if (!named || !named->same_file(held)) continue;
+    created_ = created_ && held.size == 0;
+    mode_ = held.mode;
+    locked_ = std::move(file);
+    return {};
+  }
 }
 
-std::int32_t sequence_of(Offset offset) {
-  return static_cast<std::int32_t>(offset.value() & (kSequences - 1));
+Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool to_cluster,
+                                                     Notice notice) {
+  std::unique_ptr<ResumeFile> out(new ResumeFile(std::move(options), std::move(notice)));
+  const ResumeKind kind = out->options.kind;
+  TRY(out->lock());
+  TRY_ASSIGN(auto saved, read(out->fs_, out->options.path, kind));
+  ResumeState& state = out->state;
+  out->loaded_ = saved.has_value();
+  if (saved) state = std::move(*saved);
+  if (saved && state.transactional_id.empty() == to_cluster)
+    return fail(Errc::kConflict, fmt::format("'{}' belongs to a {} into {}: use another file",
+                                             out->options.path, job_of(kind),
+                                             to_cluster ? "a directory, not a cluster"
+                                                        : "a cluster, not a directory"));
+  state.kind = kind;
+  if (to_cluster && !saved)
+    state.transactional_id =
+        (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") + Uuid::random().text();
+  if (!to_cluster && state.next_producer_id == 0) state.next_producer_id = first_source_id();
+  out->next = state.done;
+  return out;
 }
 
-Offset offset_of(std::int32_t sequence, Offset near) {
-  const std::int64_t ahead = (sequence - sequence_of(near)) & (kSequences - 1);
-  return near + (ahead < kSequenceReach ? ahead : ahead - kSequences);
+Result<void> ResumeFile::save(const ResumeState& saved) {
+  const std::string temp = real_path_ + ".tmp";
+  const auto replace = [&]() -> Result<void> {
+    TRY_ASSIGN(auto file, fs_.open(temp, OpenMode::kReplace, mode_));
+    file->give_to_owner_of(real_path_);
+    TRY(file->lock(LockKind::kExclusive, 0, 0));
+    TRY(file->write_at(as_bytes(format_resume_state(saved)), 0));
+    TRY(file->sync());
+    TRY(fs_.rename(temp, real_path_));
+    locked_ = std::move(file);
+    created_ = false;
+    return {};
+  };
+  auto done = replace();
+  if (!done) (void)fs_.unlink(temp);
+  return done ? fs_.sync_dir(parent_path(real_path_)) : done;
+}
+
+Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std::optional<Uuid>& id,
+                                            Offset start) {
+  auto known = std::ranges::find(next.sources, at, &ResumePoint::Source::at);
+  const auto number = static_cast<std::int32_t>(known - next.sources.begin());
+  if (known == next.sources.end()) {
+    known = next.sources.emplace(known);
+  } else if (is_noted(known->id, id)) {
+    return number;
+  } else if (!options.accepts_new_topics) {
+    return fail(Errc::kConflict,
+                fmt::format("'{}' refers to a different topic named '{}': check the directory or "
+                            "cluster; a topic that was created again needs a file of its own",
+                            options.path, at.topic));
+  }
+  known->at = at;
+  known->id = id;
+  restart_source(number, start);
+  return number;
+}
+
+void ResumeFile::restart_source(std::int32_t number, Offset start) {
+  ResumePoint::Source& s = source(number);
+  s.producer_id = state.transactional_id.empty() ? state.next_producer_id++ : 0;
+  s.next = start;
+  s.last.reset();
+}
+
+Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* found) {
+  const auto target = next.targets.find(name);
+  if (target == next.targets.end()) {
+    if (!state.done.targets.empty() && !options.accepts_new_topics)
+      return fail(
+          Errc::kConflict,
+          fmt::format("'{}' belongs to a {} into topic '{}', not '{}': use another file",
+                      options.path, job_of(options.kind), next.targets.begin()->first, name));
+    if (found != nullptr) next.targets[name].id = found->id;
+    return {};
+  }
+  if (found != nullptr && is_noted(target->second.id, found->id)) return {};
+  return fail(Errc::kConflict,
+              fmt::format("'{}' refers to a different topic named '{}' as its target{}: check the "
+                          "directory or cluster; a topic that was deleted needs a new file",
+                          options.path, name, found == nullptr ? ", and there is none here" : ""));
+}
+
+PartitionRule ResumeFile::pin_rule(const std::string& name, PartitionRule wanted) {
+  ResumePoint::Target& target = next.targets.at(name);
+  const auto count = static_cast<std::int32_t>(wanted.partitions.size());
+  if (target.partitions == 0) target = {target.id, wanted.keep, count};
+  wanted.keep = target.keep;
+  if (target.partitions == count) return wanted;
+  wanted.partitions.clear();
+  for (std::int32_t p = 0; p < target.partitions; ++p)
+    wanted.partitions.emplace_back(p);
+  return wanted;
+}
+
+Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::string_view if_resent,
+                                              std::string_view if_skipped) {
+  const bool resend = options.resend_doubtful && !if_resent.empty();
+  if (resend || (options.skip_doubtful && !if_skipped.empty())) {
+    notice_(fmt::format("warning: {}; going on to {}", doubt, resend ? if_resent : if_skipped));
+    return resend ? Answer::kResend : Answer::kSkip;
+  }
+  std::string ways;
+  if (!if_resent.empty()) ways = fmt::format("--resend-doubtful to {}", if_resent);
+  if (!if_skipped.empty())
+    ways += fmt::format("{}--skip-doubtful to {}", ways.empty() ? "" : ", or with ", if_skipped);
+  return fail(Errc::kConflict, fmt::format("cannot resume from '{}': {}; run once with {}",
+                                           options.path, doubt, ways));
+}
+
+Result<void> ResumeFile::accept_loss(const std::string& partition, Offset end,
+                                     const std::string& how) {
+  TRY(decide(fmt::format("the target has lost records: {} reached offset {} at the last "
+                         "checkpoint, but {}",
+                         partition, end.value(), how),
+             "", "continue without the lost records"));
+  return {};
+}
+
+Result<void> ResumeFile::accept_outdated(const std::string& evidence) {
+  if (outdated_) return {};
+  TRY(decide(fmt::format("the file is older than the target ({}), so it was restored, or a copy "
+                         "of it is in use and should be used instead",
+                         evidence),
+             "continue from this file, storing the later records a second time", ""));
+  outdated_ = true;
+  return {};
 }
 
 }  // namespace spool

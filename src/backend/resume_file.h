@@ -1,117 +1,128 @@
 #pragma once
-/// What `replay --resume FILE` and `produce --resume FILE` remember. Text:
-///
-///   spool replay 2
-///   source TOPIC ID PARTITION PRODUCER OFFSET     all below OFFSET is in the target
-///   target TOPIC ID keep|hash PARTITIONS          by which rule records found their partition
-///   end TOPIC PARTITION OFFSET                    of the target, when OFFSETs above held
-///   count N                                       records replayed, but for those behind ends
-///   note TEXT                                     of the command's own, valid with those OFFSETs
-///   xxh3 HEX
-///
-/// Where the target is a cluster, an end follows the last record that was stored, and there are
-///
-///   transactions ID                               the transactional id of all runs
-///   open TOPIC PARTITION OFFSET N                 a record of the last transaction: N are in,
-///   then TOPIC PARTITION OFFSET                   and all below OFFSET of this source,
-///   then-end TOPIC PARTITION OFFSET               and this replaces an end,
-///   then-note TEXT                                and these replace the notes
-///
-/// The last 4 are written before that transaction is committed: whether it was is seen by whether
-/// the record is there for those who read committed ones.
-///
-/// Version 1 of replay's file has no notes, and no ends for a cluster.
-/// The first line of produce's file is `spool produce 1`. Its sources are files, which are numbered
-/// as partitions, and an OFFSET counts the records of a file.
-///
-/// An ID is `-` where a topic has none, or it was not known. Replaced as a whole, and only when all
-/// that it speaks of is on disk. What a run appended after that is found in the target itself: each
-/// of its batches holds records of one source partition only, and its header says which, by the
-/// producer id, and up to which offset, by the last sequence, which is that offset modulo 2^31. So
-/// nothing has to happen at the same time as an append, and other writers may append between.
+/// The file of --resume while a command uses it: its lock, the checkpoint that is being prepared,
+/// and the user's answers for what cannot be established.
 
-#include <cstdint>
+#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/ids.h"
-#include "base/result.h"
-#include "base/uuid.h"
+#include "backend/checkpoint.h"
 #include "io/fs.h"
+#include "store/store.h"
 
 namespace spool {
 
-enum class ResumeKind : std::uint8_t { kReplay, kProduce };
-
-struct ReplayProgress {
-  struct Source {
-    std::string topic;
-    std::optional<Uuid> id;
-    PartitionId partition;
-    std::int64_t producer_id = -1;
-    Offset next;
-  };
-  struct Target {
-    std::string topic;
-    std::optional<Uuid> id;
-    bool keep = false;
-    std::int32_t partitions = 0;
-  };
-  struct End {
-    std::string topic;
-    PartitionId partition;
-    Offset offset;
-  };
-  /// A transaction that was about to be committed.
-  struct Open {
-    End record;              ///< one of its records
-    std::int64_t count = 0;  ///< as ReplayProgress::count, if it was committed
-    std::vector<End> next;   ///< of sources
-    std::vector<std::string> notes = {};
-    std::vector<End> ends = {};
-  };
+struct ResumeOptions {
+  std::string path;
   ResumeKind kind = ResumeKind::kReplay;
-  std::vector<Source> sources;
-  std::vector<Target> targets;
-  std::vector<End> ends;
-  std::int64_t count = 0;
-  std::string transactional_id;  ///< empty: the target is a directory
-  std::optional<Open> open;
-  std::vector<std::string> notes;   ///< lines of printable ASCII
-  bool accepts_new_topics = false;  ///< not saved; see ReplayBook
-
-  /// Whether the run that wrote this was killed, or failed.
-  [[nodiscard]] bool unfinished() const;
-  /// "replay" or "load", for messages.
-  [[nodiscard]] std::string_view job() const {
-    return kind == ResumeKind::kReplay ? "replay" : "load";
-  }
-  [[nodiscard]] Source* source(std::string_view topic, PartitionId partition);
-  [[nodiscard]] Target* target(std::string_view topic);
-  [[nodiscard]] End* end(std::string_view topic, PartitionId partition);
+  Fs* fs = nullptr;  ///< null: the real one
+  /// For --include: a target that the file lacks is added, and a source that was deleted and
+  /// created again starts over.
+  bool accepts_new_topics = false;
+  bool resend_doubtful = false;
+  bool skip_doubtful = false;
 };
 
-/// Whether a topic may be the one that was noted, as far as both ids are known. One that is known
-/// now is noted.
-[[nodiscard]] bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id);
+/// Which partition of the target a record goes to: always the same one for the same record.
+struct PartitionRule {
+  bool keep = false;                    ///< that of the source, else by key
+  std::vector<PartitionId> partitions;  ///< of the target
 
-/// nullopt when the file is missing or empty. Errc::kConflict for any other file.
-[[nodiscard]] Result<std::optional<ReplayProgress>> load_progress(
-    Fs& fs, const std::string& path, ResumeKind kind = ResumeKind::kReplay);
-/// Durable on return.
-[[nodiscard]] Result<void> save_progress(Fs& fs, const std::string& path,
-                                         const ReplayProgress& progress);
+  /// Records without a key change their partition every kKeylessRun offsets of the source.
+  [[nodiscard]] PartitionId choose(PartitionId source, Offset offset,
+                                   const std::optional<std::string_view>& key) const;
+  static constexpr std::int64_t kKeylessRun = 1024;
+};
 
-[[nodiscard]] std::string format_progress(const ReplayProgress& progress);
-[[nodiscard]] Result<ReplayProgress> parse_progress(std::string_view text, const std::string& path,
-                                                    ResumeKind kind = ResumeKind::kReplay);
+/// Consecutive records of a partition of the target, all from one source if that keeps partitions.
+struct StoredRun {
+  std::int32_t source = -1;  ///< of the last one
+  Offset source_end;         ///< after the last one
+  TopicPartition at;
+  Offset base;
+  std::int64_t records = 0;
+};
 
-/// The last sequence of a batch whose last record had this offset; and the way back, to the one
-/// that is nearest to `near`: it must be less than 2^30 away.
-[[nodiscard]] std::int32_t sequence_of(Offset offset);
-[[nodiscard]] Offset offset_of(std::int32_t sequence, Offset near);
+/// For one thread, but for save().
+class ResumeFile {
+ public:
+  using Notice = std::function<void(const std::string&)>;
+  /// Waits while another process uses the file. Errc::kConflict if it belongs to another job.
+  [[nodiscard]] static Result<std::unique_ptr<ResumeFile>> open(ResumeOptions options,
+                                                                bool to_cluster, Notice notice);
+  /// Without the lock. nullopt if the file is missing or empty.
+  [[nodiscard]] static Result<std::optional<ResumeState>> read(Fs& fs, const std::string& path,
+                                                               ResumeKind kind);
+  /// Removes a file that open() created, if nothing was saved.
+  ~ResumeFile();
+  ResumeFile(const ResumeFile&) = delete;
+  ResumeFile& operator=(const ResumeFile&) = delete;
+
+  const ResumeOptions options;
+  /// What the file has, or is about to get. Only the Producer changes it.
+  ResumeState state;
+  /// The next checkpoint. The command keeps its sources and notes, and the Producer the rest.
+  ResumePoint next;
+  /// The run has done all that it was asked for, so the next one may choose partitions anew.
+  bool ended = false;
+  /// Told of stored records in the order of each partition, before the checkpoint that has them.
+  /// Those that a killed run left in a directory are told when the topic is opened, by each run
+  /// until a checkpoint has passed them.
+  std::function<void(const StoredRun&)> on_stored;
+  /// Called once all records of a checkpoint were told; it may still change the notes.
+  std::function<void()> before_checkpoint;
+
+  /// Whether an earlier run saved the file.
+  [[nodiscard]] bool loaded() const { return loaded_; }
+  /// The source's place in ResumePoint::sources. A checkpoint must come between this and its first
+  /// record. Errc::kConflict if the file knows another topic of that name.
+  [[nodiscard]] Result<std::int32_t> add_source(const TopicPartition& at,
+                                                const std::optional<Uuid>& id, Offset start);
+  [[nodiscard]] ResumePoint::Source& source(std::int32_t number) {
+    return next.sources[static_cast<std::size_t>(number)];
+  }
+  /// Other records may have the source's offsets now: those stored under them no longer count.
+  void restart_source(std::int32_t number, Offset start);
+  /// Errc::kConflict if the file belongs to another topic. `found` is null for a missing one.
+  [[nodiscard]] Result<void> check_target(const std::string& name, const TopicInfo* found);
+  /// The rule for a target: while a run is to be finished, the one that it began with.
+  [[nodiscard]] PartitionRule pin_rule(const std::string& target, PartitionRule wanted);
+
+  enum class Answer : std::uint8_t { kResend, kSkip };
+  /// What the options say to do about a `doubt`, with a notice. Else Errc::kConflict, which offers
+  /// each option that has a text for its effect.
+  [[nodiscard]] Result<Answer> decide(const std::string& doubt, std::string_view if_resent,
+                                      std::string_view if_skipped);
+  /// A partition of the target no longer has all that it had below `end`; `how` is the evidence.
+  [[nodiscard]] Result<void> accept_loss(const std::string& partition, Offset end,
+                                         const std::string& how);
+  /// The target has records of a later run than the file knows.
+  [[nodiscard]] Result<void> accept_outdated(const std::string& evidence);
+  void notice(const std::string& text) const { notice_(text); }
+
+  /// Replaces the file; durable on return. Any thread, one call at a time.
+  [[nodiscard]] Result<void> save(const ResumeState& saved);
+
+ private:
+  ResumeFile(ResumeOptions given, Notice notice);
+  [[nodiscard]] Result<void> lock();
+
+  Fs& fs_;
+  const std::string real_path_;
+  const Notice notice_;
+  std::unique_ptr<File> locked_;  ///< the file that the path names
+  std::uint32_t mode_ = 0;
+  bool loaded_ = false;
+  bool created_ = false;   ///< by open(), and still empty
+  bool outdated_ = false;  ///< and the user has accepted that
+};
+
+/// A source's record must be less than this far from its last checkpoint.
 inline constexpr std::int64_t kSequenceReach = std::int64_t{1} << 30;
+/// The sources of one file have producer ids that differ only in these bits.
+inline constexpr std::int64_t kSourceIdBits = (std::int64_t{1} << 24) - 1;
 
 }  // namespace spool

@@ -155,9 +155,11 @@ Result<void> Connection::wait(short events) {
   const std::int64_t end =
       steady_ms() + std::max(options_.timeout_ms, earlier_ != nullptr ? kRenewalWaitMs : 0);
   for (;;) {
-    if (gives_up())
-      return fail(Errc::kCancelled,
-                  "the server at " + net::format_address(address_) + " does not answer");
+    if (gives_up()) {
+      const std::string server = net::format_address(address_);
+      return fail(Error{Errc::kCancelled, 0, "the server at " + server + " does not answer",
+                        Cause::kOther, server});
+    }
     const std::int64_t left = end - steady_ms();
     if (left <= 0) return lost(ETIMEDOUT);
     pollfd p{fd_, events, 0};

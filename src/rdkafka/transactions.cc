@@ -1,16 +1,12 @@
 #include "rdkafka/transactions.h"
 
-#include <chrono>
 #include <memory>
 #include <string>
-#include <thread>
 
 #include <fmt/format.h>
 
 #include "base/clock.h"
 #include "client/cluster/native_transactions.h"
-#include "client/cluster/servers.h"
-#include "kafka/messages/txn_admin.h"
 #include "rdkafka/partition_list.h"
 
 namespace spool::remote {
@@ -20,7 +16,6 @@ namespace {
 /// A call that is not done in that time is to be called again, and goes on.
 constexpr int kTransactionTickMs = 200;
 constexpr std::int64_t kShownMs = 5000;
-constexpr std::chrono::milliseconds kShownPauseMs{2};
 
 }  // namespace
 
@@ -91,18 +86,8 @@ void wait_until_shown(const Client::Options& options, const std::string& id) {
   const std::int64_t end = steady_ms() + kShownMs;
   Client::Options asking = options;
   asking.give_up = [&] { return steady_ms() > end || (options.give_up && options.give_up()); };
-  const auto connecting = own_connections(asking, "transactions are looked at");
-  if (!connecting) return;
-  const auto coordinator = connect_to_coordinator(options.settings, *connecting, id);
-  kafka::DescribeTransactionsRequest describe;
-  describe.transactional_ids.push_back(id);
-  while (coordinator && !asking.give_up()) {
-    const auto told = (*coordinator)->call<kafka::DescribeTransactionsResponse>(describe);
-    if (!told || told->transaction_states.size() != 1 ||
-        told->transaction_states.front().transaction_state != "PrepareCommit")
-      return;
-    std::this_thread::sleep_for(kShownPauseMs);
-  }
+  if (const auto session = Session::open(asking, 0))
+    NativeTransactions(**session, id).wait_until_visible();
 }
 
 }  // namespace spool::remote

@@ -17,10 +17,10 @@ TEST_F(RawTopicThreads, AnOutageIsNoTimeOutThatSomebodySet) {
   must(broker.start());
   remote::ClientOptions options;
   options.settings.servers = fmt::format("127.0.0.1:{}", broker.addresses().front().port);
-  const auto topic = must(remote::RawTopic::open(options, "t"));
+  const auto session = must(remote::Session::open(options, 0));
   const Error gone{Errc::kUnreachable, 0, "nobody answers"};
-  must(topic->look_again(gone, 0));
-  const auto late = topic->look_again(gone, 0);
+  must(session->recover(gone));
+  const auto late = session->recover(gone);
   ASSERT_FALSE(late);
   EXPECT_EQ(late.error().code, Errc::kUnreachable);
   EXPECT_EQ(late.error().message(), "nobody answers");

@@ -1,5 +1,3 @@
-#include "backend/replay_resume.h"
-
 #include <gtest/gtest.h>
 
 #include "backend/directory/replay_writer.h"
@@ -34,55 +32,47 @@ class ReplayResumeTest : public LogTest {
 
   /// One run of a replay of topic "s", partitions 0 and 1, into "t".
   struct Run {
-    Run(ReplayResumeTest& test, const PartitionRule& wanted)
+    Run(ReplayResumeTest& test, const PartitionRule& wanted, bool resend = false)
         : process(test.new_process()),
-          source(must(process->store->find_topic("s"))),
-          target(must(process->store->find_topic("t"))),
-          resume(must(ReplayResume::open(posix_fs(), test.path_))),
-          writer(*process->store) {
+          writer(test.open_writer(*process, resend)),
+          file(*writer->resume_file()) {
+      const TopicInfo source = must(process->store->find_topic("s"));
       for (int p = 0; p < 2; ++p)
-        numbers.push_back(must(resume.add_source(source, PartitionId(p), Offset(0))));
-      rule = must(resume.add_target(*process->store, target, wanted));
-      writer.add_topic(target);
-      writer.on_appended = [this](std::size_t, PartitionId partition, Offset next,
-                                  std::int32_t records) {
-        resume.note_appended("t", partition, next, records);
-      };
-      must(resume.save(resume.snapshot({}, false)));
+        EXPECT_EQ(must(file.add_source({"s", PartitionId(p)}, source.id, Offset(0))), p);
+      target = must(writer->open_topic("t"));
+      rule = file.pin_rule("t", wanted);
+      must(writer->checkpoint(Producer::Save::kNow));
     }
-    /// Replays offsets [from, to) of a source partition; what is there already is left out.
-    void replay(int partition, std::int64_t from, std::int64_t to) {
+    /// Replays offsets [from, to) of a source partition.
+    bool replay(int partition, std::int64_t from, std::int64_t to, const char* suffix = "") {
       for (std::int64_t o = from; o < to; ++o) {
         const std::string key = "k" + std::to_string(o % 5);
-        const PartitionId at = rule.choose(PartitionId(partition), Offset(o), key);
-        const std::size_t number = numbers[static_cast<std::size_t>(partition)];
-        if (resume.has(number, "t", at, Offset(o))) continue;
-        const std::string value = fmt::format("{}:{}", partition, o);
-        OutgoingRecord record;
-        record.timestamp = kStart;
-        record.key = key;
-        record.value = value;
-        record.producer_id = resume.producer_id(number);
-        record.source_offset = Offset(o);
-        must(writer.add(0, at, record));
+        const std::string value = fmt::format("{}:{}{}", partition, o, suffix);
+        if (!target->send(rule.choose(PartitionId(partition), Offset(o), key),
+                          {kStart, key, value, {}, {partition, Offset(o)}}))
+          return false;
       }
+      return true;
     }
     void save(std::int64_t next0, std::int64_t next1, bool ended = false) {
-      must(writer.flush());
-      const auto progress =
-          resume.snapshot({{numbers[0], Offset(next0)}, {numbers[1], Offset(next1)}}, ended);
-      must(writer.sync_now([&] { return resume.save(progress); }));
+      file.source(0).next = Offset(next0);
+      file.source(1).next = Offset(next1);
+      file.ended = ended;
+      must(writer->checkpoint(Producer::Save::kNow));
     }
 
     std::unique_ptr<Process> process;
-    TopicInfo source;
-    TopicInfo target;
-    ReplayResume resume;
-    ReplayWriter writer;
+    std::unique_ptr<Producer> writer;
+    ResumeFile& file;
+    TopicProducer* target = nullptr;
     PartitionRule rule;
-    std::vector<std::size_t> numbers;
   };
 
+  std::unique_ptr<Producer> open_writer(Process& process, bool resend = false) const {
+    ProducerOptions options;
+    options.resume = ResumeOptions{.path = path_, .resend_doubtful = resend};
+    return must(ReplayWriter::open(*process.store, options));
+  }
   PartitionRule by_key(int partitions) {
     PartitionRule rule;
     for (int p = 0; p < partitions; ++p)
@@ -124,7 +114,7 @@ TEST_F(ReplayResumeTest, WhatWasAppendedBehindTheFileIsFound) {
     run.save(20, 0);
     run.replay(0, 20, 30);
     run.replay(1, 0, 10);
-    must(run.writer.flush());  // and then it is killed
+    run.writer->flush();  // and then it is killed
   }
   {
     // Others write between, and it is killed again in front of what was found.
@@ -133,8 +123,8 @@ TEST_F(ReplayResumeTest, WhatWasAppendedBehindTheFileIsFound) {
   }
   {
     Run run(*this, by_key(3));
-    EXPECT_EQ(run.resume.known("s", PartitionId(0)), Offset(20));
-    EXPECT_EQ(run.resume.count(), 40);
+    EXPECT_EQ(run.file.source(0).next, Offset(20));
+    EXPECT_EQ(run.writer->stored_before(), 40);
     run.replay(0, 20, 22);
     run.save(22, 0);
     run.replay(1, 0, 4);
@@ -142,7 +132,7 @@ TEST_F(ReplayResumeTest, WhatWasAppendedBehindTheFileIsFound) {
   }
   {
     Run run(*this, by_key(3));
-    EXPECT_EQ(run.resume.count(), 40);
+    EXPECT_EQ(run.writer->stored_before(), 40);
     run.replay(0, 22, 50);
     run.replay(1, 4, 50);
     run.save(50, 50, true);
@@ -151,8 +141,8 @@ TEST_F(ReplayResumeTest, WhatWasAppendedBehindTheFileIsFound) {
   want.emplace_back("x");
   EXPECT_EQ(values(3), want);
   Run run(*this, by_key(3));
-  EXPECT_EQ(run.resume.count(), 100);
-  EXPECT_EQ(run.resume.known("s", PartitionId(1)), Offset(50));
+  EXPECT_EQ(run.writer->stored_before(), 100);
+  EXPECT_EQ(run.file.source(1).next, Offset(50));
 }
 
 TEST_F(ReplayResumeTest, ARunIsFinishedByItsOwnRule) {
@@ -164,7 +154,7 @@ TEST_F(ReplayResumeTest, ARunIsFinishedByItsOwnRule) {
   {
     Run run(*this, by_key(2));
     run.replay(0, 0, 30);
-    must(run.writer.flush());
+    run.writer->flush();
   }
   {
     Run run(*this, by_key(3));
@@ -184,16 +174,37 @@ TEST_F(ReplayResumeTest, OtherTopicsAreRefused) {
   {
     Run run(*this, by_key(3));
   }
-  auto resume = must(ReplayResume::open(posix_fs(), path_));
-  TopicInfo again = s;
+  const auto writer = open_writer(*p);
+  EXPECT_EQ(writer->resume_file()
+                ->add_source({s.name, PartitionId(0)}, Uuid::random(), Offset(0))
+                .error()
+                .code,
+            Errc::kConflict);
+  TopicInfo again = t;
   again.id = Uuid::random();
-  EXPECT_EQ(resume.add_source(again, PartitionId(0), Offset(0)).error().code, Errc::kConflict);
-  again = t;
-  again.id = Uuid::random();
-  EXPECT_EQ(resume.add_target(*p->store, again, by_key(3)).error().code, Errc::kConflict);
-  again = t;
-  again.name = "u";
-  EXPECT_EQ(resume.add_target(*p->store, again, by_key(3)).error().code, Errc::kConflict);
+  EXPECT_EQ(writer->open_topic(again).error().code, Errc::kConflict);
+  EXPECT_EQ(writer->open_topic("u").error().code, Errc::kConflict);
+}
+
+TEST_F(ReplayResumeTest, RecordsAreDroppedOnlyIfTheyEqualTheStoredOnes) {
+  {
+    auto p = new_process();
+    (void)p->create("s", 2);
+    (void)p->create("t", 1);
+    Run run(*this, by_key(1));
+    run.replay(0, 0, 4);
+    run.writer->flush();
+  }
+  for (const bool resend : {false, true}) {
+    Run run(*this, by_key(1), resend);
+    EXPECT_TRUE(run.replay(0, 0, 2));
+    ASSERT_EQ(run.replay(0, 2, 3, "new"), resend);
+    if (resend) run.save(3, 0);
+    if (!resend) {
+      EXPECT_EQ(run.writer->finish().error().code, Errc::kConflict);
+    }
+  }
+  EXPECT_EQ(values(1), (std::vector<std::string>{"0:0", "0:1", "0:2", "0:2new", "0:3"}));
 }
 
 TEST_F(ReplayResumeTest, ATargetThatLostRecordsIsRefused) {
@@ -209,8 +220,7 @@ TEST_F(ReplayResumeTest, ATargetThatLostRecordsIsRefused) {
   }
   spew(log_file(), "");
   auto p = new_process();
-  auto resume = must(ReplayResume::open(posix_fs(), path_));
-  const auto refused = resume.add_target(*p->store, must(p->store->find_topic("t")), by_key(1));
+  const auto refused = open_writer(*p)->open_topic("t");
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Errc::kConflict);
 }

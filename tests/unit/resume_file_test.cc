@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "backend/directory/unsaved_tail.h"
 #include "consume/offsets_file.h"
 #include "io/atomic_file.h"
 #include "io/posix_fs.h"
@@ -13,33 +14,74 @@
 namespace spool::test {
 namespace {
 
-ReplayProgress example() {
-  ReplayProgress p;
-  p.sources.push_back({"clicks", Uuid::random(), PartitionId(0), 4611686018427387905, Offset(17)});
+const TopicPartition kCopy{"copy", PartitionId(5)};
+
+Result<ResumeState> parse(std::string_view text, ResumeKind kind = ResumeKind::kReplay) {
+  return parse_resume_state(text, "f", kind);
+}
+
+ResumeState example() {
+  ResumeState s;
+  ResumePoint& p = s.done;
+  p.sources.push_back({{"clicks", PartitionId(0)},
+                       Uuid::random(),
+                       4611686018427387905,
+                       Offset(17),
+                       Witness{Offset(15), UINT64_MAX}});
   p.sources.push_back(
-      {"old", std::nullopt, PartitionId(3), 7, Offset(std::numeric_limits<std::int64_t>::max())});
-  p.targets.push_back({"copy", Uuid::random(), true, 6});
-  p.targets.push_back({"other", std::nullopt, false, 0});
-  p.ends.push_back({"copy", PartitionId(5), Offset(99)});
+      {{"-", PartitionId(3)}, std::nullopt, 7, Offset(std::numeric_limits<std::int64_t>::max())});
+  p.targets["copy"] = {Uuid::random(), true, 6};
+  p.targets["other"] = {std::nullopt, false, 0};
+  p.ends[kCopy] = {Offset(99), Witness{Offset(90), 1}, Epoch(4)};
+  p.ends[{"other", PartitionId(0)}] = {Offset(0)};
   p.count = 12;
-  return p;
+  p.notes = {"a b", "pending count 1"};
+  s.transactional_id = "spool-replay-x";
+  s.producer_id = 8;
+  s.producer_epoch = 3;
+  s.commits = 2;
+  s.pending = p;
+  s.pending->count = 34;
+  return s;
 }
 
 TEST(ResumeFile, ReadsWhatItWrote) {
-  const std::string text = format_progress(example());
-  const auto back = parse_progress(with_checksum(text), "f");
-  ASSERT_TRUE(back);
-  EXPECT_EQ(format_progress(*back).substr(0, 20), text.substr(0, 20));
-  EXPECT_EQ(back->sources.size(), 2U);
-  EXPECT_EQ(back->sources[1].topic, "old");
-  EXPECT_FALSE(back->sources[1].id);
-  EXPECT_EQ(back->sources[1].next.value(), std::numeric_limits<std::int64_t>::max());
-  EXPECT_TRUE(back->targets[0].keep);
-  EXPECT_EQ(back->targets[0].partitions, 6);
-  EXPECT_EQ(back->ends[0].offset, Offset(99));
-  EXPECT_EQ(back->count, 12);
-  EXPECT_EQ(format_progress(*parse_progress(with_checksum(format_progress(*back)), "f")),
-            format_progress(*back));
+  const ResumeState state = example();
+  const std::string text = format_resume_state(state);
+  const ResumeState back = must(parse(text));
+  EXPECT_EQ(format_resume_state(back), text);
+  EXPECT_FALSE(back.legacy);
+  EXPECT_EQ(back.done.sources[0].last, state.done.sources[0].last);
+  EXPECT_EQ(back.done.sources[1].at.topic, "-");
+  EXPECT_EQ(back.done.ends, state.done.ends);
+  EXPECT_EQ(back.done.notes, state.done.notes);
+  EXPECT_EQ(back.done.count, 12);
+  EXPECT_EQ(back.pending->count, 34);
+  EXPECT_EQ(back.commits, 2);
+}
+
+TEST(ResumeFile, ReadsVersion3OfReplayAndVersion2OfProduce) {
+  const std::string lines =
+      "source s - 1 0 20 19 77\ntarget t - keep 2\nend t 1 31 29 88 5\ncount 20\nnote n\n"
+      "transactions id\nproducer 9 4\ncommits 3\npending source s - 1 0 25 24 66\n"
+      "pending target t - keep 2\npending end t 1 36 35 99 5\npending count 25\n";
+  for (const auto& [kind, head] : {std::pair(ResumeKind::kReplay, "spool replay 3\n"),
+                                   std::pair(ResumeKind::kProduce, "spool produce 2\n")}) {
+    const std::string text = with_checksum(head + lines);
+    const ResumeState state = must(parse(text, kind));
+    EXPECT_EQ(state.done.sources[0].last, (Witness{Offset(19), 77}));
+    EXPECT_EQ(state.pending->ends.begin()->second,
+              (ResumePoint::End{Offset(36), Witness{Offset(35), 99}, Epoch(5)}));
+    EXPECT_EQ(state.producer_epoch, 4);
+    EXPECT_EQ(format_resume_state(state), text);
+  }
+}
+
+TEST(ResumeFile, ChecksumsAreThoseOfSavedFiles) {
+  EXPECT_EQ(record_checksum(std::nullopt, ""), 0x2d06800538d394c2U);  // XXH3 of no bytes
+  EXPECT_EQ(record_checksum("", ""), 0U - 2 * 0x2d06800538d394c2U);
+  EXPECT_EQ(record_checksum(std::nullopt, std::nullopt), UINT64_MAX);
+  EXPECT_NE(record_checksum("a", "b"), record_checksum("b", "a"));
 }
 
 TEST(ResumeFile, ATopicWhoseIdIsNotKnownIsTheOneThatWasNoted) {
@@ -54,35 +96,29 @@ TEST(ResumeFile, ATopicWhoseIdIsNotKnownIsTheOneThatWasNoted) {
   EXPECT_FALSE(is_noted(noted, Uuid::random()));
 }
 
-TEST(ResumeFile, KeepsATransactionThatMayHaveBeenCommitted) {
-  ReplayProgress p = example();
-  p.transactional_id = "spool-replay-x";
-  p.open = ReplayProgress::Open{
-      {"copy", PartitionId(2), Offset(7)}, 34, {{"clicks", PartitionId(0), Offset(20)}}};
-  p.open->ends = {{"copy", PartitionId(2), Offset(8)}};
-  const auto back = parse_progress(with_checksum(format_progress(p)), "f");
-  ASSERT_TRUE(back);
-  EXPECT_EQ(back->transactional_id, "spool-replay-x");
-  ASSERT_TRUE(back->open);
-  EXPECT_EQ(back->open->record.topic, "copy");
-  EXPECT_EQ(back->open->record.partition, PartitionId(2));
-  EXPECT_EQ(back->open->record.offset, Offset(7));
-  EXPECT_EQ(back->open->count, 34);
-  ASSERT_EQ(back->open->ends.size(), 1U);
-  EXPECT_EQ(back->open->ends[0].offset, Offset(8));
-  ASSERT_EQ(back->open->next.size(), 1U);
-  EXPECT_EQ(back->open->next[0].topic, "clicks");
-  EXPECT_EQ(back->open->next[0].offset, Offset(20));
-  EXPECT_EQ(back->count, 12);
-  EXPECT_FALSE(parse_progress(with_checksum("spool replay 1\nthen t 0 1\n"), "f"));
+TEST(ResumeFile, ReadsTheOpenTransactionOfOlderVersions) {
+  const ResumeState state = must(parse(with_checksum(
+      "spool replay 2\nsource s - 0 0 10\nsource s - 1 0 3\ntarget copy - keep 6\nend copy 5 4\n"
+      "count 13\nnote old\ntransactions id\nopen copy 5 7 34\nthen s 0 20\nthen-end copy 5 8\n"
+      "then-note new\n")));
+  EXPECT_TRUE(state.legacy);
+  EXPECT_EQ(state.done.ends.at(kCopy).offset, Offset(4));
+  EXPECT_EQ(state.done.sources[0].next, Offset(10));
+  EXPECT_EQ(state.pending->ends.at(kCopy).offset, Offset(8));
+  EXPECT_EQ(state.pending->sources[0].next, Offset(20));
+  EXPECT_EQ(state.pending->sources[1].next, Offset(3));
+  EXPECT_EQ(state.pending->count, 34);
+  EXPECT_EQ(state.pending->notes, std::vector<std::string>{"new"});
+  EXPECT_FALSE(parse(with_checksum("spool replay 1\nthen t 0 1\n")));
 }
 
 TEST(ResumeFile, RefusesEverythingElse) {
-  const std::string good = format_progress(example());
+  const std::string whole = format_resume_state(example());
   std::vector<std::string> bad{
       "",
       "notes\n",
-      with_checksum("spool replay 3\ncount 1\n"),
+      with_checksum("spool replay 4\ncount 1\n"),
+      with_checksum("spool replay 3\nopen t 0 1 1\n"),
       with_checksum("spool replay 1\nsource t - 0 1\n"),
       with_checksum("spool replay 1\nsource t - 0 1 2 3\n"),
       with_checksum("spool replay 1\nsource t - 0 1 -2\n"),
@@ -91,9 +127,7 @@ TEST(ResumeFile, RefusesEverythingElse) {
       with_checksum("spool replay 1\nend t 99999999999 3\n"),
       with_checksum("spool replay 1\ncount 99999999999999999999\n"),
       with_checksum("spool replay 1\nmore 1\n"),
-      good,
   };
-  const std::string whole = with_checksum(good);
   for (std::size_t size = 0; size < whole.size(); ++size)
     bad.push_back(whole.substr(0, size));
   for (std::size_t at = 0; at < whole.size(); at += 7) {
@@ -101,7 +135,7 @@ TEST(ResumeFile, RefusesEverythingElse) {
     bad.back()[at] = static_cast<char>(bad.back()[at] ^ 1);
   }
   for (const std::string& text : bad) {
-    const auto parsed = parse_progress(text, "f");
+    const auto parsed = parse(text);
     ASSERT_FALSE(parsed) << text;
     EXPECT_EQ(parsed.error().code, Errc::kConflict);
   }
@@ -110,18 +144,21 @@ TEST(ResumeFile, RefusesEverythingElse) {
 TEST(ResumeFile, MissingAndEmptyAreNone) {
   TempDir dir;
   const std::string path = dir / "f";
-  EXPECT_FALSE(must(load_progress(posix_fs(), path)));
+  const auto read = [&] { return must(ResumeFile::read(posix_fs(), path, ResumeKind::kReplay)); };
+  EXPECT_FALSE(read());
+  (void)must(ResumeFile::open({path}, true, {}));
+  EXPECT_FALSE(std::filesystem::exists(path));
   spew(path, "");
-  EXPECT_FALSE(must(load_progress(posix_fs(), path)));
-  must(save_progress(posix_fs(), path, example()));
-  EXPECT_TRUE(must(load_progress(posix_fs(), path)));
+  EXPECT_FALSE(read());
+  must(must(ResumeFile::open({path}, true, {}))->save(example()));
+  EXPECT_TRUE(read());
 }
 
 TEST(ResumeFile, SequencesTellOffsets) {
   constexpr std::int64_t kTurn = std::int64_t{1} << 31;
-  EXPECT_EQ(sequence_of(Offset(0)), 0);
-  EXPECT_EQ(sequence_of(Offset(kTurn - 1)), std::numeric_limits<std::int32_t>::max());
-  EXPECT_EQ(sequence_of(Offset(kTurn)), 0);
+  const auto sequence_of = [](Offset offset) {
+    return static_cast<std::int32_t>(offset.value() % kTurn);
+  };
   for (const std::int64_t near :
        {std::int64_t{0}, std::int64_t{12345}, kTurn - 1, kTurn, 5 * kTurn + 7, kTurn / 2}) {
     for (const std::int64_t away : {std::int64_t{0}, std::int64_t{1}, std::int64_t{-1},

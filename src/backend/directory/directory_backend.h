@@ -20,7 +20,6 @@ class DirectoryBackend final : public Backend {
 
   Result<std::unique_ptr<Admin>> admin() override;
 
-  std::unique_ptr<ReplayTarget> replay_target(const ProducerOptions& options) override;
   Store* store() override { return store_.get(); }
   Result<std::string> cluster_id() override { return cluster_of(store_->env()); }
   std::string scratch_dir() const override { return store_->root(); }

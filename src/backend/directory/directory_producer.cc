@@ -4,8 +4,8 @@
 
 #include "backend/directory/batcher.h"
 #include "backend/directory/directory_backend.h"
+#include "backend/directory/replay_writer.h"
 #include "backend/directory/server_options.h"
-#include "backend/directory/topic_changes.h"
 #include "backend/directory/transaction.h"
 #include "base/clock.h"
 
@@ -18,14 +18,15 @@ class DirectoryTopicProducer final : public TopicProducer {
                          Batcher::Topic& batches)
       : TopicProducer(info, options), batcher_(batcher), batches_(batches) {}
 
-  bool send(PartitionId partition, const ProducerRecord& r) override {
+  bool write(PartitionId partition, const ProducerRecord& r) override {
     const bool added = batcher_.add(batches_, partition, r.timestamp, r.key, r.value, r.headers);
     if (batcher_.take_batch_done()) rotate();
     return added;
   }
-  std::optional<BatchBuilder::Taken> send_delimited(std::optional<TimestampMs> timestamp,
-                                                    std::string_view text, char delimiter,
-                                                    std::size_t value_max) override {
+  std::optional<BatchBuilder::Taken> write_delimited(std::optional<TimestampMs> timestamp,
+                                                     std::string_view text, char delimiter,
+                                                     std::size_t value_max,
+                                                     const RecordOrigin& /*first*/) override {
     const auto taken =
         batcher_.add_delimited(batches_, partition_for(std::nullopt),
                                timestamp.value_or(SystemClock().now()), text, delimiter, value_max);
@@ -120,12 +121,8 @@ class DirectoryProducer final : public Producer {
 
   Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }
 
-  /// A topic created this way keeps its records unless its config says otherwise.
-  Result<TopicInfo> create_topic(const std::string& name) override {
-    TopicConfig config = options_.new_config;
-    if (!config.is_set("retention.ms")) TRY(config.set("retention.ms", "-1"));
-    return client::TopicChanges(store_, server_options())
-        .create(name, options_.new_partitions, config);
+  Result<TopicInfo> create_topic(const std::string& name, const TopicSpec& spec) override {
+    return create_target(store_, name, spec);
   }
 
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
@@ -155,6 +152,8 @@ class DirectoryProducer final : public Producer {
 }  // namespace
 
 Result<std::unique_ptr<Producer>> DirectoryBackend::producer(const ProducerOptions& options) {
+  if (options.resume || options.copy != ProducerOptions::Copy::kNothing)
+    return ReplayWriter::open(*store_, options);
   return std::make_unique<DirectoryProducer>(*store_, options);
 }
 

@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "backend/directory/batcher.h"
-#include "backend/directory/directory_backend.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/topic_changes.h"
+#include "backend/user_file.h"
 #include "base/check.h"
+#include "base/clock.h"
+#include "io/posix_fs.h"
 #include "record/builder.h"
 
 namespace spool {
@@ -18,41 +20,123 @@ constexpr std::size_t kReplayOpenMax = std::size_t{8} << 20;
 /// Segments may be tiny, in tests say; batches need not follow.
 constexpr std::int64_t kReplaySegmentMin = std::int64_t{16} << 10;
 constexpr std::size_t kReplayBuilders = 8;
+/// So much that is not synced brings a checkpoint forward.
+constexpr std::int64_t kReplayUnsyncedDue = std::int64_t{32} << 20;
 /// What is not synced when a sync is waited for.
 constexpr std::int64_t kReplayUnsyncedMax = std::int64_t{64} << 20;
 
 }  // namespace
 
-std::unique_ptr<ReplayTarget> DirectoryBackend::replay_target(const ProducerOptions& options) {
-  return std::make_unique<ReplayWriter>(*store_, options);
+Result<TopicInfo> create_target(Store& store, const std::string& name, TopicSpec spec) {
+  if (!spec.config.is_set("retention.ms")) TRY(spec.config.set("retention.ms", "-1"));
+  return client::TopicChanges(store, server_options()).create(name, spec.partitions, spec.config);
 }
 
-ReplayWriter::ReplayWriter(Store& store, ProducerOptions options)
-    : store_(store), options_(std::move(options)), appenders_(store) {
+class ReplayWriter::Topic final : public TopicProducer {
+ public:
+  Topic(ReplayWriter& owner, const TopicInfo& info)
+      : TopicProducer(info, owner.options_),
+        batch_bytes_max(
+            static_cast<std::size_t>(info.config.max_message_bytes().value_or(INT64_MAX))),
+        batch_bytes(std::min(
+            {options_.batch_bytes.value_or(Batcher::kBatchBytesDefault), batch_bytes_max / 2 + 1,
+             static_cast<std::size_t>(std::max(segment_bytes_of(info), kReplaySegmentMin)) / 2})),
+        codec(options_.codec ? options_.codec : info.config.compression_type()),
+        owner_(owner) {}
+
+  std::optional<Offset> stored_ahead(std::int32_t source,
+                                     std::optional<PartitionId> partition) const override {
+    return owner_.tail_ ? owner_.tail_->last_stored(source, name(), partition) : std::nullopt;
+  }
+  std::int64_t sent() override { return sent_; }
+  std::int64_t acknowledged() override { return owner_.status_ ? sent_ : 0; }
+
+  const std::size_t batch_bytes_max;
+  const std::size_t batch_bytes;
+  const std::optional<Codec> codec;  ///< what the topic wants; unset: as the source has it
+  std::map<PartitionId, Slot> slots;
+
+ private:
+  bool write(PartitionId partition, const ProducerRecord& record) override {
+    ++sent_;
+    return owner_.status_ && owner_.note(add(partition, record));
+  }
+  Result<void> add(PartitionId partition, const ProducerRecord& r) {
+    if (owner_.tail_ && owner_.tail_->is_ahead(r.origin)) {
+      TRY_ASSIGN(const bool stored, owner_.tail_->has(info_, partition, r));
+      if (stored) return {};
+    }
+    TRY_ASSIGN(Slot* const slot,
+               owner_.slot_for(*this, partition, r.origin, r.bytes() + kRecordOverhead));
+    const std::size_t before = slot->builder->size();
+    slot->builder->add(r.timestamp, r.key, r.value, r.headers);
+    return owner_.grown(*this, partition, *slot, before);
+  }
+
+  std::optional<BatchBuilder::Taken> write_delimited(std::optional<TimestampMs> timestamp,
+                                                     std::string_view text, char delimiter,
+                                                     std::size_t value_max,
+                                                     const RecordOrigin& first) override {
+    if (!owner_.status_) return std::nullopt;
+    // The last value may exceed the batch size, but must not take the batch past the topic's limit.
+    value_max = std::min(value_max, batch_bytes / 2);
+    if (batch_bytes < 4 * kRecordOverhead || text.find(delimiter) > value_max ||
+        (owner_.tail_ && owner_.tail_->is_ahead(first)))
+      return BatchBuilder::Taken{};
+    const PartitionId partition = partition_for(std::nullopt);
+    BatchBuilder::Taken taken;
+    const auto add_all = [&]() -> Result<void> {
+      TRY_ASSIGN(Slot* const slot, owner_.slot_for(*this, partition, first, 0));
+      const std::size_t before = slot->builder->size();
+      taken = slot->builder->add_delimited(timestamp.value_or(SystemClock().now()), text, delimiter,
+                                           value_max, batch_bytes);
+      slot->last.offset = first.offset + (taken.records - 1);
+      sent_ += taken.records;
+      return owner_.grown(*this, partition, *slot, before);
+    };
+    return owner_.note(add_all()) ? std::optional(taken) : std::nullopt;
+  }
+
+  ReplayWriter& owner_;
+  std::int64_t sent_ = 0;
+};
+
+ReplayWriter::ReplayWriter(Store& store, const ProducerOptions& options)
+    : Producer(options), store_(store), appenders_(store) {
   AppenderCache::use_half_of_the_files();  // the rest is for the sources
 }
 ReplayWriter::~ReplayWriter() = default;
 
-Result<TopicInfo> ReplayWriter::find_topic(const std::string& name) {
-  return store_.find_topic(name);
+Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const ProducerOptions& options) {
+  std::unique_ptr<ReplayWriter> out(new ReplayWriter(store, options));
+  if (const auto& resume = options.resume) {
+    // Older releases take only this lock.
+    TRY_ASSIGN(const std::string file,
+               name_of_file(resume->fs != nullptr ? *resume->fs : posix_fs(), resume->path));
+    TRY_ASSIGN(out->resume_lock_,
+               store.env().locks.lock_byte(
+                   (resume->kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file));
+    TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.notice));
+    out->tail_.emplace(store, *out->resume_, options.copy != ProducerOptions::Copy::kBatches);
+  }
+  return std::unique_ptr<Producer>(std::move(out));
 }
 
-Result<TopicInfo> ReplayWriter::create_topic(const std::string& name, std::int32_t partitions,
-                                             const TopicConfig& config) {
-  return client::TopicChanges(store_, server_options()).create(name, partitions, config);
+Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
+  if (tail_) {
+    TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
+    for (const PartitionId partition : grown) {
+      TRY_ASSIGN(auto to, appender(topic, partition));
+      TRY(to->open());
+      note_appended(std::move(to), 0);
+    }
+  }
+  return open_.emplace_back(std::make_unique<Topic>(*this, topic)).get();
 }
 
-std::size_t ReplayWriter::add_topic(TopicInfo info) {
-  Topic& t = topics_.emplace_back();
-  if (const auto limit = info.config.max_message_bytes())
-    t.batch_bytes_max = static_cast<std::size_t>(*limit);
-  const auto segment =
-      static_cast<std::size_t>(std::max(segment_bytes_of(info), kReplaySegmentMin));
-  t.batch_bytes = std::min({options_.batch_bytes.value_or(Batcher::kBatchBytesDefault),
-                            t.batch_bytes_max / 2 + 1, segment / 2});
-  t.codec = options_.codec ? options_.codec : info.config.compression_type();
-  t.info = std::move(info);
-  return topics_.size() - 1;
+bool ReplayWriter::note(const Result<void>& done) {
+  if (status_ && !done) status_ = done;
+  return status_.has_value();
 }
 
 std::unique_ptr<BatchBuilder> ReplayWriter::spare_builder() {
@@ -63,116 +147,74 @@ std::unique_ptr<BatchBuilder> ReplayWriter::spare_builder() {
 }
 
 /// The partition's slot, with an open batch that can take the record.
-Result<ReplayWriter::Slot*> ReplayWriter::slot_for(std::size_t number, PartitionId partition,
-                                                   const OutgoingRecord& record,
-                                                   std::size_t bytes) {
-  Topic& topic = topics_[number];
-  if (bytes > topic.batch_bytes_max) return fail(record_too_large(record, topic.info.name));
+Result<ReplayWriter::Slot*> ReplayWriter::slot_for(Topic& topic, PartitionId partition,
+                                                   RecordOrigin origin, std::size_t bytes) {
   Slot& slot = topic.slots[partition];
   const std::size_t most = std::min(topic.batch_bytes_max, 2 * topic.batch_bytes);
-  const Codec codec = topic.codec.value_or(record.codec);
-  if (slot.builder && (slot.producer_id != record.producer_id || slot.codec != codec ||
+  origin.codec = topic.codec.value_or(origin.codec);
+  if (slot.builder && (slot.last.source != origin.source || slot.last.codec != origin.codec ||
                        slot.builder->size() + bytes > most))
-    TRY(append(number, partition, slot));
-  if (!slot.builder) {
-    slot.builder = spare_builder();
-    slot.producer_id = record.producer_id;
-    slot.codec = codec;
-  }
+    TRY(append(topic, partition, slot));
+  if (!slot.builder) slot.builder = spare_builder();
+  slot.last = origin;
   return &slot;
 }
 
 /// After the slot's batch has grown from `before` bytes.
-Result<void> ReplayWriter::grown(std::size_t number, PartitionId partition, Slot& slot,
+Result<void> ReplayWriter::grown(Topic& topic, PartitionId partition, Slot& slot,
                                  std::size_t before) {
   open_bytes_ += slot.builder->size() - before;
-  if (slot.builder->size() >= topics_[number].batch_bytes) return append(number, partition, slot);
-  if (open_bytes_ > kReplayOpenMax) return flush();
+  if (slot.builder->size() >= topic.batch_bytes) return append(topic, partition, slot);
+  if (open_bytes_ > kReplayOpenMax) (void)flush();
   return {};
 }
 
-Result<void> ReplayWriter::add(std::size_t number, PartitionId partition,
-                               const OutgoingRecord& record) {
-  TRY_ASSIGN(Slot* const slot,
-             slot_for(number, partition, record, record.contents().bytes() + kRecordOverhead));
-  const std::size_t before = slot->builder->size();
-  slot->builder->add(record.timestamp, record.key, record.value, record.headers);
-  slot->last_source = record.source_offset;
-  return grown(number, partition, *slot, before);
-}
-
-Result<BatchBuilder::Taken> ReplayWriter::add_delimited(std::size_t number, PartitionId partition,
-                                                        const OutgoingRecord& first,
-                                                        std::string_view text, char delimiter,
-                                                        std::size_t value_max) {
-  // The last value may exceed the batch size, but must not take the batch past the topic's limit.
-  const std::size_t batch_bytes = topics_[number].batch_bytes;
-  value_max = std::min(value_max, batch_bytes / 2);
-  if (batch_bytes < 4 * kRecordOverhead || text.find(delimiter) > value_max)
-    return BatchBuilder::Taken{};
-  TRY_ASSIGN(Slot* const slot, slot_for(number, partition, first, 0));
-  const std::size_t before = slot->builder->size();
-  const auto taken =
-      slot->builder->add_delimited(first.timestamp, text, delimiter, value_max, batch_bytes);
-  slot->last_source = first.source_offset + (taken.records - 1);
-  TRY(grown(number, partition, *slot, before));
-  return taken;
-}
-
-Result<void> ReplayWriter::flush() {
-  if (failed_) return fail(*failed_);
-  if (open_bytes_ == 0) return {};
-  for (std::size_t number = 0; number < topics_.size(); ++number)
-    for (auto& [partition, slot] : topics_[number].slots)
-      if (slot.builder) TRY(append(number, partition, slot));
+bool ReplayWriter::flush() {
+  if (open_bytes_ == 0) return true;
+  for (const auto& topic : open_)
+    for (auto& [partition, slot] : topic->slots)
+      if (slot.builder && status_) note(append(*topic, partition, slot));
   open_bytes_ = 0;
-  return {};
+  return true;
 }
 
 Result<Compressor*> ReplayWriter::compressor(const Topic& topic, Codec codec) {
   if (codec == Codec::kNone) return static_cast<Compressor*>(nullptr);
-  const int level = options_.level.value_or(topic.info.config.compression_level(codec));
+  const int level = options_.level.value_or(topic.config().compression_level(codec));
   const auto key = std::pair(codec, level);
   const auto found = compressors_.find(key);
   if (found != compressors_.end()) return &found->second;
   return &compressors_.try_emplace(key, codec, level).first->second;
 }
 
-Result<void> ReplayWriter::append(std::size_t number, PartitionId partition, Slot& slot) {
-  if (failed_) return fail(*failed_);
-  auto done = append_open(number, partition, slot);
-  if (!done) failed_ = done.error();
-  return done;
-}
-
-Result<void> ReplayWriter::append_open(std::size_t number, PartitionId partition, Slot& slot) {
-  Topic& topic = topics_[number];
+Result<void> ReplayWriter::append(Topic& topic, PartitionId partition, Slot& slot) {
   auto builder = std::move(slot.builder);
   open_bytes_ -= std::min(open_bytes_, builder->size() - kBatchHeaderBytes);
   const std::int32_t count = builder->count();
-  if (slot.producer_id >= 0)
-    builder->set_producer(
-        slot.producer_id, 0,
-        static_cast<std::int32_t>((slot.last_source.value() - (count - 1)) & INT32_MAX));
-  TRY_ASSIGN(Compressor* const how, compressor(topic, slot.codec));
-  TRY_ASSIGN(const MutableBytes sealed, builder->seal(slot.codec, how));
-  TRY_ASSIGN(auto to, appender(number, partition));
+  if (tail_) tail_->mark(*builder, slot.last);
+  TRY_ASSIGN(Compressor* const how, compressor(topic, slot.last.codec));
+  TRY_ASSIGN(const MutableBytes sealed, builder->seal(slot.last.codec, how));
+  TRY_ASSIGN(auto to, appender(topic.info(), partition));
   TRY_ASSIGN(const Appender::Appended at, to->append(sealed));
   note_appended(std::move(to), static_cast<std::int64_t>(sealed.size()));
-  appended_ += count;
-  if (on_appended) on_appended(number, partition, at.last + 1, count);
+  if (tail_)
+    tail_->note_stored({slot.last.source,
+                        slot.last.offset + 1,
+                        {topic.name(), partition},
+                        at.last - (count - 1),
+                        count});
   builder->reset();
   builder->shrink(4 * Batcher::kBatchBytesDefault);
   if (spare_.size() < kReplayBuilders) spare_.push_back(std::move(builder));
   return {};
 }
 
-Result<std::shared_ptr<client::PartitionWriter>> ReplayWriter::appender(std::size_t number,
+Result<std::shared_ptr<client::PartitionWriter>> ReplayWriter::appender(const TopicInfo& info,
                                                                         PartitionId partition) {
-  const TopicInfo& info = topics_[number].info;
   TRY_ASSIGN(auto found, appenders_.get(info, partition));
   if (found) return found;
-  TRY(sync_now({}));  // all are in use: what is synced is let go
+  TRY(begin_sync({}));  // all are in use: what is synced is let go
+  TRY(wait_for_sync());
   TRY_ASSIGN(found, appenders_.get(info, partition));
   CHECK(found);
   return found;
@@ -186,13 +228,20 @@ void ReplayWriter::note_appended(std::shared_ptr<client::PartitionWriter> append
   dirty_.try_emplace(key, std::move(appender));
 }
 
-bool ReplayWriter::may_sync() {
+void ReplayWriter::note_copied(const TopicPartition& at, Offset end) {
+  if (tail_) tail_->note_end(at, end);
+}
+
+bool ReplayWriter::checkpoint_due(bool timed) {
   if (unsynced_bytes_ > kReplayUnsyncedMax) return true;
+  if (!timed && unsynced_bytes_ < kReplayUnsyncedDue) return false;
   const std::lock_guard guard(mutex_);
   return !syncing_;
 }
 
-void ReplayWriter::begin_sync(Then then) {
+/// Waits for the sync before it.
+Result<void> ReplayWriter::begin_sync(Then then) {
+  TRY(wait_for_sync());
   std::vector<std::shared_ptr<client::PartitionWriter>> all;
   for (auto& [key, appender] : std::exchange(dirty_, {}))
     all.push_back(std::move(appender));
@@ -201,7 +250,6 @@ void ReplayWriter::begin_sync(Then then) {
     const std::lock_guard guard(mutex_);
     syncing_ = true;
   }
-  if (failed_) then = {};
   worker_.run([this, all = std::move(all), then = std::move(then)]() mutable {
     Result<void> done;
     for (const auto& appender : all)
@@ -213,6 +261,7 @@ void ReplayWriter::begin_sync(Then then) {
     if (!done && !error_) error_ = done.error();
     done_.notify_one();
   });
+  return {};
 }
 
 Result<void> ReplayWriter::wait_for_sync() {
@@ -222,16 +271,25 @@ Result<void> ReplayWriter::wait_for_sync() {
   return {};
 }
 
-Result<void> ReplayWriter::sync_beside(Then then) {
-  TRY(wait_for_sync());
-  begin_sync(std::move(then));
-  return {};
+Result<void> ReplayWriter::checkpoint(Save save) {
+  (void)flush();
+  if (!status_) return status_;
+  Then then;
+  if (tail_) then = [this, state = tail_->snapshot()] { return resume_->save(state); };
+  note(begin_sync(std::move(then)));
+  return save == Save::kBeside ? status_ : await_checkpoint();
 }
 
-Result<void> ReplayWriter::sync_now(Then then) {
-  TRY(wait_for_sync());
-  begin_sync(std::move(then));
-  return wait_for_sync();
+Result<void> ReplayWriter::await_checkpoint() {
+  note(wait_for_sync());
+  return status_;
+}
+
+Result<void> ReplayWriter::close() {
+  auto done = begin_sync({});
+  if (done) done = wait_for_sync();
+  const auto closed = appenders_.close_all();
+  return done ? closed : done;
 }
 
 }  // namespace spool

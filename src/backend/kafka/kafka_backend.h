@@ -46,7 +46,6 @@ class KafkaBackend final : public Backend {
 
   Result<std::unique_ptr<Admin>> admin() override;
 
-  std::unique_ptr<ReplayTarget> replay_target(const ProducerOptions& options) override;
   Store* store() override { return nullptr; }
   Result<std::string> cluster_id() override;
   std::string scratch_dir() const override { return scratch_dir_; }

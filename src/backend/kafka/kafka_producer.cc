@@ -8,6 +8,7 @@
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
+#include "client/cluster/advertised.h"
 #include "client/cluster/retry.h"
 #include "client/config/java_config.h"
 #include "rdkafka/admin.h"
@@ -22,8 +23,8 @@ constexpr std::int64_t kTopicPropagationMs = 10'000;
 constexpr int kTopicPropagationPollMs = 20;
 /// So much input at once suggests that more follows.
 constexpr std::size_t kBulkInputBytes = std::size_t{32} << 10;
-/// Each has a thread and its own connections.
-constexpr std::size_t kNativeProducersMax = 8;
+/// A copy does not flush librdkafka, because waiting for it would disturb the pace.
+constexpr std::string_view kCopyLingerMs = "5";
 constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
 /// A group waits this long for the offsets of a member that died in a transaction.
 constexpr std::string_view kOffsetsTransactionMs = "15000";
@@ -38,7 +39,10 @@ std::size_t message_limit(const TopicInfo& topic) {
 class KafkaProducer::Topic final : public TopicProducer {
  public:
   Topic(KafkaProducer& owner, const TopicInfo& info)
-      : TopicProducer(info, owner.options_), owner_(owner) {}
+      : TopicProducer(info, owner.options_), owner_(owner) {
+    if (owner.resume_)
+      checksums_.resize(static_cast<std::size_t>(info.partitions.back().value()) + 1);
+  }
 
   /// Registers the topic with the current librdkafka instance.
   Result<void> attach() {
@@ -51,31 +55,17 @@ class KafkaProducer::Topic final : public TopicProducer {
     if (handle_ != nullptr) sent_earlier_ += std::exchange(handle_, nullptr)->added;
   }
 
-  Result<void> open_native() {
-    const remote::Producer::Options& config = owner_.config_;
-    remote::LineProducer::Options o;
-    o.client = config.client;
-    if (config.codec) {
-      o.codec = *config.codec;
-      o.level = config.level;
-    }
-    o.message_bytes_max = message_limit(info_);
-    if (owner_.native_transactions_ != nullptr)
-      o.transaction = owner_.native_transactions_->for_producer();
-    TRY_ASSIGN(auto opened, remote::LineProducer::open(std::move(o), info_.name));
-    native_ = owner_.native_.emplace_back(std::move(opened)).get();
-    tried_native_ = true;
-    return {};
-  }
-  void take_native_ends(std::map<TopicPartition, Offset>& out) {
-    if (native_ == nullptr) return;
-    for (const auto& [partition, end] : native_->take_ends())
-      out[{info_.name, partition}] = end;
+  void use_native() { native_ = &owner_.native_->add_topic(info_.name, message_limit(info_)); }
+  std::uint64_t& checksum(PartitionId partition) {
+    return checksums_[static_cast<std::size_t>(partition.value())];
   }
 
-  bool send(PartitionId partition, const ProducerRecord& record) override {
+  bool write(PartitionId partition, const ProducerRecord& record) override {
     owner_.sending_.store(true, std::memory_order_relaxed);
-    return options_.transactional ? hold(partition, record) : produce(partition, record);
+    if (options_.transactional) return hold(partition, record);
+    if (!owner_.resume_) return produce(partition, record);
+    checksum(partition) = record_checksum(record.key, record.value);
+    return owner_.begin_record(record.origin) && (produce(partition, record) || spoil());
   }
 
   bool produce(PartitionId partition, const ProducerRecord& r) {
@@ -88,42 +78,58 @@ class KafkaProducer::Topic final : public TopicProducer {
                       info_.name));
     const bool added =
         native_ != nullptr
-            ? native_->add(partition, r.timestamp, r.key, r.value, r.headers)
+            ? owner_.native_->add(*native_, partition, r.timestamp, r.key, r.value, r.headers,
+                                  {r.origin.source, r.origin.offset})
             : owner_.rdkafka_->add(*handle_, partition, r.timestamp, r.key, r.value, r.headers);
     rotate_if_full();
     return added;
   }
 
-  std::optional<BatchBuilder::Taken> send_delimited(std::optional<TimestampMs> timestamp,
-                                                    std::string_view text, char delimiter,
-                                                    std::size_t value_max) override {
+  std::optional<BatchBuilder::Taken> write_delimited(std::optional<TimestampMs> timestamp,
+                                                     std::string_view text, char delimiter,
+                                                     std::size_t value_max,
+                                                     const RecordOrigin& first) override {
     owner_.sending_.store(true, std::memory_order_relaxed);
     // librdkafka's batch call takes no timestamps.
-    if (timestamp || options_.transactional) return BatchBuilder::Taken{};
+    if (!owner_.native_only_ && (timestamp || options_.transactional || owner_.resume_))
+      return BatchBuilder::Taken{};
     if (needs_native_level_) apply_level();
     if (text.size() >= kBulkInputBytes) (void)switch_to_native();
     const PartitionId partition = partition_for(std::nullopt);
     const auto taken =
         native_ != nullptr
-            ? native_->add_delimited(partition, text, delimiter, value_max)
+            ? owner_.native_->add_delimited(*native_, partition,
+                                            timestamp.value_or(SystemClock().now()), text,
+                                            delimiter, value_max)
             : owner_.rdkafka_->add_delimited(*handle_, partition, text, delimiter, value_max);
     rotate_if_full();
+    if (!owner_.resume_ || (taken && taken->records == 0)) return taken;
+    if (taken ? !owner_.begin_record(first) : !spoil()) return std::nullopt;
+    const std::string_view values = text.substr(0, taken->bytes - 1);
+    checksum(partition) = record_checksum({}, values.substr(values.rfind(delimiter) + 1));
     return taken;
   }
 
   std::int64_t sent() override {
     return sent_earlier_ + (handle_ != nullptr ? handle_->added : 0) +
-           (native_ != nullptr ? native_->added() : 0);
+           (native_ != nullptr ? remote::NativeProducer::added(*native_) : 0);
   }
   std::int64_t acknowledged() override {
-    return sent() - (handle_ != nullptr ? handle_->refused : 0) -
-           (native_ != nullptr ? native_->under_way() : 0);
+    return sent_earlier_ + (handle_ != nullptr ? handle_->added - handle_->refused : 0) +
+           (native_ != nullptr ? owner_.native_->acknowledged(*native_) : 0);
   }
 
  private:
   void rotate_if_full() {
-    if (native_ != nullptr ? native_->take_batch_done() : owner_.rdkafka_->take_batch_done())
+    if (native_ != nullptr ? owner_.native_->take_batch_done() : owner_.rdkafka_->take_batch_done())
       rotate();
+  }
+
+  /// A record whose sending was given up may be in a batch all the same, so no checkpoint may
+  /// follow. Always false.
+  bool spoil() {
+    if (!owner_.failed()) owner_.status_ = fail(Errc::kCancelled, "cancelled");
+    return false;
   }
 
   void apply_level() {
@@ -149,25 +155,21 @@ class KafkaProducer::Topic final : public TopicProducer {
     return owner_.status_.has_value();
   }
 
-  /// If this fails, librdkafka continues and reports whatever is wrong with the cluster.
   bool switch_to_native() {
-    if (std::exchange(tried_native_, true)) return native_ != nullptr;
-    if (!owner_.may_send_natively(owner_.native_.size() + 1) ||
-        !owner_.config_.transactional_id.empty())
-      return false;
     // Later records must not overtake those that librdkafka still has.
-    return owner_.rdkafka_->drain() && open_native();
+    if (native_ == nullptr && owner_.switch_to_native() && owner_.rdkafka_->drain()) use_native();
+    return native_ != nullptr;
   }
 
   KafkaProducer& owner_;
   remote::Producer::Topic* handle_ = nullptr;
-  remote::LineProducer* native_ = nullptr;
+  remote::NativeProducer::Topic* native_ = nullptr;
+  std::vector<std::uint64_t> checksums_;  ///< of each partition's last record, with a resume file
   std::map<PartitionId, std::size_t> held_index_;  ///< into held_partitions_
   std::int64_t sent_earlier_ = 0;
   /// LZ4 itself treats every level above 12 as 12, so only zstd is affected.
   bool needs_native_level_ = options_.codec == Codec::kZstd && options_.level &&
                              remote::Producer::nearest_level(*options_.level) != *options_.level;
-  bool tried_native_ = false;
   bool warned_ = false;
 };
 
@@ -185,6 +187,12 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
   if (options.transactional) config_.transactional_id = "spool-" + Uuid::random().text();
   if (options.commits_offsets)
     config_.client.presets.emplace_back("transaction.timeout.ms", kOffsetsTransactionMs);
+  if (options.resume || options.copy != ProducerOptions::Copy::kNothing)
+    config_.client.presets.emplace_back("linger.ms", kCopyLingerMs);
+  if (options.outlasts_outages && !options.resume) {
+    config_.client.presets.emplace_back("message.timeout.ms", "0");
+    config_.client.write_patience_ms = INT64_MAX;
+  }
   config_.report = options.on_stored != nullptr;
   config_.report_contents = options.report_contents;
   config_.on_delivered = [this](const remote::Delivered* d) {
@@ -194,7 +202,9 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
   };
 }
 
-KafkaProducer::~KafkaProducer() = default;
+KafkaProducer::~KafkaProducer() {
+  native_.reset();  // its thread asks `config_.client.give_up`
+}
 
 Result<void> KafkaProducer::connect() {
   if (rdkafka_) TRY(finish());
@@ -230,16 +240,50 @@ Result<TopicInfo> KafkaProducer::metadata(remote::Client& client, const std::str
   }
 }
 
+Result<TopicInfo> KafkaProducer::find_natively(const std::string& name) {
+  remote::Session& session = *native_->session();
+  const std::int64_t deadline = created_.contains(name) ? steady_ms() + kTopicPropagationMs : 0;
+  auto found = session.find_topic(name);
+  while (!found && found.error().code == Errc::kNotFound && steady_ms() < deadline) {
+    TRY(remote::back_off(kTopicPropagationPollMs, config_.client.give_up));
+    found = session.find_topic(name);
+  }
+  TRY(found);
+  if (config_.client.transport == nullptr)
+    if (auto why =
+            remote::check_advertised(config_.client, session.nodes(), remote::Unreached::kAll);
+        !why.empty())
+      return fail(Errc::kUnreachable, std::move(why));
+  TopicInfo topic;
+  topic.name = name;
+  topic.id = (*found)->id;
+  topic.partitions = remote::RawTopic(native_->session(), name).partitions();
+  return topic;
+}
+
 Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
-  // Not the producer's client, whose metadata requests create topics.
-  TRY_ASSIGN(remote::Client* const client, backend_.client());
-  TRY_ASSIGN(TopicInfo topic, metadata(*client, name));
+  const bool natively = resume_ && native_;  // a resume file notes the topic's id
+  TopicInfo topic;
+  const auto configs = [&]() -> Result<remote::Properties> {
+    if (natively) {
+      TRY_ASSIGN(topic, find_natively(name));
+      return remote::RawTopic(native_->session(), name).configs(true);
+    }
+    // Not the producer's client, whose metadata requests create topics.
+    TRY_ASSIGN(remote::Client* const client, backend_.client());
+    TRY_ASSIGN(topic, metadata(*client, name));
+    TRY_ASSIGN(const auto all, remote::Admin(*client).topic_configs(name));
+    remote::Properties out;
+    for (const auto& [key, entry] : all)
+      out.emplace_back(key, entry.value);
+    return out;
+  }();
+  if (topic.partitions.empty()) return fail(configs.error());
   topic.config.keep("max.message.bytes", std::to_string(remote::Producer::kMessageBytesMax));
-  const auto configs = remote::Admin(*client).topic_configs(name);
   topic.config_known = configs.has_value();
   if (configs) {
-    for (const auto& [key, entry] : *configs)
-      topic.config.keep(key, entry.value);
+    for (const auto& [key, value] : *configs)
+      topic.config.keep(key, value);
   } else if (configs.error().code != Errc::kDenied &&
              !(configs.error().code == Errc::kNotFound && created_.contains(name))) {
     return fail(configs.error());
@@ -247,42 +291,55 @@ Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
   return topic;
 }
 
-Result<TopicInfo> KafkaProducer::create(const std::string& name, std::int32_t partitions,
-                                        const TopicConfig& config) {
+Result<TopicInfo> KafkaProducer::create_topic(const std::string& name, const TopicSpec& spec) {
   TRY_ASSIGN(remote::Client* const client, backend_.client());
   created_.insert(name);  // even if another client creates it first
-  TRY(remote::Admin(*client).create_topic({name, partitions, -1, config.values()}, false));
+  const auto& configs = spec.config.values();
+  auto made = remote::Admin(*client).create_topic({name, spec.partitions, -1, configs}, false);
+  // A config of the user's that the cluster rejects is a usage error, as it is for a directory.
+  if (!made && made.error().code == Errc::kInvalid && !configs.empty() &&
+      options_.copy == ProducerOptions::Copy::kNothing)
+    made.error().code = Errc::kUsage;
+  TRY(made);
   TRY_ASSIGN(TopicInfo topic, find_topic(name));
-  for (const auto& [key, value] : config.values())
+  for (const auto& [key, value] : configs)
     topic.config.keep(key, value);
   topic.config_known = true;
   return topic;
 }
 
-Result<TopicInfo> KafkaProducer::create_topic(const std::string& name) {
-  auto topic = create(name, options_.new_partitions, options_.new_config);
-  // A config that the cluster rejects is a usage error, as it is for a directory.
-  if (!topic && topic.error().code == Errc::kInvalid && !options_.new_config.values().empty())
-    topic.error().code = Errc::kUsage;
-  return topic;
+bool KafkaProducer::may_send_natively() const {
+  return backend_.capabilities().fast_paths && !config_.report &&
+         config_.acks.value_or("all") == "all";
 }
 
-bool KafkaProducer::may_send_natively(std::size_t topics) const {
-  return backend_.capabilities().fast_paths && !config_.report && !config_.linger_ms &&
-         !config_.batch_bytes && config_.acks.value_or("all") == "all" &&
-         topics <= kNativeProducersMax;
+Result<void> KafkaProducer::open_native() {
+  remote::NativeProducer::Options o;
+  o.client = config_.client;
+  if (config_.codec) {
+    o.codec = *config_.codec;
+    o.level = config_.level;
+  }
+  o.batch_bytes = config_.batch_bytes;
+  o.transactional_id = config_.transactional_id;
+  TRY_ASSIGN(native_, remote::NativeProducer::open(std::move(o)));
+  return {};
 }
 
-std::map<TopicPartition, Offset> KafkaProducer::take_native_ends() {
-  std::map<TopicPartition, Offset> out;
-  for (const auto& topic : open_)
-    topic->take_native_ends(out);
-  return out;
+/// If this fails, librdkafka continues and reports whatever is wrong with the cluster.
+bool KafkaProducer::switch_to_native() {
+  if (!may_send_natively() || config_.linger_ms || !config_.transactional_id.empty()) return false;
+  if (!std::exchange(tried_native_, true)) (void)open_native();
+  return native_ != nullptr;
+}
+
+std::uint64_t KafkaProducer::last_checksum(const TopicPartition& at) const {
+  return static_cast<Topic*>(topics().at(at.topic))->checksum(at.partition);
 }
 
 Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
-  if (native_transactions_ != nullptr) {
-    TRY(open_.emplace_back(std::make_unique<Topic>(*this, topic))->open_native());
+  if (native_only_) {
+    open_.emplace_back(std::make_unique<Topic>(*this, topic))->use_native();
     return open_.back().get();
   }
   // librdkafka's size limits apply to all topics and are fixed when it is opened.
@@ -297,15 +354,12 @@ Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
   return open_.back().get();
 }
 
-bool KafkaProducer::flush_native() {
-  bool done = true;
-  for (const auto& native : native_)
-    done = native->push() && done;
-  return done;
-}
-
 bool KafkaProducer::flush() {
-  const bool native_done = flush_native();
+  const bool native_done = !native_ || native_->push();
+  if (resume_ || options_.copy != ProducerOptions::Copy::kNothing) {
+    poll();
+    return true;
+  }
   if ((rdkafka_->under_way() == 0 || rdkafka_->push()) && native_done) return true;
   // No event follows by itself. Each push() waits a moment, so the caller does not spin.
   (void)::eventfd_write(wake_fd(), 1);
@@ -313,8 +367,7 @@ bool KafkaProducer::flush() {
 }
 
 bool KafkaProducer::failed() {
-  return !status_ || (rdkafka_ && rdkafka_->failed()) ||
-         std::ranges::any_of(native_, [](const auto& native) { return native->failed(); });
+  return !status_ || (rdkafka_ && rdkafka_->failed()) || (native_ && native_->failed());
 }
 
 Result<void> KafkaProducer::finish() {
@@ -323,14 +376,12 @@ Result<void> KafkaProducer::finish() {
   std::int64_t in_flight = -1;
   std::int64_t progress_ms = 0;
   const auto give_up = [&] {
-    std::int64_t left = rdkafka_ ? rdkafka_->under_way() : 0;
-    for (const auto& native : native_)
-      left += native->under_way();
+    const std::int64_t left =
+        (rdkafka_ ? rdkafka_->under_way() : 0) + (native_ ? native_->under_way() : 0);
     if (std::exchange(in_flight, left) != left) progress_ms = steady_ms();
     return (timeout_ms && steady_ms() - progress_ms >= *timeout_ms) || config_.client.give_up();
   };
-  for (const auto& native : native_)
-    if (auto done = native->finish(give_up); status_) status_ = done;
+  if (native_) status_ = native_->finish(give_up);
   if (rdkafka_)
     if (auto done = rdkafka_->finish(give_up); status_) status_ = done;
   if (status_) return {};
@@ -375,7 +426,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     TRY(seal(i));
   if (held_.empty() && offsets == nullptr) return {};
   const LongWait waiting("the cluster to confirm a transaction");
-  remote::Transactions transaction = transactions();
+  remote::Transactions transaction(*rdkafka_);
   if (!initialized_) TRY(transaction.init());
   initialized_ = true;
   TRY(transaction.begin());
@@ -416,6 +467,7 @@ Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& 
   ProducerOptions configured = options;
   if (const auto kind = remote::configured_partitioner(options_.settings))
     configured.default_partitioner = *kind;
+  if (options.resume) return open_resuming_producer(*this, configured);
   auto out = std::make_unique<KafkaProducer>(*this, configured);
   TRY(out->connect());  // proceeds in the background while topics are looked up
   return out;

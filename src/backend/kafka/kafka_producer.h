@@ -9,18 +9,17 @@
 #include "backend/held_batches.h"
 #include "backend/kafka/kafka_backend.h"
 #include "backend/producer.h"
-#include "client/cluster/line_producer.h"
-#include "client/cluster/native_transactions.h"
+#include "client/cluster/native_producer.h"
 #include "rdkafka/transactions.h"
 
 namespace spool {
 
-class KafkaProducer final : public Producer {
+class KafkaProducer : public Producer {
  public:
   KafkaProducer(KafkaBackend& backend, const ProducerOptions& options);
   ~KafkaProducer() override;
 
-  int wake_fd() const override { return rdkafka_->wake_fd(); }
+  int wake_fd() const override { return rdkafka_ ? rdkafka_->wake_fd() : -1; }
   void poll() override {
     if (rdkafka_) rdkafka_->poll();
   }
@@ -31,35 +30,33 @@ class KafkaProducer final : public Producer {
   std::string_view doubt() const override { return doubt_; }
   Result<void> commit_transaction(const TransactionOffsets* offsets) override;
   void discard() override;
-  /// librdkafka retries a commit until it has an answer.
-  Result<bool> settle() override { return false; }
-  /// A failed commit has aborted already.
-  Result<void> abort_transaction() override {
-    discard();
-    return {};
-  }
   Result<void> close() override;
 
   /// Without the right to describe configs, the topic has Kafka's defaults.
   Result<TopicInfo> find_topic(const std::string& name) override;
-  [[nodiscard]] Result<TopicInfo> create(const std::string& name, std::int32_t partitions,
-                                         const TopicConfig& config);
+  /// Opens librdkafka with `config_`, in place of an earlier instance.
+  [[nodiscard]] Result<void> connect();
+
+ protected:
+  using Stored = remote::NativeProducer::Stored;
+
   /// Not after the first transaction has begun.
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override;
+  /// Whether the native client may send in librdkafka's place.
+  [[nodiscard]] bool may_send_natively() const;
+  [[nodiscard]] Result<void> open_native();
+  /// With a resume file: called before each record. False on failure.
+  [[nodiscard]] virtual bool begin_record(const RecordOrigin& /*origin*/) { return true; }
+  /// With a resume file: the record_checksum() of the last record sent to a partition.
+  [[nodiscard]] std::uint64_t last_checksum(const TopicPartition& at) const;
 
-  /// What connect() opens librdkafka with.
-  [[nodiscard]] remote::Producer::Options& config() { return config_; }
-  [[nodiscard]] Result<void> connect();
-  /// For a caller that sets a transactional id in config() and streams its own transactions.
-  [[nodiscard]] remote::Transactions transactions() { return remote::Transactions(*rdkafka_); }
-  /// Whether the native client may send to so many topics in librdkafka's place.
-  [[nodiscard]] bool may_send_natively(std::size_t topics) const;
-  /// Before add_topic(): the native client sends every record, in these transactions.
-  void send_in(remote::NativeTransactions& transactions) { native_transactions_ = &transactions; }
-  /// After finish(): where the records that the native client sent since the last call end.
-  [[nodiscard]] std::map<TopicPartition, Offset> take_native_ends();
-  /// As flush(), but leaves librdkafka's batches to linger.ms.
-  bool flush_native();
+  KafkaBackend& backend_;
+  remote::Producer::Options config_;
+  std::atomic<bool> sending_ = false;  ///< from now on a signal leaves time for acknowledgements
+  std::unique_ptr<remote::Producer> rdkafka_;
+  std::unique_ptr<remote::NativeProducer> native_;
+  bool native_only_ = false;  ///< it sends every record, and librdkafka is not opened
+  Result<void> status_;       ///< the first failure
 
  private:
   class Topic;
@@ -70,26 +67,26 @@ class KafkaProducer final : public Producer {
     BatchBuilder builder;
   };
 
-  Result<TopicInfo> create_topic(const std::string& name) override;
+  Result<TopicInfo> create_topic(const std::string& name, const TopicSpec& spec) override;
+  [[nodiscard]] Result<TopicInfo> find_natively(const std::string& name);
+  [[nodiscard]] bool switch_to_native();
   [[nodiscard]] Result<TopicInfo> metadata(remote::Client& client, const std::string& name) const;
   [[nodiscard]] Result<void> seal(std::size_t index);
   [[nodiscard]] Result<void> send_held();
 
-  KafkaBackend& backend_;
-  remote::Producer::Options config_;
   std::size_t batch_bytes_max_ = remote::Producer::kBatchBytesMax;  ///< that every topic accepts
-  std::atomic<bool> sending_ = false;  ///< from now on a signal leaves time for acknowledgements
-  std::unique_ptr<remote::Producer> rdkafka_;
   std::vector<std::unique_ptr<Topic>> open_;
-  std::vector<std::unique_ptr<remote::LineProducer>> native_;
-  remote::NativeTransactions* native_transactions_ = nullptr;
   std::set<std::string> created_;
   client::HeldBatches held_;
   std::deque<HeldPartition> held_partitions_;
-  Result<void> status_;  ///< the first failure
   std::string_view doubt_;
+  bool tried_native_ = false;
   bool initialized_ = false;  ///< InitProducerId has succeeded
   bool committed_ = false;
 };
+
+/// The Producer for ProducerOptions::resume.
+[[nodiscard]] Result<std::unique_ptr<Producer>> open_resuming_producer(
+    KafkaBackend& backend, const ProducerOptions& options);
 
 }  // namespace spool

@@ -3,139 +3,138 @@
 #include <fmt/format.h>
 
 #include "client/cluster/retry.h"
-#include "client/cluster/servers.h"
-#include "kafka/messages/coordinator.h"
 #include "kafka/messages/producers.h"
 #include "kafka/messages/txn.h"
+#include "kafka/messages/txn_admin.h"
 
 namespace spool::remote {
 namespace {
 
-// Later versions are for brokers, or raise the epoch with each transaction.
+using kafka::ErrorCode;
+using kafka::TxnProducer;
+using kafka::TxnState;
+
+// Later versions are for brokers, or raise the epoch at a commit.
 constexpr std::int16_t kAddPartitionsVersion = 3;
 constexpr std::int16_t kEndTxnVersion = 3;
-constexpr std::int64_t kCoordinatorPauseMaxMs = 500;
-
-Error transaction_error(kafka::ErrorCode code, const std::string& what, const std::string& id) {
-  const bool of_id = code == kafka::ErrorCode::kTransactionalIdAuthorizationFailed;
-  Error error = kafka::error_of(code, of_id ? fmt::format("{} as '{}'", what, id) : what);
-  if (kafka::is_retriable(code) || code == kafka::ErrorCode::kConcurrentTransactions)
-    error.code = Errc::kUnreachable;
-  return error;
-}
+constexpr std::int16_t kInitWithEpochVersion = 3;
+/// Writing the markers of a transaction takes milliseconds, so that is polled for.
+constexpr std::int64_t kMarkersPauseMaxMs = 32;
+constexpr std::int64_t kVisibleMs = 5000;
+constexpr std::int64_t kVisiblePollMs = 2;
 
 }  // namespace
 
-Result<std::unique_ptr<client::Connection>> connect_to_coordinator(
-    const Settings& settings, const client::Connection::Options& connecting,
-    const std::string& id) {
-  TRY_ASSIGN(const auto any, connect_any(settings, connecting));
-  kafka::FindCoordinatorRequest find;
-  find.key = id;
-  find.key_type = kafka::kTransactionKey;
-  find.coordinator_keys.push_back(id);
-  TRY_ASSIGN(const auto found, any->call<kafka::FindCoordinatorResponse>(find));
-  const auto connect = [&](const auto& node) -> Result<std::unique_ptr<client::Connection>> {
-    if (node.error_code != kafka::ErrorCode::kNone)
-      return fail(transaction_error(node.error_code, "cannot initialize transactions", id));
-    return client::Connection::open({std::string(node.host), static_cast<std::uint16_t>(node.port)},
-                                    connecting);
-  };
-  return found.coordinators.empty() ? connect(found) : connect(found.coordinators.front());
-}
-
-Result<std::unique_ptr<NativeTransactions>> NativeTransactions::open(ClientOptions client,
-                                                                     std::string id) {
-  TRY_ASSIGN(auto connecting, own_connections(client, "transactions are written"));
-  // From here on a lost connection is retried.
-  if (const auto any = connect_any(client.settings, connecting); !any)
-    return fail(any.error().code, fmt::format("cannot reach the cluster at '{}': {}",
-                                              client.settings.servers, any.error().message()));
-  std::unique_ptr<NativeTransactions> out(
-      new NativeTransactions(std::move(client), std::move(connecting), std::move(id)));
-  TRY(out->init());
-  return out;
-}
-
-Result<void> NativeTransactions::ask_coordinator(const std::string& what, const Ask& ask) {
-  const auto once = [&]() -> Result<void> {
-    if (!coordinator_) {
-      TRY_ASSIGN(coordinator_, connect_to_coordinator(client_.settings, connecting_, id_));
+/// `check` gives the error code of a response, and the subject for its message.
+template <class Response, class Request>
+Result<Response> NativeTransactions::call(const Request& request, std::int16_t version_max,
+                                          const auto& check) {
+  return session_.retry([&]() -> Result<Response> {
+    TRY_ASSIGN(client::Connection* const coordinator, session_.coordinator(id_));
+    for (std::int64_t waited = 0;;) {
+      TRY(coordinator->send(request, version_max));
+      TRY_ASSIGN(auto response, coordinator->receive<Response>());
+      const auto [code, what] = check(response);
+      if (code != ErrorCode::kConcurrentTransactions || waited > kTellAfterMs) {
+        const bool of_id = code == ErrorCode::kTransactionalIdAuthorizationFailed;
+        TRY(check_code(code, of_id ? fmt::format("{} as '{}'", what, id_) : std::string(what)));
+        return response;
+      }
+      const std::int64_t pause = std::clamp<std::int64_t>(waited / 2, 1, kMarkersPauseMaxMs);
+      TRY(back_off(pause, session_.options().give_up));
+      waited += pause;
     }
-    const auto code = ask(*coordinator_);
-    if (code && *code == kafka::ErrorCode::kNone) return {};
-    // That one only says that the markers of the last transaction are still being written.
-    if (!code || *code != kafka::ErrorCode::kConcurrentTransactions) coordinator_.reset();
-    return fail(code ? transaction_error(*code, what, id_) : code.error());
-  };
-  const std::int64_t since = steady_ms();
-  bool told = false;
-  for (std::int64_t pause = 1;; pause = std::min(2 * pause, kCoordinatorPauseMaxMs)) {
-    auto done = once();
-    const std::int64_t waited = steady_ms() - since;
-    if (done || done.error().code != Errc::kUnreachable || waited > client_.write_patience_ms)
-      return done;
-    if (waited > kTellAfterMs && !std::exchange(told, true))
-      client_.tell_outage(done.error().message() + ", trying again");
-    TRY(back_off(pause, client_.give_up));
-  }
+  });
 }
 
-Result<void> NativeTransactions::init() {
+Result<TxnProducer> NativeTransactions::init(std::int32_t timeout_ms,
+                                             std::optional<TxnProducer> last) {
   kafka::InitProducerIdRequest request;
   request.transactional_id = id_;
-  request.transaction_timeout_ms = kTransactionTimeoutMs;
-  return ask_coordinator(
-      "cannot initialize transactions", [&](client::Connection& c) -> Result<kafka::ErrorCode> {
-        TRY_ASSIGN(const auto told, c.call<kafka::InitProducerIdResponse>(request));
-        producer_id_ = told.producer_id;
-        epoch_ = told.producer_epoch;
-        return told.error_code;
-      });
+  request.transaction_timeout_ms = timeout_ms;
+  TRY_ASSIGN(const client::Connection* const coordinator,
+             session_.retry([&] { return session_.coordinator(id_); }));
+  if (last && coordinator->version_of(kafka::ApiKey::kInitProducerId) >= kInitWithEpochVersion) {
+    request.producer_id = last->id;
+    request.producer_epoch = last->epoch;
+  }
+  const auto check = [](const auto& told) {
+    return std::pair(told.error_code, "cannot initialize transactions");
+  };
+  TRY_ASSIGN(const auto told, call<kafka::InitProducerIdResponse>(request, client::kNewest, check));
+  return TxnProducer{told.producer_id, told.producer_epoch};
 }
 
-LineProducer::Transaction NativeTransactions::for_producer() {
-  return {id_, producer_id_, epoch_, [this] { return announce(); }};
-}
-
-/// One request names all partitions that got records since the last one.
-Result<void> NativeTransactions::announce() {
-  if (unannounced_.empty() || !announced_) return announced_;
-  const auto topics = std::exchange(unannounced_, {});
+Result<void> NativeTransactions::add(const TxnProducer& producer,
+                                     const std::set<TopicPartition>& partitions) {
   kafka::AddPartitionsToTxnRequest request;
   request.v3_and_below_transactional_id = id_;
-  request.v3_and_below_producer_id = producer_id_;
-  request.v3_and_below_producer_epoch = epoch_;
-  for (const auto& [name, partitions] : topics)
-    request.v3_and_below_topics.push_back({name, partitions});
-  std::string what = "cannot add to the transaction";
-  return announced_ = ask_coordinator(what, [&](client::Connection& c) -> Result<kafka::ErrorCode> {
-           TRY(c.send(request, kAddPartitionsVersion));
-           TRY_ASSIGN(const auto told, c.receive<kafka::AddPartitionsToTxnResponse>());
-           for (const auto& topic : told.results_by_topic_v3_and_below)
-             for (const auto& p : topic.results_by_partition) {
-               if (p.partition_error_code == kafka::ErrorCode::kNone ||
-                   p.partition_error_code == kafka::ErrorCode::kOperationNotAttempted)
-                 continue;
-               what = fmt::format("{}-{}", topic.name, p.partition_index);
-               return p.partition_error_code;
-             }
-           return kafka::ErrorCode::kNone;
-         });
+  request.v3_and_below_producer_id = producer.id;
+  request.v3_and_below_producer_epoch = producer.epoch;
+  auto& topics = request.v3_and_below_topics;
+  for (const TopicPartition& at : partitions) {
+    if (topics.empty() || topics.back().name != at.topic) topics.push_back({at.topic, {}});
+    topics.back().partitions.push_back(at.partition.value());
+  }
+  const auto check = [](const auto& told) {
+    for (const auto& topic : told.results_by_topic_v3_and_below)
+      for (const auto& p : topic.results_by_partition)
+        if (p.partition_error_code != ErrorCode::kNone &&
+            p.partition_error_code != ErrorCode::kOperationNotAttempted)
+          return std::pair(p.partition_error_code,
+                           fmt::format("{}-{}", topic.name, p.partition_index));
+    return std::pair(ErrorCode::kNone, std::string());
+  };
+  TRY(call<kafka::AddPartitionsToTxnResponse>(request, kAddPartitionsVersion, check));
+  return {};
 }
 
-Result<void> NativeTransactions::commit() {
+Result<void> NativeTransactions::end(const TxnProducer& producer, bool commit) {
   kafka::EndTxnRequest request;
   request.transactional_id = id_;
-  request.producer_id = producer_id_;
-  request.producer_epoch = epoch_;
-  request.committed = true;
-  return ask_coordinator("cannot commit the transaction",
-                         [&](client::Connection& c) -> Result<kafka::ErrorCode> {
-                           TRY(c.send(request, kEndTxnVersion));
-                           TRY_ASSIGN(const auto told, c.receive<kafka::EndTxnResponse>());
-                           return told.error_code;
-                         });
+  request.producer_id = producer.id;
+  request.producer_epoch = producer.epoch;
+  request.committed = commit;
+  const auto check = [&](const auto& told) {
+    return std::pair(told.error_code,
+                     commit ? "cannot commit the transaction" : "cannot abort the transaction");
+  };
+  TRY(call<kafka::EndTxnResponse>(request, kEndTxnVersion, check));
+  return {};
+}
+
+Result<std::optional<NativeTransactions::Latest>> NativeTransactions::describe() {
+  TRY_ASSIGN(const client::Connection* const coordinator,
+             session_.retry([&] { return session_.coordinator(id_); }));
+  if (coordinator->version_of(kafka::ApiKey::kDescribeTransactions) < 0) return std::nullopt;
+  kafka::DescribeTransactionsRequest request;
+  request.transactional_ids.push_back(id_);
+  const auto code_of = [](const auto& told) {
+    const auto& all = told.transaction_states;
+    return all.empty() ? ErrorCode::kTransactionalIdNotFound : all.front().error_code;
+  };
+  const auto check = [&](const auto& told) {
+    return std::pair(is_passing(code_of(told)) ? code_of(told) : ErrorCode::kNone,
+                     "cannot describe the transaction");
+  };
+  TRY_ASSIGN(const auto told,
+             call<kafka::DescribeTransactionsResponse>(request, client::kNewest, check));
+  if (code_of(told) != ErrorCode::kNone) return std::nullopt;
+  const auto& row = told.transaction_states.front();
+  for (const TxnState state :
+       {TxnState::kEmpty, TxnState::kOngoing, TxnState::kPrepareCommit, TxnState::kPrepareAbort,
+        TxnState::kCompleteCommit, TxnState::kCompleteAbort})
+    if (kafka::txn_state_name(state) == row.transaction_state)
+      return Latest{{row.producer_id, row.producer_epoch}, state, row.transaction_timeout_ms};
+  return std::nullopt;
+}
+
+void NativeTransactions::wait_until_visible() {
+  for (const std::int64_t end = steady_ms() + kVisibleMs; steady_ms() < end;) {
+    const auto latest = describe().value_or(std::nullopt);
+    if (!latest || latest->state != TxnState::kPrepareCommit) return;
+    if (!back_off(kVisiblePollMs, session_.options().give_up)) return;
+  }
 }
 
 }  // namespace spool::remote

@@ -1,60 +1,60 @@
 #pragma once
-/// The coordinator's side of transactions whose records LineProducers send. It speaks the protocol
-/// without epoch bumps, which every broker since 0.11 knows.
+/// Requests to the coordinator of one transactional id, each repeated until it is answered. They
+/// use the protocol in which a commit keeps the epoch, so that it can be repeated at any time until
+/// the next init().
 
-#include <map>
-#include <memory>
+#include <optional>
+#include <set>
 #include <string>
-#include <vector>
 
-#include "client/cluster/line_producer.h"
+#include "client/cluster/session.h"
+#include "kafka/txn_record.h"
 
 namespace spool::remote {
 
 /// A broker aborts a transaction that stays open for longer.
 inline constexpr std::int32_t kTransactionTimeoutMs = 60'000;
 
-/// For one thread. A transaction begins with the first record after open() or commit(). After a
-/// failure only abort() may follow.
+/// For the session's thread.
 class NativeTransactions {
  public:
-  /// On return no transaction of this id is open, and an earlier producer can do nothing more.
-  [[nodiscard]] static Result<std::unique_ptr<NativeTransactions>> open(ClientOptions client,
-                                                                        std::string id);
+  NativeTransactions(Session& session, std::string id) : session_(session), id_(std::move(id)) {}
 
-  /// For each LineProducer, which this must outlive.
-  [[nodiscard]] LineProducer::Transaction for_producer();
-  /// Before a partition's first record of each transaction.
-  void include(const std::string& topic, PartitionId partition) {
-    unannounced_[topic].push_back(partition.value());
-  }
-  /// Every record must be acknowledged. If this fails, the transaction may still be committed.
-  [[nodiscard]] Result<void> commit();
-  /// By a new epoch, so that a batch that is still on its way cannot open a transaction for ever.
-  [[nodiscard]] Result<void> abort() { return init(); }
+  [[nodiscard]] const std::string& id() const { return id_; }
+  /// Aborts an open transaction, and takes a new epoch. With `last`, it fails with Errc::kFenced if
+  /// another producer has taken one since (KIP-360).
+  [[nodiscard]] Result<kafka::TxnProducer> init(std::int32_t timeout_ms,
+                                                std::optional<kafka::TxnProducer> last = {});
+  [[nodiscard]] Result<void> add(const kafka::TxnProducer& producer,
+                                 const std::set<TopicPartition>& partitions);
+  /// Also succeeds if the transaction has already ended that way. A failure proves no outcome.
+  [[nodiscard]] Result<void> end(const kafka::TxnProducer& producer, bool commit);
+
+  /// The id's latest epoch.
+  struct Latest {
+    kafka::TxnProducer producer;
+    kafka::TxnState state = kafka::TxnState::kEmpty;
+    std::int32_t timeout_ms = 0;  ///< that its init() asked for
+
+    [[nodiscard]] bool committed() const {
+      return state == kafka::TxnState::kPrepareCommit || state == kafka::TxnState::kCompleteCommit;
+    }
+    [[nodiscard]] bool aborted() const {
+      return state == kafka::TxnState::kPrepareAbort || state == kafka::TxnState::kCompleteAbort;
+    }
+  };
+  /// nullopt if the id has expired, or the broker does not tell (Kafka before 3.0).
+  [[nodiscard]] Result<std::optional<Latest>> describe();
+  /// Waits a few seconds at most until consumers can see the last commit.
+  void wait_until_visible();
 
  private:
-  using Ask = std::function<Result<kafka::ErrorCode>(client::Connection&)>;
+  template <class Response, class Request>
+  [[nodiscard]] Result<Response> call(const Request& request, std::int16_t version_max,
+                                      const auto& check);
 
-  NativeTransactions(ClientOptions client, client::Connection::Options connecting, std::string id)
-      : client_(std::move(client)), connecting_(std::move(connecting)), id_(std::move(id)) {}
-  [[nodiscard]] Result<void> init();
-  [[nodiscard]] Result<void> announce();
-  [[nodiscard]] Result<void> ask_coordinator(const std::string& what, const Ask& ask);
-
-  const ClientOptions client_;
-  const client::Connection::Options connecting_;
+  Session& session_;
   const std::string id_;
-  std::unique_ptr<client::Connection> coordinator_;
-  std::int64_t producer_id_ = -1;
-  std::int16_t epoch_ = -1;
-  std::map<std::string, std::vector<std::int32_t>> unannounced_;
-  /// After a failure no topic may send: that could leave a transaction open for ever.
-  Result<void> announced_;
 };
-
-/// Errc::kUnreachable also while the id has no coordinator.
-[[nodiscard]] Result<std::unique_ptr<client::Connection>> connect_to_coordinator(
-    const Settings& settings, const client::Connection::Options& connecting, const std::string& id);
 
 }  // namespace spool::remote

@@ -98,7 +98,8 @@ Result<std::vector<OpenTransaction>> open_transactions(RawTopic& topic,
     return std::pair(a.at, a.first) < std::pair(b.at, b.first);
   });
   if (out.empty()) return out;
-  TRY(topic.ask_each([&](client::Connection& server) { return ask_coordinator(server, out); }));
+  TRY(topic.session().ask_each(
+      [&](client::Connection& server) { return ask_coordinator(server, out); }));
   return out;
 }
 
@@ -115,7 +116,7 @@ Result<void> end_transaction(RawTopic& topic, const OpenTransaction& t) {
   }
   // Only its coordinator knows the id.
   bool ended = false;
-  TRY(topic.ask_each([&](client::Connection& server) -> Result<void> {
+  TRY(topic.session().ask_each([&](client::Connection& server) -> Result<void> {
     if (ended) return {};
     kafka::DescribeTransactionsRequest request;
     request.transactional_ids.push_back(t.id);

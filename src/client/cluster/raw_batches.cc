@@ -36,7 +36,7 @@ Offset end_of(Bytes records, Offset from) {
 }  // namespace
 
 RawBatches::~RawBatches() {
-  if (asked_) topic_.drop_leader(partition_);
+  if (asked_) topic_.session().drop_leader({topic_.name(), partition_});
 }
 
 Result<void> RawBatches::send(client::Connection& leader) {

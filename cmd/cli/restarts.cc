@@ -1,0 +1,88 @@
+#include "cli/restarts.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "backend/consumer.h"
+#include "base/human_time.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kRestartPauseMinMs = 100;
+constexpr std::int64_t kRestartPauseMaxMs = 5000;
+/// A leader change or an idle week costs an epoch. So many in a row are not worth a message, and
+/// without -f so many end the command.
+constexpr int kQuietEpochs = 2;
+constexpr int kEpochsMax = 8;
+constexpr std::size_t kSaidMax = 10'000;
+
+}  // namespace
+
+void Restarts::attach(Endpoint& endpoint) {
+  if (!endpoint.common.verbose) endpoint.tell = std::bind_front(&Restarts::say_once, this);
+  if (follows_) endpoint.on_outage = std::bind_front(&Restarts::begin_outage, this);
+}
+
+bool Restarts::absorb(const Error& error) {
+  const Recovery recovery = recovery_of(error.code);
+  if (recovery == Recovery::kStop) return false;
+  if (!follows_ && (recovery == Recovery::kRetry || failures_ >= kEpochsMax)) return false;
+  if (pending_signal() == 0) {
+    if (timeout_ms_ && in_outage() && steady_ms() - outage_since_ms_ >= *timeout_ms_) return false;
+    if (recovery == Recovery::kRetry || failures_ >= kQuietEpochs)
+      begin_outage(error.message() + "; trying again");
+  }
+  return again_ = failed_ = true;
+}
+
+int Restarts::run(const std::function<int()>& attempt, const std::function<void()>& waiting) {
+  for (;;) {
+    again_ = failed_ = false;
+    const int result = attempt();
+    if (result != status::kOk || !again_ || pending_signal() != 0) return result;
+    if (!failed_) continue;
+    if (waiting) waiting();
+    WaitSet wait;
+    wait.add(signal_fd());
+    wait.at_most(
+        std::min(kRestartPauseMinMs << std::min(failures_, kEpochsMax), kRestartPauseMaxMs));
+    failures_ = std::min(failures_ + 1, kEpochsMax);
+    wait.wait();
+    if (pending_signal() != 0) return result;
+  }
+}
+
+void Restarts::begin_outage(const std::string& message) {
+  std::int64_t none = -1;
+  if (outage_since_ms_.compare_exchange_strong(none, steady_ms()) && !quiet_) say(message);
+}
+
+void Restarts::note_working() {
+  failures_ = 0;
+  const std::int64_t since = outage_since_ms_.exchange(-1);
+  if (since >= 0 && !quiet_)
+    say(fmt::format("{} again after {}", activity_, human_seconds((steady_ms() - since) / 1000)));
+}
+
+void Restarts::say_once(const std::string& message) {
+  const std::lock_guard guard(mutex_);
+  if (said_.size() >= kSaidMax) said_.clear();
+  if (said_.insert(message).second && !quiet_) say(message);
+}
+
+Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind kind) {
+  const auto path = args.value("resume");
+  for (const std::string_view name : {"resend-doubtful", "skip-doubtful"})
+    if (args.has(name) && !path)
+      return fail(Errc::kUsage, fmt::format("--{} requires --resume", name));
+  if (!path) return std::nullopt;
+  if (path->empty()) return fail(Errc::kUsage, "--resume requires a file name, not ''");
+  return std::optional(ResumeOptions{.path = *path,
+                                     .kind = kind,
+                                     .resend_doubtful = args.has("resend-doubtful"),
+                                     .skip_doubtful = args.has("skip-doubtful")});
+}
+
+}  // namespace spool

@@ -1,0 +1,67 @@
+#pragma once
+/// The recovery of `produce` and `replay`: after an error that waiting or a new producer epoch can
+/// cure, the command closes everything and resumes from its checkpoint, as it would after a kill.
+/// An outage gets one message when it begins and one when it ends.
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "backend/resume_file.h"
+#include "cli/endpoint.h"
+
+namespace spool {
+
+/// For one thread, but for the callbacks that attach() sets.
+class Restarts {
+ public:
+  /// Only a command that `follows` waits for the end of an outage. `activity` is "loading" or the
+  /// like.
+  Restarts(const Common& common, bool follows, std::string activity)
+      : quiet_(common.quiet),
+        follows_(follows),
+        timeout_ms_(common.timeout_ms),
+        activity_(std::move(activity)) {}
+
+  /// Takes over the messages of a cluster's clients, which each attempt would repeat.
+  void attach(Endpoint& endpoint);
+  /// Calls `attempt` until one returns a failure status, or asks for no other, or a signal comes.
+  /// `waiting` is called before each pause.
+  [[nodiscard]] int run(const std::function<int()>& attempt,
+                        const std::function<void()>& waiting = {});
+
+  // For an attempt.
+  /// Whether another attempt will deal with the error, which is then not to be reported.
+  [[nodiscard]] bool absorb(const Error& error);
+  /// Asks for another attempt, without a pause.
+  void again() { again_ = true; }
+  [[nodiscard]] bool wanted() const { return again_; }
+  /// Records were stored, or none are left to store.
+  void note_working();
+  [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
+  /// Says what an earlier attempt has not said already. Any thread.
+  void say_once(const std::string& message);
+
+ private:
+  void begin_outage(const std::string& message);
+
+  const bool quiet_;
+  const bool follows_;
+  const std::optional<std::int64_t> timeout_ms_;
+  const std::string activity_;
+  bool again_ = false;
+  bool failed_ = false;  ///< the present attempt
+  int failures_ = 0;     ///< since note_working()
+  std::atomic<std::int64_t> outage_since_ms_{-1};
+  std::mutex mutex_;  ///< guards `said_`
+  std::set<std::string> said_;
+};
+
+/// --resume and the options that answer its doubts. Errc::kUsage.
+[[nodiscard]] Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind kind);
+
+}  // namespace spool

@@ -1,0 +1,46 @@
+#pragma once
+/// With --resume each input file is a source, and its records are numbered. A rerun must send the
+/// same records to the same partitions, so the partitioner is seeded by those numbers.
+
+#include <map>
+#include <optional>
+#include <string_view>
+
+#include "backend/producer.h"
+
+namespace spool {
+
+/// For the producer's thread. A file is named by TrackedFile::source.
+class RecordNumbers {
+ public:
+  RecordNumbers(ResumeFile& file, TopicProducer& topic);
+
+  /// A checkpoint must be saved between this and the file's first record.
+  [[nodiscard]] Result<void> add(std::int32_t file);
+  /// The records that follow are the next ones of this file.
+  void select(std::int32_t file);
+  /// Whether the target has records of the file that have not been sent again yet.
+  [[nodiscard]] bool is_ahead(std::int32_t file);
+  /// Those records will never be sent again.
+  void abandon(std::int32_t file);
+
+  // As those of TopicProducer.
+  [[nodiscard]] bool send(PartitionId partition, ProducerRecord& record);
+  [[nodiscard]] std::optional<BatchBuilder::Taken> send_delimited(
+      std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
+      std::size_t value_max);
+
+ private:
+  [[nodiscard]] Offset& next() { return file_.source(selected_).next; }
+  [[nodiscard]] Offset stored_end(std::int32_t source) const;
+  void seed();
+  void advance(std::int64_t records);
+
+  ResumeFile& file_;
+  TopicProducer& topic_;
+  const std::size_t partitions_;                  ///< that an interrupted run chose from
+  std::map<std::int32_t, std::int32_t> sources_;  ///< by file
+  std::int32_t selected_ = -1;
+};
+
+}  // namespace spool

@@ -1,0 +1,221 @@
+#include "backend/checkpoint.h"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include "base/text_file.h"
+#include "io/atomic_file.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kPendingPrefix = "pending ";
+
+std::string_view command_of(ResumeKind kind) {
+  return kind == ResumeKind::kReplay ? "replay" : "produce";
+}
+
+int version_of(ResumeKind kind) {
+  return kind == ResumeKind::kReplay ? 3 : 2;
+}
+
+/// The blank-separated fields of a line, in which `-` stands for none.
+class ResumeFields {
+ public:
+  explicit ResumeFields(std::string_view line) : rest_(line) {}
+
+  std::string_view text() {
+    const std::string_view field = take_field(rest_);
+    good_ = good_ && !field.empty();
+    return field;
+  }
+  /// Takes the next field if it is `-`. Older versions end their lines earlier.
+  bool none() {
+    if (rest_.starts_with("- ") || rest_ == "-") return !text().empty();
+    return rest_.empty();
+  }
+  template <class T = std::int64_t>
+  T natural() {
+    const std::string_view field = text();
+    T n = 0;
+    good_ = good_ && number(field, n) && !field.starts_with('-');
+    return n;
+  }
+  Offset offset() { return Offset(natural()); }
+  TopicPartition at() { return {std::string(text()), PartitionId(natural<std::int32_t>())}; }
+  std::optional<Uuid> id() {
+    if (none()) return std::nullopt;
+    const auto parsed = Uuid::parse(text());
+    good_ = good_ && parsed.has_value();
+    return parsed ? std::optional(*parsed) : std::nullopt;
+  }
+  std::optional<Witness> witness() {
+    if (none()) return std::nullopt;
+    return Witness{offset(), natural<std::uint64_t>()};
+  }
+  bool keep() {
+    const std::string_view field = text();
+    good_ = good_ && (field == "keep" || field == "hash");
+    return field == "keep";
+  }
+  std::string_view rest() { return std::exchange(rest_, {}); }
+  [[nodiscard]] bool good() const { return good_ && rest_.empty(); }
+
+ private:
+  std::string_view rest_;
+  bool good_ = true;
+};
+
+bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out) {
+  if (what == "source") {
+    auto& s = out.sources.emplace_back();
+    s.at.topic = f.text();
+    s.id = f.id();
+    s.at.partition = PartitionId(f.natural<std::int32_t>());
+    s.producer_id = f.natural();
+    s.next = f.offset();
+    s.last = f.witness();
+  } else if (what == "target") {
+    auto& t = out.targets[std::string(f.text())];
+    t = {f.id(), f.keep(), f.natural<std::int32_t>()};
+  } else if (what == "end") {
+    auto& e = out.ends[f.at()];
+    e = {f.offset(), f.witness(), Epoch(f.none() ? -1 : f.natural<std::int32_t>())};
+  } else if (what == "count") {
+    out.count = f.natural();
+  } else if (what == "note") {
+    out.notes.emplace_back(f.rest());
+  } else {
+    return false;
+  }
+  return true;
+}
+
+/// Older versions give a pending checkpoint as its differences, and name one of its records.
+bool parse_legacy_line(std::string_view what, ResumeFields& f, ResumeState& out) {
+  if (what == "open") {
+    ResumePoint& pending = out.pending.emplace(out.done);
+    const TopicPartition at = f.at();
+    pending.ends[at] = {std::min(f.offset(), Offset(INT64_MAX - 1)) + 1};
+    pending.count = f.natural();
+    pending.notes.clear();
+    return true;
+  }
+  if (!out.pending) return false;
+  if (what != "then")
+    return what.starts_with("then-") && parse_point_line(what.substr(5), f, *out.pending);
+  const auto source = std::ranges::find(out.pending->sources, f.at(), &ResumePoint::Source::at);
+  if (source == out.pending->sources.end()) return false;
+  source->next = f.offset();
+  return true;
+}
+
+bool parse_line(std::string_view line, ResumeState& out) {
+  ResumeFields f(line);
+  const std::string_view what = f.text();
+  bool known = true;
+  if (line.starts_with(kPendingPrefix)) {
+    known = parse_point_line(f.text(), f, out.pending ? *out.pending : out.pending.emplace());
+  } else if (what == "transactions") {
+    out.transactional_id = f.text();
+  } else if (what == "producer") {
+    out.producer_id = f.natural();
+    out.producer_epoch = f.natural<std::int16_t>();
+  } else if (what == "commits") {
+    out.commits = f.natural();
+  } else if (what == "next-producer") {
+    out.next_producer_id = f.natural();
+  } else {
+    known = parse_point_line(what, f, out.done) || (out.legacy && parse_legacy_line(what, f, out));
+  }
+  return known && f.good();
+}
+
+void format_point(const ResumePoint& point, std::string_view prefix, std::string& text) {
+  const auto id = [](const std::optional<Uuid>& uuid) { return uuid ? uuid->text() : "-"; };
+  const auto witness = [](const std::optional<Witness>& w) {
+    return w ? fmt::format("{} {}", w->offset.value(), w->value) : "-";
+  };
+  const auto out = std::back_inserter(text);
+  for (const auto& s : point.sources)
+    fmt::format_to(out, "{}source {} {} {} {} {} {}\n", prefix, s.at.topic, id(s.id),
+                   s.at.partition.value(), s.producer_id, s.next.value(), witness(s.last));
+  for (const auto& [name, t] : point.targets)
+    fmt::format_to(out, "{}target {} {} {} {}\n", prefix, name, id(t.id), t.keep ? "keep" : "hash",
+                   t.partitions);
+  for (const auto& [at, e] : point.ends)
+    fmt::format_to(out, "{}end {} {} {} {} {}\n", prefix, at.topic, at.partition.value(),
+                   e.offset.value(), witness(e.last),
+                   e.leader_epoch < Epoch(0) ? "-" : std::to_string(e.leader_epoch.value()));
+  fmt::format_to(out, "{}count {}\n", prefix, point.count);
+  for (const std::string& note : point.notes)
+    fmt::format_to(out, "{}note {}\n", prefix, note);
+}
+
+}  // namespace
+
+std::uint64_t record_checksum(const std::optional<std::string_view>& key,
+                              const std::optional<std::string_view>& value) {
+  const std::uint64_t seed = key ? XXH3_64bits(key->data(), key->size()) : 0;
+  return value ? XXH3_64bits(value->data(), value->size()) - seed * 3 : ~seed;
+}
+
+bool ResumePoint::unfinished() const {
+  return std::ranges::any_of(targets, [](const auto& t) { return t.second.partitions != 0; });
+}
+
+std::string_view job_of(ResumeKind kind) {
+  return kind == ResumeKind::kReplay ? "replay" : "load";
+}
+
+bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
+  if (!noted) noted = id;
+  return !id || noted == id;
+}
+
+std::string format_resume_state(const ResumeState& state) {
+  std::string out = fmt::format("spool {} {}\n", command_of(state.kind), version_of(state.kind));
+  format_point(state.done, "", out);
+  if (state.transactional_id.empty()) {
+    out += fmt::format("next-producer {}\n", state.next_producer_id);
+  } else {
+    out += fmt::format("transactions {}\n", state.transactional_id);
+  }
+  if (state.producer_id >= 0)
+    out += fmt::format("producer {} {}\n", state.producer_id, state.producer_epoch);
+  if (state.commits) out += fmt::format("commits {}\n", *state.commits);
+  if (state.pending) format_point(*state.pending, kPendingPrefix, out);
+  return with_checksum(std::move(out));
+}
+
+Result<ResumeState> parse_resume_state(std::string_view text, const std::string& path,
+                                       ResumeKind kind) {
+  const auto bad = [&] {
+    return fail(Errc::kConflict, fmt::format("'{}' is damaged or is not a {} --resume file; check "
+                                             "the name, or restore the file",
+                                             path, command_of(kind)));
+  };
+  const auto body = without_checksum(text, path);
+  if (!body) return bad();
+  std::string_view rest = *body;
+  std::string_view head = next_line(rest);
+  int version = 0;
+  if (take_field(head) != "spool" || take_field(head) != command_of(kind) ||
+      !number(head, version) || version < 1)
+    return bad();
+  if (version > version_of(kind))
+    return fail(Errc::kConflict, fmt::format("'{}' was written by a newer spool", path));
+  ResumeState out;
+  out.kind = kind;
+  out.legacy = version < version_of(kind);
+  while (!rest.empty())
+    if (!parse_line(next_line(rest), out)) return bad();
+  return out;
+}
+
+}  // namespace spool

@@ -1,0 +1,94 @@
+#pragma once
+/// What the file of `produce --resume` and `replay --resume` holds; spool-formats(5) has its
+/// syntax.
+///
+/// A checkpoint says how far each source is in the target, and names what it saw at both ends, so
+/// that a later run can tell whether either has lost records. The sources of produce are files:
+/// they are numbered as partitions, and an offset counts their records.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "base/uuid.h"
+#include "group/offset_store.h"
+
+namespace spool {
+
+enum class ResumeKind : std::uint8_t { kReplay, kProduce };
+
+/// A record that a log had.
+struct Witness {
+  Offset offset;
+  /// Its record_checksum(); in a target directory the producer id of its batch.
+  std::uint64_t value = 0;
+  bool operator==(const Witness&) const = default;
+};
+[[nodiscard]] std::uint64_t record_checksum(const std::optional<std::string_view>& key,
+                                            const std::optional<std::string_view>& value);
+
+struct ResumePoint {
+  struct Source {
+    TopicPartition at;
+    std::optional<Uuid> id;
+    std::int64_t producer_id = 0;  ///< marks its batches in a directory
+    Offset next;                   ///< everything below is in the target
+    std::optional<Witness> last = {};
+  };
+  struct Target {
+    std::optional<Uuid> id;
+    bool keep = false;            ///< records keep the partition of their source
+    std::int32_t partitions = 0;  ///< that an unfinished run chose from; else 0
+  };
+  /// Of a partition of the target. Whatever a run stored beyond it is not in this checkpoint.
+  struct End {
+    Offset offset;
+    std::optional<Witness> last = {};
+    Epoch leader_epoch{-1};  ///< of a broker whose log reached `offset`
+    bool operator==(const End&) const = default;
+  };
+  std::vector<Source> sources;
+  std::map<std::string, Target> targets;
+  std::map<TopicPartition, End> ends;
+  std::int64_t count = 0;          ///< records that all runs stored below the ends
+  std::vector<std::string> notes;  ///< the command's own; lines of printable ASCII
+
+  /// Whether the run that saved this was killed, or failed.
+  [[nodiscard]] bool unfinished() const;
+};
+
+struct ResumeState {
+  ResumeKind kind = ResumeKind::kReplay;
+  bool legacy = false;  ///< read from a version that has none of the witnesses and ids
+  ResumePoint done;
+
+  // For a directory.
+  std::int64_t next_producer_id = 0;  ///< of a new source
+
+  // For a cluster.
+  std::string transactional_id;
+  std::int64_t producer_id = -1;  ///< with the next, who sent `pending` or the last transaction
+  std::int16_t producer_epoch = -1;
+  /// How many transactions were committed, if each has an epoch of its own.
+  std::optional<std::int64_t> commits;
+  /// Replaces `done` if the transaction was committed. It is saved before the commit is sent.
+  std::optional<ResumePoint> pending;
+};
+
+/// "replay" or "load", for messages.
+[[nodiscard]] std::string_view job_of(ResumeKind kind);
+/// Whether a topic may be the one that was noted, as far as both ids are known. One that is known
+/// now is noted.
+[[nodiscard]] bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id);
+
+/// With its checksum.
+[[nodiscard]] std::string format_resume_state(const ResumeState& state);
+/// Errc::kConflict for any other text.
+[[nodiscard]] Result<ResumeState> parse_resume_state(std::string_view text, const std::string& path,
+                                                     ResumeKind kind);
+
+}  // namespace spool

@@ -1,0 +1,93 @@
+#pragma once
+/// What runs with one resume file have stored in a directory beyond its checkpoint.
+///
+/// A file and a log cannot be updated atomically, so the log itself says: each batch has records of
+/// one source only, its producer id names that source, and its last sequence number is the source
+/// offset of its last record modulo 2^31. A rerun finds these batches, reads the same records from
+/// the sources again, and drops each one that is equal to a stored one.
+
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backend/producer.h"
+
+namespace spool {
+
+/// The offset nearest to `near` that has this sequence number. It must be within kSequenceReach.
+[[nodiscard]] Offset offset_of(std::int32_t sequence, Offset near);
+
+/// For one thread. Borrows everything.
+class UnsavedTail {
+ public:
+  /// `marked` is false if batches are copied unchanged, and so cannot be found.
+  UnsavedTail(Store& store, ResumeFile& file, bool marked);
+
+  /// Checks the topic against the checkpoint, and searches what follows that. Returns the
+  /// partitions that must be synced before the next checkpoint is saved.
+  [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic);
+
+  /// Whether the record may have been found.
+  [[nodiscard]] bool is_ahead(const RecordOrigin& origin) const {
+    if (ahead_.empty()) return false;
+    const auto source = ahead_.find(origin.source);
+    return source != ahead_.end() && origin.offset <= source->second.last;
+  }
+  [[nodiscard]] std::optional<Offset> last_stored(std::int32_t source, const std::string& topic,
+                                                  std::optional<PartitionId> partition) const;
+  /// Whether to drop the record. Errc::kConflict if another one was stored in its place.
+  [[nodiscard]] Result<bool> has(const TopicInfo& topic, PartitionId partition,
+                                 const ProducerRecord& record);
+
+  /// Makes a batch that ends with this record one that can be found.
+  void mark(BatchBuilder& batch, const RecordOrigin& last);
+  void note_stored(const StoredRun& run);
+  void note_end(const TopicPartition& at, Offset end) { partitions_[at].end = {end}; }
+  /// Records that all runs have stored.
+  [[nodiscard]] std::int64_t count() const { return count_; }
+  /// When no batch is open: what to save once the partitions are synced.
+  [[nodiscard]] const ResumeState& snapshot();
+
+ private:
+  struct FoundBatch {
+    Offset base;
+    Offset source_last;
+  };
+  /// The batches of one source in one partition that records have not passed yet.
+  struct Found {
+    std::deque<FoundBatch> batches;
+    Offset last{-1};
+    std::deque<std::uint64_t> checksums;  ///< of the first batch's unmatched records
+    bool loaded = false;                  ///< they are
+  };
+  struct Ahead {
+    std::map<TopicPartition, Found> partitions;
+    Offset last{-1};
+    bool trusted = false;  ///< the user has chosen to skip records that differ
+  };
+  struct Partition {
+    ResumePoint::End end;      ///< as it is now
+    std::int64_t records = 0;  ///< of ours beyond the checkpoint's end
+    bool thinned = false;      ///< retention or compaction has removed records there
+  };
+
+  [[nodiscard]] Result<void> check_end(const PartitionPlace& place, Offset log_start,
+                                       Offset log_end, ResumePoint::End& end);
+  [[nodiscard]] Result<void> scan(const PartitionPlace& place, Offset from, Offset log_start);
+  [[nodiscard]] Result<void> load(const PartitionPlace& place, Found& found);
+
+  Store& store_;
+  ResumeFile& file_;
+  const bool marked_;
+  const bool interrupted_;
+  std::map<std::int64_t, std::int32_t> by_producer_;  ///< the sources that the file had
+  std::int64_t unused_id_;                            ///< the first that it had not given out
+  std::map<std::int32_t, Ahead> ahead_;               ///< by source
+  std::map<TopicPartition, Partition> partitions_;
+  std::int64_t count_ = 0;
+  Decompressor decompressor_;
+};
+
+}  // namespace spool

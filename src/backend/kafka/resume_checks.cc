@@ -1,0 +1,201 @@
+#include "backend/kafka/resume_checks.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+
+namespace spool {
+namespace {
+
+/// Timeouts from here up to, but without, remote::kTransactionTimeoutMs count commits.
+constexpr std::int32_t kCountingTimeoutMs = 50'000;
+constexpr std::int64_t kCommitsModulus = remote::kTransactionTimeoutMs - kCountingTimeoutMs;
+/// A delayed InitProducerId can set the coordinator's count back by a few.
+constexpr std::int64_t kCommitsBehindMax = 64;
+constexpr std::int64_t kSearchBytesMax = std::int64_t{256} << 20;
+
+using Edge = TargetLog::Edge;
+
+}  // namespace
+
+std::int32_t timeout_after(std::int64_t commits) {
+  return kCountingTimeoutMs + static_cast<std::int32_t>(commits % kCommitsModulus);
+}
+
+Result<std::optional<ResumeChecks::Latest>> ResumeChecks::describe() {
+  if (coordinator_ == nullptr) return std::nullopt;
+  TRY_ASSIGN(const auto latest, coordinator_->describe());
+  described_ = described_ || latest.has_value();
+  return latest;
+}
+
+/// How many more commits the coordinator has counted than the file; nullopt if it proves nothing.
+std::optional<std::int64_t> ResumeChecks::unknown_commits(const Latest& latest) const {
+  const ResumeState& state = file_.state;
+  const std::int64_t before = latest.timeout_ms - kCountingTimeoutMs;
+  const bool same_id = latest.producer.id == state.producer_id;
+  if (!state.commits || before < 0 || before >= kCommitsModulus ||
+      (same_id && latest.producer.epoch < state.producer_epoch))
+    return std::nullopt;
+  const std::int64_t counted = before + (latest.committed() ? 1 : 0);
+  const std::int64_t more =
+      (counted - *state.commits % kCommitsModulus + kCommitsModulus) % kCommitsModulus;
+  if (more > kCommitsModulus - kCommitsBehindMax) return std::nullopt;
+  // The same count can be reached by another commit than ours.
+  const bool ours = same_id && latest.producer.epoch == state.producer_epoch;
+  return more == 0 && latest.committed() && !ours ? 1 : more;
+}
+
+Result<std::optional<bool>> ResumeChecks::ask_coordinator() {
+  const ResumeState& state = file_.state;
+  CHECK(state.pending);
+  if (coordinator_ == nullptr || state.producer_id < 0) return std::nullopt;
+  const kafka::TxnProducer producer{state.producer_id, state.producer_epoch};
+  // Where transactions share an epoch, an old file's commit could be that of half of a later one.
+  const bool commit = state.commits.has_value();
+  const auto ended = coordinator_->end(producer, commit);
+  if (ended) return std::optional(commit);
+  if (recovery_of(ended.error().code) != Recovery::kNewEpoch) return fail(ended.error());
+  TRY_ASSIGN(const auto latest, describe());
+  if (!latest) return std::nullopt;
+  if (latest->producer == producer && latest->committed()) return std::optional(true);
+  const auto more = unknown_commits(*latest);
+  // Being fenced proves no abort, but an abort before any further commit was counted does.
+  if (more == 0 && latest->producer.id == producer.id && latest->aborted())
+    return std::optional(false);
+  if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
+  return std::nullopt;
+}
+
+Result<bool> ResumeChecks::read_outcome() {
+  const ResumeState& state = file_.state;
+  std::string why = "its last records are no longer in the target";
+  bool aborted = false;
+  for (const auto& [at, end] : state.pending->ends) {
+    if (const auto before = state.done.ends.find(at);
+        before != state.done.ends.end() && before->second == end)
+      continue;
+    const Offset offset = end.offset - 1;
+    TRY_ASSIGN(const auto starts, log_.offsets({at}, Edge::kStart));
+    TRY_ASSIGN(const auto ends, log_.offsets({at}, Edge::kEnd));
+    if (offset < starts.at(at) || offset >= ends.at(at)) continue;
+    const auto sent = log_.record_at(at, offset, false);
+    if (!sent && sent.error().code == Errc::kDenied) {
+      why = fmt::format("topic '{}' may not be read", at.topic);
+      continue;
+    }
+    TRY(sent);
+    if (!*sent || (end.last && **sent != end.last->value)) continue;
+    TRY_ASSIGN(const auto committed, log_.record_at(at, offset, true));
+    if (committed) return true;
+    // Compaction may have removed it between the two reads.
+    TRY_ASSIGN(const auto hidden, log_.record_at(at, offset, false));
+    aborted = hidden.has_value();
+    if (aborted) break;
+  }
+  if (aborted) return false;
+  TRY_ASSIGN(const ResumeFile::Answer answer,
+             file_.decide(fmt::format("it is unknown whether the last {} records were committed, "
+                                      "because the coordinator no longer says and {}",
+                                      state.pending->count - state.done.count, why),
+                          "send them again, which may duplicate them",
+                          "leave them out, which may lose them"));
+  return answer == ResumeFile::Answer::kSkip;
+}
+
+/// The evidence that a partition has lost the last committed record; empty if there is none.
+Result<std::string> ResumeChecks::loss_in(const TopicPartition& at, const ResumePoint::End& end,
+                                          Offset start, const ResumePoint::End& now) {
+  const Offset last = end.last ? end.last->offset : end.offset - 1;
+  if (now.offset <= last) return fmt::format("now ends at {}", now.offset.value());
+  if (may_read_ && end.last && last >= start) {
+    const auto record = log_.record_at(at, last, false);
+    may_read_ = record || record.error().code != Errc::kDenied;
+    if (may_read_) TRY(record);
+    if (record && *record == end.last->value) return std::string();
+    if (record && *record) return fmt::format("offset {} now has another record", last.value());
+  }
+  if (end.leader_epoch < Epoch(0) || now.leader_epoch < Epoch(0)) return std::string();
+  if (now.leader_epoch < end.leader_epoch)
+    return fmt::format("its leader epoch went back from {} to {}", end.leader_epoch.value(),
+                       now.leader_epoch.value());
+  if (now.leader_epoch == end.leader_epoch) return std::string();
+  TRY_ASSIGN(const auto kept, log_.end_of_epoch(at, end.leader_epoch));
+  if (!kept || *kept > last) return std::string();
+  return fmt::format("a later leader truncated it to {}", kept->value());
+}
+
+Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
+  std::vector<TopicPartition> partitions;
+  for (const PartitionId partition : topic.partitions)
+    partitions.push_back({topic.name, partition});
+  std::map<TopicPartition, Epoch> epochs;
+  TRY_ASSIGN(const auto ends, log_.offsets(partitions, Edge::kEnd, &epochs));
+  if (file_.loaded()) {
+    TRY_ASSIGN(auto starts, log_.offsets(partitions, Edge::kStart));
+    starts_.merge(starts);
+  }
+  may_read_ = true;
+  for (const auto& [at, offset] : ends) {
+    ResumePoint::End& now = ends_[at] = {offset};
+    if (epochs.contains(at)) now.leader_epoch = epochs.at(at);
+    const auto saved = file_.next.ends.find(at);
+    if (saved == file_.next.ends.end() || (!saved->second.last && !file_.state.legacy)) continue;
+    const ResumePoint::End& end = saved->second;
+    TRY_ASSIGN(const std::string how, loss_in(at, end, starts_.at(at), now));
+    if (how.empty()) {
+      now.last = end.last;
+      continue;
+    }
+    TRY(file_.accept_loss(remote::name_of(at), end.last ? end.last->offset + 1 : end.offset, how));
+    lost_ = true;
+  }
+  return {};
+}
+
+/// Looks for committed records of ours beyond the file's ends, and warns where it cannot.
+Result<void> ResumeChecks::search_later_commits(bool same_producer) {
+  std::vector<TopicPartition> grown;
+  for (const auto& [at, now] : ends_) {
+    const auto saved = file_.next.ends.find(at);
+    // A transaction takes an offset for its marker too.
+    if (now.offset > (saved == file_.next.ends.end() ? Offset(0) : saved->second.offset) + 1)
+      grown.push_back(at);
+  }
+  TRY_ASSIGN(const auto stable, log_.offsets(grown, Edge::kLastStable));
+  std::optional<TopicPartition> unsure;
+  std::int64_t budget = kSearchBytesMax;
+  for (const TopicPartition& at : grown) {
+    const Offset saved = file_.next.ends[at].offset;
+    const Offset from = std::max(saved, starts_.at(at));
+    TRY_ASSIGN(const TargetLog::Search search,
+               log_.find_producer(at, from, stable.at(at), file_.state.producer_id, budget));
+    if (search.found)
+      return file_.accept_outdated(fmt::format("offset {} of {} is from a later run",
+                                               search.found->value(), remote::name_of(at)));
+    if (!search.complete || from > saved + 1 || (search.others && !same_producer)) unsure = at;
+  }
+  if (unsure)
+    file_.notice(
+        fmt::format("warning: cannot tell who has written to {} since '{}' was saved; if that file "
+                    "was restored "
+                    "or copied, records are stored a second time",
+                    remote::name_of(*unsure), file_.options.path));
+  return {};
+}
+
+Result<void> ResumeChecks::check_newest() {
+  if (file_.loaded() && !file_.state.legacy && !lost_) {
+    TRY_ASSIGN(const auto latest, describe());
+    const auto more = latest ? unknown_commits(*latest) : std::nullopt;
+    if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
+    if (!more) TRY(search_later_commits(latest && latest->producer.id == file_.state.producer_id));
+  }
+  for (const auto& [at, now] : ends_)
+    file_.next.ends[at] = now;
+  return {};
+}
+
+}  // namespace spool

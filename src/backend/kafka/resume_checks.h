@@ -1,0 +1,58 @@
+#pragma once
+/// What a run with a resume file establishes about a cluster before it writes: the outcome of the
+/// last commit, that the target has what was committed, and that no later run has used the id.
+///
+/// The coordinator keeps only an id's latest epoch, and with it the transaction timeout that was
+/// asked for. That timeout therefore carries the number of commits before the epoch, so that a
+/// client which may only write can still tell a kill from an outdated file.
+
+#include <optional>
+
+#include "backend/kafka/target_log.h"
+#include "backend/resume_file.h"
+#include "client/cluster/native_transactions.h"
+
+namespace spool {
+
+/// The transaction timeout of the epoch that follows so many commits.
+[[nodiscard]] std::int32_t timeout_after(std::int64_t commits);
+
+/// For one thread. Borrows everything.
+class ResumeChecks {
+ public:
+  /// `coordinator` is null where only librdkafka can connect.
+  ResumeChecks(ResumeFile& file, TargetLog& log, remote::NativeTransactions* coordinator)
+      : file_(file), log_(log), coordinator_(coordinator) {}
+
+  /// Whether the pending transaction was committed, if the coordinator can tell.
+  [[nodiscard]] Result<std::optional<bool>> ask_coordinator();
+  /// The same from the target, or else from the user. The transaction must have ended.
+  [[nodiscard]] Result<bool> read_outcome();
+  /// Errc::kConflict if the topic has lost committed records.
+  [[nodiscard]] Result<void> check_topic(const TopicInfo& topic);
+  /// After all topics, and just before a new epoch is taken. Errc::kConflict if the id has commits
+  /// that the file lacks. Moves the file's ends to those of the logs.
+  [[nodiscard]] Result<void> check_newest();
+  /// Whether a later check_newest() can detect another process with a copy of the file.
+  [[nodiscard]] bool detects_copies() const { return described_; }
+  [[nodiscard]] Result<std::optional<remote::NativeTransactions::Latest>> describe();
+
+ private:
+  using Latest = remote::NativeTransactions::Latest;
+
+  [[nodiscard]] std::optional<std::int64_t> unknown_commits(const Latest& latest) const;
+  [[nodiscard]] Result<std::string> loss_in(const TopicPartition& at, const ResumePoint::End& end,
+                                            Offset start, const ResumePoint::End& now);
+  [[nodiscard]] Result<void> search_later_commits(bool same_producer);
+
+  ResumeFile& file_;
+  TargetLog& log_;
+  remote::NativeTransactions* const coordinator_;
+  std::map<TopicPartition, ResumePoint::End> ends_;  ///< as check_topic() found them
+  std::map<TopicPartition, Offset> starts_;
+  bool may_read_ = true;  ///< until the cluster denies it
+  bool lost_ = false;     ///< the user has accepted a loss
+  bool described_ = false;
+};
+
+}  // namespace spool

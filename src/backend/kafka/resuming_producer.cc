@@ -1,0 +1,303 @@
+/// The Producer of a cluster with a resume file. Each checkpoint is a transaction:
+///
+///   1. take an epoch, send the records, and wait for their acknowledgements;
+///   2. save the checkpoint as pending, with the producer id and epoch;
+///   3. commit;
+///   4. save it as done, and only then take the next epoch.
+///
+/// A run that finds a pending checkpoint repeats step 3. No other transaction has that epoch, so
+/// neither the repeat nor a delayed request can commit a part of another one. librdkafka keeps one
+/// epoch for many transactions; its pending transaction is aborted instead, if it is still open.
+
+#include <deque>
+
+#include <fmt/format.h>
+
+#include "backend/kafka/kafka_producer.h"
+#include "backend/kafka/resume_checks.h"
+#include "base/check.h"
+#include "base/clock.h"
+
+namespace spool {
+namespace {
+
+class ResumingProducer final : public KafkaProducer {
+ public:
+  using KafkaProducer::KafkaProducer;
+
+  Result<void> open();
+  Result<void> checkpoint(Save save) override;
+  Result<void> finish() override;
+  std::string_view doubt() const override { return {}; }
+  Result<void> close() override;
+
+ private:
+  enum class Phase : std::uint8_t {
+    kChecking,    ///< topics are opened; then kIdle
+    kIdle,        ///< has an unused epoch; then kOpen or kEnded
+    kOpen,        ///< records were sent; then kPrepared
+    kPrepared,    ///< all are acknowledged, and the file is being saved; then kCommitting
+    kCommitting,  ///< the file has a pending checkpoint; then kIdle or kEnded
+    kEnded,       ///< nothing is open, and nothing more is sent
+  };
+
+  Result<TopicProducer*> add_topic(const TopicInfo& topic) override;
+  bool begin_record(const RecordOrigin& origin) override;
+  Result<void> connect_natively();
+  Result<void> settle_pending();
+  Result<void> take_first_epoch();
+  Result<void> take_epoch(std::optional<kafka::TxnProducer> last);
+  Result<void> note_stored();
+  Result<void> commit(Save save);
+  Result<void> save_checkpoint(Save save);
+  void prepare_checkpoint();
+  Result<void> classified(Result<void> done);
+
+  std::optional<TargetLog> log_;
+  std::optional<ResumeChecks> checks_;
+  Phase phase_ = Phase::kChecking;
+  kafka::TxnProducer producer_;  ///< as far as it is known
+  TimestampMs opened_;           ///< the last transaction; by a clock that runs during a suspend
+  bool committed_ = false;       ///< by this run
+  // For librdkafka, which reports each record.
+  std::deque<remote::NativeProducer::Mark> unreported_;
+  std::vector<Stored> reported_;
+};
+
+Result<void> ResumingProducer::open() {
+  TRY_ASSIGN(resume_, ResumeFile::open(*options_.resume, true, options_.notice));
+  config_.transactional_id = resume_->state.transactional_id;
+  config_.client.write_patience_ms =
+      backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
+  native_only_ = may_send_natively();
+  if (backend_.capabilities().native()) TRY(connect_natively());
+  config_.report = true;
+  config_.on_delivered = [this](const remote::Delivered* d) {
+    if (d == nullptr) return;
+    Stored* const last = reported_.empty() ? nullptr : &reported_.back();
+    if (last == nullptr || last->at.partition != d->partition || last->at.topic != d->topic ||
+        last->base + last->records != d->offset)
+      reported_.push_back({{std::string(d->topic), d->partition}, d->offset, 0, {}});
+    ++reported_.back().records;
+    reported_.back().last = unreported_.front();
+    unreported_.pop_front();
+  };
+  log_.emplace(backend_, native_ ? native_->session() : nullptr);
+  checks_.emplace(*resume_, *log_, native_ ? &native_->transactions() : nullptr);
+  return resume_->state.pending ? settle_pending() : Result<void>();
+}
+
+Result<void> ResumingProducer::connect_natively() {
+  auto opened = open_native();
+  if (opened || opened.error().code != Errc::kUnreachable || config_.client.transport != nullptr)
+    return opened;
+  // librdkafka waits for a broker that is starting, and has advice if there is none.
+  TRY_ASSIGN(remote::Client* const client, backend_.client());
+  TRY(client->reach());
+  return open_native();
+}
+
+Result<void> ResumingProducer::settle_pending() {
+  ResumeState& state = resume_->state;
+  TRY_ASSIGN(std::optional<bool> committed, checks_->ask_coordinator());
+  if (!committed) {
+    for (const auto& [name, target] : state.pending->targets) {
+      const auto topic = find_topic(name);
+      if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
+      TRY(resume_->check_target(name, topic ? &*topic : nullptr));
+    }
+    if (native_ && (!state.commits || state.producer_id < 0)) {
+      TRY(native_->transactions().init(remote::kTransactionTimeoutMs));
+    } else if (!native_) {
+      TRY(connect());
+      TRY(remote::Transactions(*rdkafka_).init());
+      rdkafka_.reset();
+    }
+    TRY_ASSIGN(committed, checks_->read_outcome());
+  }
+  if (*committed) state.done = std::move(*state.pending);
+  if (*committed && state.commits) ++*state.commits;
+  state.pending.reset();
+  resume_->next = state.done;
+  // An older file is converted only after its ends were checked; its outcome can be read again.
+  return state.legacy ? Result<void>() : resume_->save(state);
+}
+
+Result<TopicProducer*> ResumingProducer::add_topic(const TopicInfo& topic) {
+  CHECK(phase_ == Phase::kChecking);
+  TRY(checks_->check_topic(topic));
+  return KafkaProducer::add_topic(topic);
+}
+
+/// Also aborts what an earlier run left open, and fences that run if it still lives.
+Result<void> ResumingProducer::take_first_epoch() {
+  ResumeState& state = resume_->state;
+  CHECK(phase_ == Phase::kChecking && !state.pending);
+  TRY(checks_->check_newest());
+  if (native_only_) {
+    state.commits = state.commits.value_or(0);
+    TRY(take_epoch(std::nullopt));
+  } else {
+    // librdkafka's timeout counts nothing.
+    if (std::exchange(state.commits, std::nullopt)) TRY(resume_->save(state));
+    if (!rdkafka_) TRY(connect());
+    TRY(remote::Transactions(*rdkafka_).init());
+  }
+  if (!native_only_ || !checks_->detects_copies()) {
+    TRY_ASSIGN(const auto latest, checks_->describe());
+    if (latest && !native_only_) producer_ = latest->producer;
+  }
+  state.producer_id = producer_.id;
+  state.producer_epoch = producer_.epoch;
+  phase_ = Phase::kIdle;
+  return {};
+}
+
+Result<void> ResumingProducer::take_epoch(std::optional<kafka::TxnProducer> last) {
+  CHECK(!resume_->state.pending);
+  TRY_ASSIGN(const kafka::TxnProducer next,
+             native_->transactions().init(timeout_after(*resume_->state.commits), last));
+  native_->begin(producer_ = next);
+  return {};
+}
+
+bool ResumingProducer::begin_record(const RecordOrigin& origin) {
+  if (!status_) return false;
+  if (!native_only_) unreported_.push_back({origin.source, origin.offset});
+  if (phase_ == Phase::kOpen) return true;
+  CHECK(phase_ == Phase::kIdle);
+  phase_ = Phase::kOpen;
+  opened_ = SystemClock().now();
+  if (!native_only_) status_ = remote::Transactions(*rdkafka_).begin();
+  return status_.has_value();
+}
+
+/// Puts the acknowledged records into the next checkpoint. Errc::kProducerLost if a partition may
+/// not have all that it acknowledged: the next run checks it, and sends the records again.
+Result<void> ResumingProducer::note_stored() {
+  const auto lost = [](const TopicPartition& at, std::string_view why) {
+    return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), why));
+  };
+  const std::vector<Stored> stored =
+      native_only_ ? native_->take_stored() : std::exchange(reported_, {});
+  CHECK(!stored.empty() && unreported_.empty());
+  ResumePoint& next = resume_->next;
+  std::set<TopicPartition> written;
+  for (const Stored& s : stored) {
+    ResumePoint::End& end = next.ends.at(s.at);
+    if (s.base < Offset(0)) return lost(s.at, "the broker did not report an offset");
+    if (s.base < end.offset) return lost(s.at, "the log has become shorter");
+    end.offset = s.base + s.records;
+    next.count += s.records;
+    written.insert(s.at);
+    if (resume_->on_stored)
+      resume_->on_stored({s.last.source, s.last.offset + 1, s.at, s.base, s.records});
+  }
+  std::map<TopicPartition, Epoch> epochs;
+  TRY_ASSIGN(const auto ends,
+             log_->offsets({written.begin(), written.end()}, TargetLog::Edge::kEnd, &epochs));
+  for (const TopicPartition& at : written) {
+    ResumePoint::End& end = next.ends.at(at);
+    if (ends.at(at) < end.offset) return lost(at, "the log has become shorter");
+    if (epochs.contains(at) && epochs.at(at) != end.leader_epoch)
+      return lost(at, "the leader has changed");
+    end.last = Witness{end.offset - 1, last_checksum(at)};
+  }
+  return {};
+}
+
+void ResumingProducer::prepare_checkpoint() {
+  if (resume_->before_checkpoint) resume_->before_checkpoint();
+  if (resume_->ended)
+    for (auto& [name, target] : resume_->next.targets)
+      target.partitions = 0;
+}
+
+Result<void> ResumingProducer::commit(Save save) {
+  ResumeState& state = resume_->state;
+  TRY(KafkaProducer::finish());
+  TRY(note_stored());
+  prepare_checkpoint();
+  phase_ = Phase::kPrepared;
+  state.pending = resume_->next;
+  state.producer_id = producer_.id;
+  state.producer_epoch = producer_.epoch;
+  TRY(resume_->save(state));
+  phase_ = Phase::kCommitting;
+  // The commit point.
+  TRY(native_only_ ? native_->transactions().end(producer_, true)
+                   : remote::Transactions(*rdkafka_).commit());
+  committed_ = true;
+  state.done = *std::exchange(state.pending, std::nullopt);
+  if (state.commits) ++*state.commits;
+  TRY(resume_->save(state));
+  phase_ = Phase::kEnded;
+  if (save == Save::kLast) return {};
+  if (native_only_) TRY(take_epoch(producer_));
+  phase_ = Phase::kIdle;
+  return {};
+}
+
+Result<void> ResumingProducer::save_checkpoint(Save save) {
+  if (phase_ == Phase::kChecking) TRY(take_first_epoch());
+  if (phase_ == Phase::kOpen) return commit(save);
+  CHECK(phase_ == Phase::kIdle);
+  prepare_checkpoint();
+  resume_->state.done = resume_->next;
+  return resume_->save(resume_->state);
+}
+
+Result<void> ResumingProducer::checkpoint(Save save) {
+  if (failed()) return finish();
+  status_ = save_checkpoint(save);
+  return classified(status_);
+}
+
+/// Records are stored only by a checkpoint, so this has nothing to wait for.
+Result<void> ResumingProducer::finish() {
+  return classified(failed() ? KafkaProducer::finish() : Result<void>());
+}
+
+/// A broker answers alike when a transaction has timed out and when another process has the id.
+/// Unless the next run can tell them apart, two such processes would fence each other for ever.
+Result<void> ResumingProducer::classified(Result<void> done) {
+  if (done || done.error().code != Errc::kFenced || checks_->detects_copies()) return done;
+  if (SystemClock().now() - opened_ < timeout_after(0)) {
+    done.error().code = Errc::kConflict;
+    done.error().context += fmt::format("; is a copy of '{}' in use?", resume_->options.path);
+  }
+  return done;
+}
+
+/// Aborts what no checkpoint covers, so that consumers need not wait for its timeout.
+Result<void> ResumingProducer::close() {
+  const Errc why = failed() ? KafkaProducer::finish().error().code : Errc::kCancelled;
+  const bool ours = why != Errc::kFenced && why != Errc::kUnreachable && why != Errc::kTimeout;
+  const Phase phase = std::exchange(phase_, Phase::kEnded);
+  if (native_) native_->stop();
+  if (ours && (phase == Phase::kOpen || phase == Phase::kPrepared)) {
+    if (!native_only_) {
+      (void)remote::Transactions(*rdkafka_).abort();
+    } else if (phase == Phase::kPrepared) {
+      (void)native_->transactions().end(producer_, false);
+    } else {
+      // By a new epoch, so that a batch that is still on its way cannot open a transaction for
+      // ever.
+      (void)native_->transactions().init(timeout_after(*resume_->state.commits), producer_);
+    }
+  } else if (committed_ && status_ && native_) {
+    native_->transactions().wait_until_visible();
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Producer>> open_resuming_producer(KafkaBackend& backend,
+                                                         const ProducerOptions& options) {
+  auto out = std::make_unique<ResumingProducer>(backend, options);
+  TRY(out->open());
+  return out;
+}
+
+}  // namespace spool

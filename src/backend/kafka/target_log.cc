@@ -1,0 +1,117 @@
+#include "backend/kafka/target_log.h"
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "client/cluster/raw_batches.h"
+#include "client/cluster/retry.h"
+#include "rdkafka/reader.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int32_t kWitnessFetchBytes = 1024;
+constexpr std::size_t kWitnessBatchBytesMax = std::size_t{1} << 30;
+constexpr int kTargetPollMs = 50;
+
+}  // namespace
+
+Result<std::map<TopicPartition, Offset>> TargetLog::offsets(
+    const std::vector<TopicPartition>& partitions, Edge edge,
+    std::map<TopicPartition, Epoch>* epochs) {
+  const std::int64_t when = edge == Edge::kStart ? remote::kAtStart : remote::kAtEnd;
+  if (!session_) return backend_.list_offsets(partitions, when, edge == Edge::kLastStable);
+  std::map<std::string, std::vector<std::pair<TopicPartition, std::int64_t>>> by_topic;
+  for (const TopicPartition& at : partitions)
+    by_topic[at.topic].emplace_back(at, when);
+  std::map<TopicPartition, Offset> out;
+  for (const auto& [name, wanted] : by_topic) {
+    TRY_ASSIGN(
+        auto found,
+        remote::RawTopic(session_, name).list_offsets(wanted, edge == Edge::kLastStable, epochs));
+    out.merge(found);
+  }
+  return out;
+}
+
+Result<std::optional<Offset>> TargetLog::end_of_epoch(const TopicPartition& at, Epoch epoch) {
+  if (!session_ || epoch < Epoch(0)) return std::nullopt;
+  return remote::RawTopic(session_, at.topic).end_of_epoch(at.partition, epoch);
+}
+
+/// Waits until no open transaction hides the offset.
+Result<void> TargetLog::await_stable(const TopicPartition& at, Offset offset) {
+  for (const std::int64_t since = steady_ms();;) {
+    TRY_ASSIGN(const auto stable, offsets({at}, Edge::kLastStable));
+    if (stable.at(at) > offset) return {};
+    if (steady_ms() - since > backend_.options().write_patience_ms)
+      return fail(Errc::kUnreachable,
+                  fmt::format("cannot tell whether offset {} of {} was committed while a "
+                              "transaction is open at offset {}",
+                              offset.value(), remote::name_of(at), stable.at(at).value()));
+    TRY(remote::back_off(kTargetPollMs, backend_.options().give_up));
+  }
+}
+
+Result<std::optional<std::uint64_t>> TargetLog::record_at(const TopicPartition& at, Offset offset,
+                                                          bool committed) {
+  if (committed) TRY(await_stable(at, offset));
+  if (!session_) return read_by_librdkafka(at, offset, committed);
+  remote::RawTopic topic(session_, at.topic);
+  remote::RawBatches batches(topic, at.partition, offset, offset + 1, kWitnessFetchBytes,
+                             committed);
+  const auto batch = batches.next_committed();
+  if (!batch && batch.error().code != Errc::kOutOfRange) return fail(batch.error());
+  if (!batch || !*batch) return std::nullopt;
+  Decompressor decompressor;
+  Buffer scratch;
+  TRY_ASSIGN(RecordIterator records,
+             open_records(**batch, decompressor, kWitnessBatchBytesMax, scratch));
+  while (const RecordView* const r = records.next())
+    if (r->offset == offset) return std::optional(record_checksum(r->key, r->value));
+  return std::nullopt;
+}
+
+Result<std::optional<std::uint64_t>> TargetLog::read_by_librdkafka(const TopicPartition& at,
+                                                                   Offset offset, bool committed) {
+  TRY_ASSIGN(const auto reader, remote::Reader::open({backend_.options(), committed, 1, 1}));
+  TRY(reader->start(at, offset, 0, true));
+  for (const std::int64_t since = steady_ms();;) {
+    if (reader->client().gives_up()) return fail(Errc::kCancelled, "cancelled");
+    if (steady_ms() - since > backend_.options().write_patience_ms)
+      return fail(Errc::kUnreachable, remote::name_of(at) + ": the cluster returns no records");
+    const auto message = reader->next_of(at, kTargetPollMs);
+    if (message == nullptr) continue;
+    const remote::Arrival arrival = remote::arrival_of(*message);
+    const Offset arrived(message->offset);
+    if (arrival == remote::Arrival::kProblem)
+      return fail(remote::problem_of(reader->client().rd(), *message));
+    if (arrival == remote::Arrival::kEnd && arrived <= offset) continue;  // a new leader lags
+    if (arrival != remote::Arrival::kRecord || arrived != offset) return std::nullopt;
+    remote::MessageView view(reader->client().rd());
+    const RecordView& record = view.of(*message, false);
+    return std::optional(record_checksum(record.key, record.value));
+  }
+}
+
+Result<TargetLog::Search> TargetLog::find_producer(const TopicPartition& at, Offset from, Offset to,
+                                                   std::int64_t producer_id, std::int64_t& budget) {
+  Search out;
+  out.complete = session_ && producer_id >= 0;
+  if (!out.complete) return out;
+  remote::RawTopic topic(session_, at.topic);
+  remote::RawBatches batches(topic, at.partition, from, to);
+  while (!out.found && out.complete) {
+    const auto batch = batches.next_committed();
+    if (batch && !*batch) break;
+    if (!batch && batch.error().code != Errc::kDenied && batch.error().code != Errc::kOutOfRange)
+      return fail(batch.error());
+    out.complete = batch && (budget -= (*batch)->header.size()) > 0;
+    if (!batch || !(*batch)->header.transactional()) continue;
+    if ((*batch)->header.producer_id == producer_id) out.found = (*batch)->header.base_offset;
+    out.others = true;
+  }
+  return out;
+}
+
+}  // namespace spool

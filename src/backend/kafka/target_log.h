@@ -1,0 +1,55 @@
+#pragma once
+/// What a cluster shows of the partitions that a resume file speaks of. Only record_at() and
+/// find_producer() need the right to read them.
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "backend/checkpoint.h"
+#include "backend/kafka/kafka_backend.h"
+
+namespace spool {
+
+/// For one thread.
+class TargetLog {
+ public:
+  /// Without a session librdkafka asks, which knows neither leader epochs nor producer ids. A
+  /// session must have found the topics.
+  TargetLog(KafkaBackend& backend, std::shared_ptr<remote::Session> session)
+      : backend_(backend), session_(std::move(session)) {}
+
+  enum class Edge : std::uint8_t { kStart, kEnd, kLastStable };
+  /// `epochs` gets those that are known.
+  [[nodiscard]] Result<std::map<TopicPartition, Offset>> offsets(
+      const std::vector<TopicPartition>& partitions, Edge edge,
+      std::map<TopicPartition, Epoch>* epochs = nullptr);
+  /// Where the records of a leader epoch end now, if that is known.
+  [[nodiscard]] Result<std::optional<Offset>> end_of_epoch(const TopicPartition& at, Epoch epoch);
+
+  /// The checksum of the record at an offset below the log end, whatever became of its transaction,
+  /// or only if that was `committed`. nullopt if there is none. Errc::kDenied.
+  [[nodiscard]] Result<std::optional<std::uint64_t>> record_at(const TopicPartition& at,
+                                                               Offset offset, bool committed);
+
+  struct Search {
+    std::optional<Offset> found;  ///< a committed batch of the producer
+    bool others = false;          ///< other producers have committed transactions there
+    bool complete = true;         ///< false: it could not be read, or `budget` ran out
+  };
+  /// Searches [from, to), and takes the bytes read from `budget`.
+  [[nodiscard]] Result<Search> find_producer(const TopicPartition& at, Offset from, Offset to,
+                                             std::int64_t producer_id, std::int64_t& budget);
+
+ private:
+  [[nodiscard]] Result<void> await_stable(const TopicPartition& at, Offset offset);
+  [[nodiscard]] Result<std::optional<std::uint64_t>> read_by_librdkafka(const TopicPartition& at,
+                                                                        Offset offset,
+                                                                        bool committed);
+
+  KafkaBackend& backend_;
+  const std::shared_ptr<remote::Session> session_;
+};
+
+}  // namespace spool

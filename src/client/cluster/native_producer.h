@@ -1,0 +1,175 @@
+#pragma once
+/// The native client's producer. It builds batches itself, because librdkafka's work for each
+/// record takes several times as long as all the rest. Batches have a producer id and sequence
+/// numbers, and unanswered ones are sent again, so none is lost, duplicated or reordered.
+///
+/// The caller's thread builds the batches. The sender thread compresses them and sends those of one
+/// leader in one request, with up to five requests in flight: a broker recognizes so many repeats.
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "client/cluster/native_transactions.h"
+#include "record/builder.h"
+
+namespace spool::remote {
+
+/// For one thread.
+class NativeProducer {
+ public:
+  struct Options {
+    ClientOptions client;
+    Codec codec = Codec::kZstd;
+    std::optional<int> level = 1;
+    std::optional<std::size_t> batch_bytes = {};
+    std::string transactional_id = {};  ///< empty: the producer is only idempotent
+  };
+  /// Which record of which source a batch ends with; the caller gives it its meaning.
+  struct Mark {
+    std::int32_t source = -1;
+    Offset offset;
+  };
+  /// An acknowledged batch of a transaction.
+  struct Stored {
+    TopicPartition at;
+    Offset base;
+    std::int32_t records = 0;
+    Mark last;
+  };
+  class Topic;
+
+  /// Connects to a bootstrap server.
+  [[nodiscard]] static Result<std::unique_ptr<NativeProducer>> open(Options options);
+  /// What is not acknowledged is given up.
+  ~NativeProducer();
+  NativeProducer(const NativeProducer&) = delete;
+  NativeProducer& operator=(const NativeProducer&) = delete;
+
+  // The sender has these two from a record until the next successful finish(), or stop().
+  [[nodiscard]] const std::shared_ptr<Session>& session() const { return session_; }
+  [[nodiscard]] NativeTransactions& transactions() { return transactions_; }
+
+  /// With a transactional id: the records that follow are a transaction of this epoch.
+  void begin(const kafka::TxnProducer& producer);
+  [[nodiscard]] Topic& add_topic(const std::string& name, std::size_t message_bytes_max);
+
+  using Taken = BatchBuilder::Taken;
+  /// Adds the delimited pieces at the front of `text`, up to one that is longer than `piece_max` or
+  /// has no end, or until a batch is full. Waits while too much is in flight. nullopt after a
+  /// failure, or if the client gives up.
+  [[nodiscard]] std::optional<Taken> add_delimited(Topic& topic, PartitionId partition,
+                                                   TimestampMs timestamp, std::string_view text,
+                                                   char delimiter, std::size_t piece_max);
+  /// Adds any record that the topic accepts. A negative timestamp means now. False on failure.
+  [[nodiscard]] bool add(Topic& topic, PartitionId partition, TimestampMs timestamp,
+                         std::optional<std::string_view> key, std::optional<std::string_view> value,
+                         std::span<const HeaderView> headers, Mark mark);
+  /// Whether a batch was filled since the last call.
+  [[nodiscard]] bool take_batch_done() { return std::exchange(batch_done_, false); }
+  /// Sends what was added, and waits a few milliseconds: whether all is acknowledged.
+  [[nodiscard]] bool push();
+  [[nodiscard]] bool failed();
+  /// Waits until everything is acknowledged or has failed. `give_up` is asked ten times a second;
+  /// true ends the wait with Errc::kCancelled.
+  [[nodiscard]] Result<void> finish(const std::function<bool()>& give_up);
+  /// Ends the sender. Nothing more may be added.
+  void stop();
+
+  [[nodiscard]] static std::int64_t added(const Topic& topic);
+  [[nodiscard]] std::int64_t acknowledged(const Topic& topic);
+  /// Records that are not acknowledged.
+  [[nodiscard]] std::int64_t under_way();
+  /// Since the last call, in the order of each partition's log.
+  [[nodiscard]] std::vector<Stored> take_stored();
+
+ private:
+  struct Partition {
+    Topic* topic = nullptr;
+    TopicPartition at;
+    // The caller's.
+    std::unique_ptr<BatchBuilder> open = {};
+    Mark last = {};
+    // The sender's.
+    std::int16_t epoch = -1;  ///< that `sequence` counts in
+    std::int32_t sequence = 0;
+    std::int32_t in_flight = 0;
+    std::optional<std::int64_t> acknowledged_ms = {};
+  };
+  struct Batch {
+    Partition* partition = nullptr;
+    std::unique_ptr<BatchBuilder> builder;
+    Mark last;
+    std::size_t bytes = 0;     ///< before compression
+    MutableBytes sealed = {};  ///< in the builder; empty until it is first sent
+    bool repeated = false;     ///< an earlier copy may have been stored
+  };
+  struct Request {
+    client::Connection* leader = nullptr;
+    std::vector<Batch> batches;
+  };
+  using GiveUp = std::function<bool()>;
+
+  NativeProducer(Options options, std::shared_ptr<std::atomic<bool>> stopping,
+                 std::shared_ptr<Session> session);
+  [[nodiscard]] Partition& partition_of(Topic& topic, PartitionId partition);
+  [[nodiscard]] BatchBuilder& open_batch(Partition& partition);
+  [[nodiscard]] bool hand_over(Partition& partition, const GiveUp& give_up);
+  [[nodiscard]] bool hand_over_all(const GiveUp& give_up);
+  [[nodiscard]] bool wait(std::int64_t ms, const std::function<bool()>& done);
+
+  // The sender's thread.
+  void run();
+  void drain();
+  [[nodiscard]] Result<void> step();
+  [[nodiscard]] Result<void> prepare();
+  [[nodiscard]] Result<bool> send_request();
+  [[nodiscard]] Result<void> seal(Batch& batch);
+  void number(Batch& batch);
+  [[nodiscard]] Result<void> receive();
+  [[nodiscard]] Result<void> restart_sequence(Partition& partition);
+  void acknowledge(Batch batch, Offset base);
+  void take_back();
+
+  const Options options_;
+  const std::shared_ptr<std::atomic<bool>> stopping_;
+  const std::shared_ptr<Session> session_;
+  NativeTransactions transactions_;
+  std::vector<std::unique_ptr<Topic>> topics_;
+  std::int64_t added_ = 0;
+  std::size_t unflushed_bytes_ = 0;  ///< given to add() since hand_over_all()
+  bool batch_done_ = false;
+
+  // The sender's. A partition's batches are older in `in_flight_` than in `ready_` than in
+  // `queue_`.
+  kafka::TxnProducer producer_;
+  std::set<TopicPartition> in_transaction_;
+  std::optional<Compressor> compressor_;
+  std::deque<Batch> ready_;
+  std::deque<Request> in_flight_;
+
+  std::mutex mutex_;  ///< guards all below
+  std::condition_variable to_send_, progress_;
+  std::vector<Batch> queue_;
+  std::size_t queued_bytes_ = 0;  ///< of all batches that are not acknowledged
+  bool sending_ = false;          ///< the sender has work, and may use the session
+  std::vector<std::unique_ptr<BatchBuilder>> spare_;
+  std::int64_t acknowledged_ = 0;
+  std::vector<Stored> stored_;
+  std::optional<Error> failure_;
+  std::thread thread_;
+};
+
+}  // namespace spool::remote

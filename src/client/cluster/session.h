@@ -1,0 +1,115 @@
+#pragma once
+/// The native client's view of a cluster: its brokers, the leaders of some topics, and one
+/// connection to each broker that was needed.
+///
+/// A broker that goes away, or no longer leads a partition, is no failure: the session drops its
+/// connections and asks again, until its patience ends or the caller gives up.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/uuid.h"
+#include "client/config/client_options.h"
+#include "client/connection.h"
+#include "group/offset_store.h"
+#include "kafka/errors.h"
+#include "kafka/messages/metadata.h"
+
+namespace spool::remote {
+
+/// For one thread at a time. A connection that it returns is valid until the next failure.
+class Session {
+ public:
+  struct Topic {
+    std::optional<Uuid> id;
+    std::map<PartitionId, std::int32_t> leaders;  ///< -1: none
+    bool current = true;                          ///< no request has failed since they were told
+  };
+
+  /// Errc::kUnreachable if no bootstrap server answers, and Errc::kUsage for a property that the
+  /// native client cannot honour. A failure is retried for `patience_ms`.
+  [[nodiscard]] static Result<std::shared_ptr<Session>> open(const ClientOptions& options,
+                                                             std::int64_t patience_ms = INT64_MAX);
+
+  [[nodiscard]] const ClientOptions& options() const { return options_; }
+  [[nodiscard]] std::vector<Node> nodes() const;
+  /// Asks for its metadata. Errc::kNotFound; Errc::kDeleted for one that was found before.
+  [[nodiscard]] Result<const Topic*> find_topic(const std::string& name);
+  /// Of a topic that was found.
+  [[nodiscard]] const Topic& topic(const std::string& name) const { return topics_.at(name); }
+
+  /// Errc::kUnreachable calls for recover().
+  [[nodiscard]] Result<client::Connection*> leader(const TopicPartition& at);
+  /// A connection of its own, on which no other response is due. Every call names the same id.
+  [[nodiscard]] Result<client::Connection*> coordinator(const std::string& transactional_id);
+  template <class Response, class Request>
+  [[nodiscard]] Result<Response> call_any(const Request& request) {
+    TRY_ASSIGN(client::Connection* const server, any_server());
+    auto response = server->call<Response>(request);
+    if (!response) bootstrap_.reset();
+    return response;
+  }
+  /// Asks every broker. The first permanent error ends it.
+  [[nodiscard]] Result<void> ask_each(const std::function<Result<void>(client::Connection&)>& ask);
+
+  /// Calls `request` until it gives something other than Errc::kUnreachable, or patience ends.
+  template <class Request>
+  [[nodiscard]] auto retry(const Request& request) -> decltype(request()) {
+    for (;;) {
+      auto result = request();
+      if (result) note_alive();
+      if (!result) disconnect();  // a late response must not answer the next request
+      if (result || result.error().code != Errc::kUnreachable) return result;
+      TRY(recover(result.error()));
+    }
+  }
+  /// Prepares another try after Errc::kUnreachable. Returns any other error, and that one too
+  /// once patience has ended.
+  [[nodiscard]] Result<void> recover(const Error& why);
+  void note_alive() {
+    trouble_since_ms_ = -1;
+    told_ = false;
+  }
+  /// Closes the connections on which a response may be due.
+  void disconnect();
+  void drop_leader(const TopicPartition& at);
+
+ private:
+  struct Broker {
+    net::Address address;
+    std::unique_ptr<client::Connection> connection;
+  };
+  Session(ClientOptions options, client::Connection::Options connecting, std::int64_t patience_ms)
+      : options_(std::move(options)),
+        connecting_(std::move(connecting)),
+        patience_ms_(patience_ms) {}
+  [[nodiscard]] Result<client::Connection*> any_server();
+  [[nodiscard]] Result<client::Connection*> connect(Broker& broker);
+  [[nodiscard]] Result<void> refresh(const std::string& name);
+  [[nodiscard]] Error unreachable(Error why) const;
+
+  const ClientOptions options_;
+  const client::Connection::Options connecting_;
+  const std::int64_t patience_ms_;
+  std::unique_ptr<client::Connection> bootstrap_;
+  std::unique_ptr<client::Connection> coordinator_;
+  std::map<std::int32_t, Broker> brokers_;
+  std::map<std::string, Topic> topics_;
+  std::int64_t trouble_since_ms_ = -1;
+  std::int64_t pause_ms_ = 0;
+  bool told_ = false;
+};
+
+/// Whether another try is due, perhaps at another broker.
+[[nodiscard]] bool is_passing(kafka::ErrorCode code);
+/// Success for kNone, and Errc::kUnreachable for a code that is_passing().
+[[nodiscard]] Result<void> check_code(kafka::ErrorCode code, const std::string& subject);
+/// "TOPIC-PARTITION".
+[[nodiscard]] std::string name_of(const TopicPartition& at);
+
+}  // namespace spool::remote
