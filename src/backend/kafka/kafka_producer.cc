@@ -257,7 +257,10 @@ Result<TopicInfo> KafkaProducer::find_natively(const std::string& name) {
   TopicInfo topic;
   topic.name = name;
   topic.id = (*found)->id;
-  topic.partitions = remote::RawTopic(native_->session(), name).partitions();
+  for (const auto& [partition, leader] : (*found)->leaders) {
+    topic.partitions.push_back(partition);
+    topic.replicas[partition].leader = leader;
+  }
   return topic;
 }
 

@@ -261,6 +261,8 @@ Result<void> ResumingProducer::finish() {
 /// A broker answers alike when a transaction has timed out and when another process has the id.
 /// Unless the next run can tell them apart, two such processes would fence each other for ever.
 Result<void> ResumingProducer::classified(Result<void> done) {
+  if (!done && done.error().code == Errc::kCancelled && phase_ == Phase::kOpen)
+    return fail(Errc::kUnreachable, done.error().message() + "; the open transaction is aborted");
   if (done || done.error().code != Errc::kFenced || checks_->detects_copies()) return done;
   if (SystemClock().now() - opened_ < timeout_after(0)) {
     done.error().code = Errc::kConflict;
