@@ -1,6 +1,6 @@
 #pragma once
 /// The manifest of a partition's offloaded segments, `TOPIC-P/spool.remote`; see
-/// spool-architecture(7). Remote and local segments may overlap, and so may those of different
+/// spool-formats(5). Remote and local segments may overlap, and so may those of different
 /// replicas. A segment counts only up to the base offset of the next one, and local ones come last.
 
 #include <array>

@@ -1,5 +1,5 @@
 #pragma once
-/// `DIR/spool.tier`: where the directory offloads segments to. spool-architecture(7) has the
+/// `DIR/spool.tier`: where the directory offloads segments to. spool-formats(5) has the
 /// format.
 
 #include <functional>

@@ -1,6 +1,6 @@
 #pragma once
 /// The security state as text records, which both `spool.security` and the cluster metadata hold.
-/// spool-architecture(7) describes them.
+/// spool-formats(5) describes them.
 
 #include <cstddef>
 #include <map>

@@ -1,5 +1,5 @@
 #pragma once
-/// `spool.security`: the users, ACLs and quotas of a directory. See spool-architecture(7).
+/// `spool.security`: the users, ACLs and quotas of a directory. See spool-formats(5).
 
 #include "base/result.h"
 #include "security/records.h"

@@ -1,6 +1,6 @@
 #pragma once
 /// Users, ACLs and quotas in the config table. The controller does not interpret them; it orders
-/// updates by compare-and-set on a revision. spool-architecture(7) lists the records.
+/// updates by compare-and-set on a revision. spool-formats(5) lists the records.
 
 #include <cstdint>
 #include <map>
