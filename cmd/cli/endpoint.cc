@@ -8,7 +8,6 @@
 #include "backend/directory/directory_backend.h"
 #include "backend/kafka/kafka_backend.h"
 #include "cli/values.h"
-#include "client/cluster/servers.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
 #include "produce/produce_options.h"
@@ -303,11 +302,6 @@ Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& sourc
                 "the target's properties have no bootstrap.servers: add that, or give "
                 "--to-bootstrap-server HOST:PORT");
   return endpoint_from(args, std::move(own), servers);
-}
-
-bool is_refused_login(const Error& error) {
-  return error.context.find("SASL authentication") != std::string::npos &&
-         !remote::is_disconnect(error.context);
 }
 
 int print_properties() {

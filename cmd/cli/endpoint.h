@@ -43,8 +43,6 @@ struct Endpoint {
 /// its own; otherwise it has those of the source.
 [[nodiscard]] Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& source);
 [[nodiscard]] bool names_target_cluster(const Args& args);
-/// Whether a broker refused the credentials, which has the same code as an outage.
-[[nodiscard]] bool is_refused_login(const Error& error);
 /// `-X list`. Returns the exit status.
 [[nodiscard]] int print_properties();
 

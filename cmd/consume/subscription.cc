@@ -83,10 +83,13 @@ Result<std::vector<TopicInfo>> Subscription::topics_with_configs() {
 }
 
 bool Subscription::outlasts(const Error& error, bool in_transaction) {
-  const bool outage = error.code == Errc::kUnreachable || error.code == Errc::kTimeout ||
-                      (in_transaction && consumer_.transactions_expire() &&
-                       (error.code == Errc::kConflict || error.code == Errc::kIo));
-  if (!outage || !options_.follow || pending_signal() != 0) return false;
+  // Not all of Recovery::kRetry: a full disk and deleted records end a consumer.
+  const bool outage = error.code == Errc::kUnreachable || error.code == Errc::kTimeout;
+  // A conflict is the group's: it has rejected the transaction's offsets.
+  const bool aborted =
+      in_transaction && consumer_.transactions_expire() &&
+      (recovery_of(error.code) == Recovery::kNewEpoch || error.code == Errc::kConflict);
+  if (!(outage || aborted) || !options_.follow || pending_signal() != 0) return false;
   if (!in_outage_.exchange(true)) consumer_.options.notice(error.message() + "; trying again");
   return true;
 }

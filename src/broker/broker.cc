@@ -181,7 +181,7 @@ Result<void> Broker::begin_cluster() {
     if (appended.error == kafka::ErrorCode::kNotLeaderOrFollower)
       return fail(Errc::kUnreachable, to->place().name() + " is no longer led by this broker");
     if (appended.error != kafka::ErrorCode::kNone)
-      return fail(kafka::error_of(appended.error, to->place().name(), appended.message));
+      return fail(kafka::local_error_of(appended.error, to->place().name(), appended.message));
     std::promise<bool> safe;
     to->when_on_disk(appended.upto, [&safe](bool ok) { safe.set_value(ok); });
     if (safe.get_future().get()) return {};

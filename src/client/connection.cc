@@ -139,16 +139,18 @@ tl::unexpected<Error> Connection::lost(int sys_errno) {
   if (fd_ >= 0) close_unforked(fd_);
   fd_ = -1;
   stream_.reset();
-  const std::string where = described();
-  if (sys_errno == 0)
-    return fail(Errc::kUnreachable, "the server at " + where + " closed the connection");
-  return fail(Error{Errc::kUnreachable, sys_errno, "the server at " + where});
+  Error error{Errc::kUnreachable, sys_errno, "the server at " + described()};
+  if (sys_errno == 0) error.context += " closed the connection";
+  if (sys_errno == 0 || sys_errno == ECONNRESET || sys_errno == EPIPE)
+    error.cause = Cause::kDisconnected;
+  return fail(std::move(error));
 }
 
 /// Another try would end in the same way, as one at a port where nobody listens does.
 tl::unexpected<Error> Connection::bad_tls(const Error& why) {
   (void)lost(0);
-  return fail(Errc::kUnreachable, fmt::format("the server at {}: {}", described(), why.context));
+  return fail({Errc::kUnreachable, 0, fmt::format("the server at {}: {}", described(), why.context),
+               why.cause});
 }
 
 Result<void> Connection::wait(short events) {

@@ -168,8 +168,8 @@ Result<std::vector<ToldGroup>> describe_consumer_groups(Connection& server,
         g.error_code == ErrorCode::kUnsupportedVersion)
       continue;
     if (g.error_code != ErrorCode::kNone)
-      return fail(kafka::error_of(g.error_code, fmt::format("group '{}'", g.group_id),
-                                  g.error_message.value_or("")));
+      return fail(kafka::local_error_of(g.error_code, fmt::format("group '{}'", g.group_id),
+                                        g.error_message.value_or("")));
     out.push_back({std::string(g.group_id), std::string(g.group_state), {}});
     for (const auto& m : g.members) {
       ToldMember& member = out.back().members.emplace_back();
@@ -199,7 +199,7 @@ Result<ErrorCode> remove_members(Connection& server, const std::string& group) {
 Result<std::vector<std::string>> list_groups(Connection& server) {
   TRY_ASSIGN(const auto told, server.call<kafka::ListGroupsResponse>(kafka::ListGroupsRequest{}));
   if (told.error_code != ErrorCode::kNone)
-    return fail(kafka::error_of(told.error_code, "the groups"));
+    return fail(kafka::local_error_of(told.error_code, "the groups"));
   std::vector<std::string> out;
   for (const auto& g : told.groups)
     out.emplace_back(g.group_id);
@@ -209,7 +209,7 @@ Result<std::vector<std::string>> list_groups(Connection& server) {
 Error local_group_error(ErrorCode code, std::string_view group, std::string_view message) {
   if (code == ErrorCode::kNotCoordinator)
     message = "this broker is not the coordinator; use -b to reach the cluster";
-  return kafka::error_of(code, fmt::format("group '{}'", group), message);
+  return kafka::local_error_of(code, fmt::format("group '{}'", group), message);
 }
 
 }  // namespace spool::client

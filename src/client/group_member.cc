@@ -198,7 +198,7 @@ Result<GroupMember::Next> GroupMember::after(ErrorCode error) {
                                                "spool's assignor '{}'; use another group",
                                                options_.group, kRange));
     default:
-      return fail(kafka::error_of(error, fmt::format("group '{}'", options_.group)));
+      return fail(kafka::local_error_of(error, fmt::format("group '{}'", options_.group)));
   }
 }
 

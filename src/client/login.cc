@@ -19,6 +19,8 @@ namespace {
 using kafka::ErrorCode;
 
 constexpr std::string_view kTokenShown = "[token]";
+/// A refused token that is older may only have expired or been revoked, so a new one is tried.
+constexpr std::int64_t kFreshTokenMs = 5000;
 
 struct Mechanism {
   std::string_view name;
@@ -37,7 +39,7 @@ const Mechanism* find_mechanism(std::string_view name) {
 }
 
 tl::unexpected<Error> refused(const Connection& server, std::string_view why) {
-  return fail(Errc::kUnreachable,
+  return fail(is_login_throttled(why) ? Errc::kUnreachable : Errc::kLoginRefused,
               fmt::format("SASL authentication with the broker at {} failed: {}",
                           net::format_address(server.address()), why));
 }
@@ -88,7 +90,8 @@ Result<void> prove(Connection& server, Scram& scram) {
 /// RFC 7628. A server that refuses the token answers with a JSON object that says why.
 Result<std::int64_t> present_token(Connection& server, const Login& login,
                                    const std::function<bool()>& give_up) {
-  TRY_ASSIGN(const std::string token, login.bearer->source.token(give_up));
+  std::int64_t age_ms = 0;
+  TRY_ASSIGN(const std::string token, login.bearer->source.token(give_up, &age_ms));
   TRY(agree(server, login));
   std::int64_t lifetime_ms = 0;
   const auto answer =
@@ -98,6 +101,7 @@ Result<std::int64_t> present_token(Connection& server, const Login& login,
   login.bearer->source.forget(token);
   Error error =
       answer ? refused(server, "it refused the token: " + *answer).value() : answer.error();
+  if (error.code == Errc::kLoginRefused && age_ms > kFreshTokenMs) error.code = Errc::kUnreachable;
   for (std::size_t at = 0; token.size() > kTokenShown.size() &&
                            (at = error.context.find(token, at)) != std::string::npos;)
     error.context.replace(at, token.size(), kTokenShown);
@@ -105,6 +109,10 @@ Result<std::int64_t> present_token(Connection& server, const Login& login,
 }
 
 }  // namespace
+
+bool is_login_throttled(std::string_view reply) {
+  return reply.find("Too many connects") != std::string_view::npos;
+}
 
 bool knows_mechanism(std::string_view name) {
   return find_mechanism(name) != nullptr;

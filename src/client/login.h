@@ -27,8 +27,12 @@ struct Login {
 /// PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512.
 [[nodiscard]] bool knows_mechanism(std::string_view name);
 
-/// Before anything else is asked but for what the server speaks. Errc::kUnreachable says why it
-/// does not let us in. Returns the milliseconds for which a token lets us in; 0 for no limit.
+/// MSK rejects logins above its rate limit with the error code of wrong credentials, so only the
+/// broker's message tells the two apart.
+[[nodiscard]] bool is_login_throttled(std::string_view reply);
+
+/// Comes right after ApiVersions. Returns the session's lifetime in milliseconds; 0 for no limit.
+/// Errc::kLoginRefused if the broker or the issuer refuses, Errc::kUnreachable if a retry may work.
 [[nodiscard]] Result<std::int64_t> log_in(Connection& server, const Login& login,
                                           const std::function<bool()>& give_up);
 

@@ -25,8 +25,8 @@ Result<void> abort_hanging(Connection& leader, const OpenTransaction& t) {
     for (const auto& topic : one.topics)
       for (const auto& p : topic.partitions)
         if (p.error_code != kafka::ErrorCode::kNone)
-          return fail(kafka::error_of(p.error_code,
-                                      fmt::format("{}-{}", t.at.topic, t.at.partition.value())));
+          return fail(kafka::local_error_of(
+              p.error_code, fmt::format("{}-{}", t.at.topic, t.at.partition.value())));
   return {};
 }
 

@@ -44,7 +44,7 @@ Result<kafka::ProduceResponse::Partition> receive_produced(Connection& server,
   if (row.error_code == ErrorCode::kUnknownTopicId ||
       row.error_code == ErrorCode::kUnknownTopicOrPartition)
     return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted", place.topic));
-  return fail(kafka::errc_of(row.error_code),
+  return fail(kafka::local_errc_of(row.error_code),
               std::string(row.error_message.value_or(kafka::error_text(row.error_code))));
 }
 

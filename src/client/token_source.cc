@@ -120,16 +120,18 @@ Result<std::string> ask_issuer(const TokenSource& source, const std::function<bo
   for (int attempt = 1;; ++attempt) {
     auto response = http.send(request);
     if (response && response->status / 100 == 2) return std::move(response->body);
-    const bool passing = response ? response->status >= 500 || response->status == 429
-                                  : response.error().code == Errc::kUnreachable;
+    const bool passing =
+        response ? response->status >= 500 || response->status == 408 || response->status == 429
+                 : response.error().code == Errc::kUnreachable;
     if (passing && attempt < kIssuerAttempts && steady_ms() < end) {
       TRY(remote::back_off(attempt * kIssuerBackoffMs, give_up));
       continue;
     }
     if (!response)
       return fail(response.error().code, "cannot be reached: " + response.error().message());
-    return fail(Errc::kUnreachable,
-                fmt::format("{} client '{}' (HTTP {}){}", passing ? "failed for" : "refused",
+    const bool refused = !passing && response->status / 100 == 4;
+    return fail(refused ? Errc::kLoginRefused : Errc::kUnreachable,
+                fmt::format("{} client '{}' (HTTP {}){}", refused ? "refused" : "failed for",
                             source.client_id, response->status,
                             issuer_complaint(*response, source.client_secret)));
   }
@@ -163,17 +165,22 @@ Result<FetchedToken> fetch_token(const TokenSource& source, const std::function<
   }
   auto token = text ? read_token(std::move(*text)) : fail(text.error());
   if (token || token.error().code == Errc::kCancelled) return token;
-  return fail(Errc::kUnreachable,
+  return fail(token.error().code == Errc::kLoginRefused ? Errc::kLoginRefused : Errc::kUnreachable,
               fmt::format("cannot get an OAuth token: {} {}", who, token.error().message()));
 }
 
 }  // namespace
 
-Result<std::string> TokenSource::token(const std::function<bool()>& give_up) const {
+Result<std::string> TokenSource::token(const std::function<bool()>& give_up,
+                                       std::int64_t* age_ms) const {
   const std::lock_guard guard(token_cache().mutex);
   CachedToken& cached = token_cache().tokens[*this];
   const std::int64_t now = SystemClock().now().value();
-  if (now >= cached.fetched_ms && now < cached.renew_ms) return cached.value;
+  const auto current = [&] {
+    if (age_ms != nullptr) *age_ms = now - cached.fetched_ms;
+    return cached.value;
+  };
+  if (now >= cached.fetched_ms && now < cached.renew_ms) return current();
   auto fetched = fetch_token(*this, give_up);
   if (fetched) {
     // A login then has at least a third of the lifetime left.
@@ -185,7 +192,7 @@ Result<std::string> TokenSource::token(const std::function<bool()>& give_up) con
     if (left <= 0) return fail(fetched.error());
     cached.renew_ms = failed + left / 2;
   }
-  return cached.value;
+  return current();
 }
 
 void TokenSource::forget(const std::string& refused) const {

@@ -28,8 +28,10 @@ struct TokenSource {
 
   auto operator<=>(const TokenSource&) const = default;
 
-  /// Errc::kUnreachable names the cause, but no secret. `give_up` may be empty. Any thread.
-  [[nodiscard]] Result<std::string> token(const std::function<bool()>& give_up) const;
+  /// Errc::kLoginRefused if the issuer refuses the client, else Errc::kUnreachable; neither names a
+  /// secret. `give_up` may be empty. `age_ms` gets how long the token was cached. Any thread.
+  [[nodiscard]] Result<std::string> token(const std::function<bool()>& give_up,
+                                          std::int64_t* age_ms = nullptr) const;
   /// After a server has refused the token: the next one is fetched anew.
   void forget(const std::string& refused) const;
 };

@@ -24,7 +24,7 @@ constexpr std::chrono::milliseconds kPause{20};
 constexpr int kBusyAttempts = 1500;
 
 Error refusal(ErrorCode code, const std::string& id) {
-  return kafka::error_of(code, fmt::format("transaction of '{}'", id));
+  return kafka::local_error_of(code, fmt::format("transaction of '{}'", id));
 }
 
 bool is_busy(ErrorCode code) {
@@ -132,7 +132,7 @@ Result<void> commit_offsets_in(Connection& server, const std::string& id,
     case ErrorCode::kUnknownTopicOrPartition:
       return fail(Errc::kDeleted, fmt::format("group '{}': the topic was deleted", who.group));
     default:
-      return fail(kafka::error_of(code, fmt::format("group '{}'", who.group)));
+      return fail(kafka::local_error_of(code, fmt::format("group '{}'", who.group)));
   }
 }
 

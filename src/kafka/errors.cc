@@ -324,7 +324,7 @@ constexpr std::array kPairs = {
     Pair{Errc::kDenied, ErrorCode::kGroupAuthorizationFailed},
     Pair{Errc::kDenied, ErrorCode::kClusterAuthorizationFailed},
     Pair{Errc::kDenied, ErrorCode::kTransactionalIdAuthorizationFailed},
-    Pair{Errc::kDenied, ErrorCode::kSaslAuthenticationFailed},
+    Pair{Errc::kLoginRefused, ErrorCode::kSaslAuthenticationFailed},
     Pair{Errc::kDenied, ErrorCode::kPolicyViolation},
     Pair{Errc::kUnsupported, ErrorCode::kUnsupportedCompressionType},
     Pair{Errc::kUnsupported, ErrorCode::kUnsupportedForMessageFormat},
@@ -366,6 +366,28 @@ ErrorCode error_code_of(const Error& error) {
 }
 
 Errc errc_of(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::kNotLeaderOrFollower:
+    case ErrorCode::kFencedLeaderEpoch:
+    case ErrorCode::kNotCoordinator:
+    case ErrorCode::kNotController:
+    case ErrorCode::kConcurrentTransactions:
+      return Errc::kUnreachable;
+    case ErrorCode::kProducerFenced:
+    case ErrorCode::kInvalidProducerEpoch:
+      return Errc::kFenced;
+    case ErrorCode::kInvalidProducerIdMapping:
+    case ErrorCode::kInvalidTxnState:
+    case ErrorCode::kUnknownProducerId:
+    case ErrorCode::kOutOfOrderSequenceNumber:
+    case ErrorCode::kTransactionAbortable:
+      return Errc::kProducerLost;
+    default:
+      return local_errc_of(code);
+  }
+}
+
+Errc local_errc_of(ErrorCode code) {
   if (code != ErrorCode::kUnknownServerError) {
     const auto* pair = std::ranges::find(kPairs, code, &Pair::code);
     if (pair != kPairs.end()) return pair->errc;
@@ -378,6 +400,12 @@ Error error_of(ErrorCode code, std::string_view subject, std::string_view messag
   return {errc_of(code), 0,
           fmt::format("{}: {} ({} {})", subject, message.empty() ? error_text(code) : message,
                       error_name(code), static_cast<int>(code))};
+}
+
+Error local_error_of(ErrorCode code, std::string_view subject, std::string_view message) {
+  Error error = error_of(code, subject, message);
+  error.code = local_errc_of(code);
+  return error;
 }
 
 }  // namespace spool::kafka

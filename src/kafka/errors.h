@@ -157,11 +157,17 @@ enum class ErrorCode : std::int16_t {
 /// What a client is told of a failure here. Where the request gives it another meaning, say a group
 /// that is not found, the handler chooses the code.
 [[nodiscard]] ErrorCode error_code_of(const Error& error);
-/// What a failure there means to a program that asked; kNone must not be asked about.
+/// What a broker's error means to a client of its cluster; kNone must not be asked about.
 [[nodiscard]] Errc errc_of(ErrorCode code);
+/// The same for a caller that is bound to one broker, as a command on its directory is. It cannot
+/// follow a leader or a coordinator to another node, so that is Errc::kConflict, as is fencing.
+[[nodiscard]] Errc local_errc_of(ErrorCode code);
 /// Of a failed request: "SUBJECT: TEXT (NAME CODE)", with the server's own words where it gave
 /// some.
 [[nodiscard]] Error error_of(ErrorCode code, std::string_view subject,
                              std::string_view message = {});
+/// As error_of(), with the kind of local_errc_of().
+[[nodiscard]] Error local_error_of(ErrorCode code, std::string_view subject,
+                                   std::string_view message = {});
 
 }  // namespace spool::kafka

@@ -80,12 +80,15 @@ Result<void> TlsSession::receive(Bytes bytes, Buffer& plain) {
     const int why = o_.SSL_get_error(ssl_.get(), n);
     if (why == SSL_ERROR_WANT_READ) return {};
     if (why == SSL_ERROR_ZERO_RETURN)
-      return fail(Errc::kUnreachable, "the peer closed the connection");
+      return fail({Errc::kUnreachable, 0, "the peer closed the connection", Cause::kDisconnected});
     const long verdict = o_.SSL_get_verify_result(ssl_.get());
-    if (verdict != X509_V_OK)
-      return fail(Errc::kDenied, fmt::format("certificate verification failed: {}",
-                                             o_.X509_verify_cert_error_string(verdict)));
-    return fail(Errc::kDenied, "TLS: " + tls_problem(o_));
+    if (verdict == X509_V_OK) return fail(Errc::kDenied, "TLS: " + tls_problem(o_));
+    const bool other_name =
+        verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH;
+    return fail({Errc::kDenied, 0,
+                 fmt::format("certificate verification failed: {}",
+                             o_.X509_verify_cert_error_string(verdict)),
+                 other_name ? Cause::kNameMismatch : Cause::kOther});
   }
 }
 

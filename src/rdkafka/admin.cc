@@ -16,16 +16,6 @@ namespace {
 constexpr int kReplyMs = 30'000;
 constexpr int kTickMs = 100;
 
-/// A coordinator, controller or leader that is being elected is a reason to retry, not a conflict.
-Error admin_error(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
-                  std::string_view message = {}) {
-  Error error = error_of(rd, code, subject, message);
-  if (code == RD_KAFKA_RESP_ERR_NOT_COORDINATOR || code == RD_KAFKA_RESP_ERR_NOT_CONTROLLER ||
-      code == RD_KAFKA_RESP_ERR_NOT_LEADER_FOR_PARTITION)
-    error.code = Errc::kUnreachable;
-  return error;
-}
-
 /// The offsets of a list; the first partition that has an error instead is the error.
 Result<std::map<TopicPartition, Offset>> read_list(const Rdkafka& rd,
                                                    const rd_kafka_topic_partition_list_t& list) {
@@ -33,7 +23,7 @@ Result<std::map<TopicPartition, Offset>> read_list(const Rdkafka& rd,
   for (int i = 0; i < list.cnt; ++i) {
     const rd_kafka_topic_partition_t& p = list.elems[i];
     if (p.err != RD_KAFKA_RESP_ERR_NO_ERROR)
-      return fail(admin_error(rd, p.err, fmt::format("{}-{}", p.topic, p.partition)));
+      return fail(error_of(rd, p.err, fmt::format("{}-{}", p.topic, p.partition)));
     if (p.offset >= 0) out[{p.topic, PartitionId(p.partition)}] = Offset(p.offset);
   }
   return out;
@@ -93,9 +83,10 @@ Result<Admin::Event> Admin::run(
       const auto code = rd_.event_error(event.get());
       if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return event;
       const char* const text = rd_.event_error_string(event.get());
-      return fail(admin_error(rd_, code, subject, text == nullptr ? "" : text));
+      return fail(error_of(rd_, code, subject, text == nullptr ? "" : text));
     }
     client_.take_events();
+    TRY(client_.check_login());
     if (client_.gives_up()) return fail(Errc::kCancelled, "cancelled");
   }
 }
@@ -110,7 +101,7 @@ Result<void> Admin::topic_result(const rd_kafka_topic_result_t** results, std::s
     if (code == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
       return fail(Errc::kExists, fmt::format("topic '{}' already exists", topic));
     const char* const text = rd_.topic_result_error_string(results[i]);
-    return fail(admin_error(rd_, code, topic_name(topic), text == nullptr ? "" : text));
+    return fail(error_of(rd_, code, topic_name(topic), text == nullptr ? "" : text));
   }
   return {};
 }
@@ -123,7 +114,7 @@ Result<void> Admin::group_result(const rd_kafka_group_result_t** results, std::s
       const auto code = rd_.error_code(error);
       if (code == RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND)
         return fail(Errc::kNotFound, fmt::format("group '{}' does not exist", group));
-      return fail(admin_error(rd_, code, group_name(group), rd_.error_string(error)));
+      return fail(error_of(rd_, code, group_name(group), rd_.error_string(error)));
     }
     const auto* const partitions = rd_.group_result_partitions(results[i]);
     if (partitions == nullptr) continue;
@@ -159,7 +150,7 @@ Result<Configs> Admin::topic_configs(const std::string& topic) {
         return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
       if (code != RD_KAFKA_RESP_ERR_NO_ERROR) {
         const char* const text = rd_.ConfigResource_error_string(all[i]);
-        return fail(admin_error(rd_, code, topic_name(topic), text == nullptr ? "" : text));
+        return fail(error_of(rd_, code, topic_name(topic), text == nullptr ? "" : text));
       }
       std::size_t entries = 0;
       const auto* const configs = rd_.ConfigResource_configs(all[i], &entries);
@@ -265,8 +256,8 @@ Result<std::map<std::string, std::string>> Admin::list_groups() {
     std::size_t count = 0;
     const auto* const errors = rd_.ListConsumerGroups_result_errors(result, &count);
     if (count > 0)
-      return fail(admin_error(rd_, rd_.error_code(errors[0]), "cannot list all groups",
-                              rd_.error_string(errors[0])));
+      return fail(error_of(rd_, rd_.error_code(errors[0]), "cannot list all groups",
+                           rd_.error_string(errors[0])));
     std::map<std::string, std::string> out;
     const auto* const groups = rd_.ListConsumerGroups_result_valid(result, &count);
     for (std::size_t i = 0; i < count; ++i)
@@ -291,8 +282,7 @@ Result<GroupDescription> Admin::describe_group(const std::string& group) {
     if (const auto* const error = rd_.ConsumerGroupDescription_error(described);
         error != nullptr && rd_.error_code(error) != RD_KAFKA_RESP_ERR_NO_ERROR) {
       if (rd_.error_code(error) == RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND) return out;
-      return fail(
-          admin_error(rd_, rd_.error_code(error), group_name(group), rd_.error_string(error)));
+      return fail(error_of(rd_, rd_.error_code(error), group_name(group), rd_.error_string(error)));
     }
     out.state = rd_.consumer_group_state_name(rd_.ConsumerGroupDescription_state(described));
     const std::size_t members = rd_.ConsumerGroupDescription_member_count(described);

@@ -52,10 +52,32 @@ std::string plain_reason(std::string text) {
   return text;
 }
 
-/// The whole process ends when one of these is said: no other server would say anything else.
-bool is_final(rd_kafka_resp_err_t code) {
-  return code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN ||
+bool is_login_failure(rd_kafka_resp_err_t code) {
+  return code == RD_KAFKA_RESP_ERR__AUTHENTICATION ||
          code == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED;
+}
+
+/// The kind and cause of a connection's failure. librdkafka has one code for all that can go wrong
+/// in a login and one for the transport, so this is the one place that reads its text. `reached`:
+/// an earlier login has worked, so a failure to get a Kerberos ticket is likely to pass.
+Error connection_problem(rd_kafka_resp_err_t code, std::string_view reason, bool reached) {
+  const auto has = [&](std::string_view text) {
+    return reason.find(text) != std::string_view::npos;
+  };
+  Error out{Errc::kUnreachable, 0, std::string(reason)};
+  const bool login = is_login_failure(code);
+  if (has("Disconnected") || has("reset by peer") || has("Broken pipe") ||
+      (login && has("Local: Broker transport failure"))) {
+    out.cause = Cause::kDisconnected;
+  } else if (login) {
+    const bool passing =
+        has("Local: Timed out") || has("Failed to acquire SASL OAUTHBEARER token") ||
+        (reached && has("Failed to initialize SASL")) || client::is_login_throttled(reason);
+    if (!passing) out.code = Errc::kLoginRefused;
+  } else if (has("mismatch")) {
+    out.cause = Cause::kNameMismatch;
+  }
+  return out;
 }
 
 /// Properties that only recent versions of librdkafka know.
@@ -145,6 +167,8 @@ Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view sub
       errc = Errc::kCorrupt;
       break;
     case RD_KAFKA_RESP_ERR__FENCED:
+      errc = Errc::kFenced;
+      break;
     case RD_KAFKA_RESP_ERR__ASSIGNMENT_LOST:
       errc = Errc::kConflict;
       break;
@@ -190,7 +214,8 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
             ? "invalid value; give each property its own line or -X"
             : plain_reason(why.data());
     return fail(options_.settings.locate(
-        {Errc::kUsage, 0, fmt::format("property {}: {} (-X list shows all)", name, reason)}));
+        bad_property(name, fmt::format("property {}: {} (-X list shows all)", name, reason))
+            .value()));
   };
   const auto set_all = [&]() -> Result<void> {
     Properties defaults{
@@ -266,9 +291,8 @@ Result<void> Client::begin_tunnel(rd_kafka_conf_t* conf) {
         hints.ai_socktype = SOCK_STREAM;
         return ::getaddrinfo("127.0.0.1", port, &hints, found);
       });
-  tunnel_ = std::make_unique<Tunnel>(std::move(connecting), [this](const Error& error) {
-    take_error(RD_KAFKA_RESP_ERR__TRANSPORT, error.message());
-  });
+  tunnel_ = std::make_unique<Tunnel>(std::move(connecting),
+                                     [this](const Error& error) { note_problem(error); });
   rd_.conf_set_socket_cb(conf, [](int, int, int, void* opaque) {
     return static_cast<Client*>(opaque)->tunnel_->make_socket();
   });
@@ -287,9 +311,13 @@ Client::~Client() {
 
 void Client::on_error(rd_kafka_t* /*handle*/, int code, const char* reason, void* opaque) {
   auto* const self = static_cast<Client*>(opaque);
+  const auto error = static_cast<rd_kafka_resp_err_t>(code);
+  if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return self->note_down();
   // Of a tunnel it knows only that there is none; we were told why.
-  const bool told = self->tunnel_ && code == RD_KAFKA_RESP_ERR__TRANSPORT;
-  self->take_error(static_cast<rd_kafka_resp_err_t>(code), reason == nullptr || told ? "" : reason);
+  const bool told = self->tunnel_ && error == RD_KAFKA_RESP_ERR__TRANSPORT;
+  if (!told && reason != nullptr && *reason != '\0')
+    self->note_problem(connection_problem(error, reason, self->reached_));
+  if (is_login_failure(error)) self->note_down();  // every broker would fail in the same way
 }
 
 void Client::on_log(const rd_kafka_t* handle, int /*level*/, const char* /*facility*/,
@@ -302,42 +330,53 @@ void Client::on_log(const rd_kafka_t* handle, int /*level*/, const char* /*facil
     self->options_.tell(redact_secrets(text));
 }
 
-void Client::take_error(rd_kafka_resp_err_t code, std::string reason) {
+void Client::note_problem(const Error& problem) {
+  const std::lock_guard guard(mutex_);
+  problem_ = {problem.code, 0, plain_reason(problem.message()), problem.cause};
+  if (problem.code == Errc::kLoginRefused) login_ = fail(problem_);
+}
+
+/// No broker can be used: an error if none ever was, else an outage.
+void Client::note_down() {
   std::string told;
   {
     const std::lock_guard guard(mutex_);
-    if (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !reason.empty())
-      problem_ = plain_reason(std::move(reason));
-    if (!is_final(code)) return;
+    if (!login_) return;
+    const std::string& why = problem_.context;
     if (!reached_) {
-      const std::string& why = problem_.empty() ? "no broker responded" : problem_;
-      const bool dropped = code == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN &&
-                           (problem_.empty() || is_disconnect(problem_));
+      const bool dropped = why.empty() || problem_.cause == Cause::kDisconnected;
       if (!refusal_ || !dropped) refusal_from_ms_ = dropped ? steady_ms() + kReconnectMs : 0;
-      refusal_ = Error{
-          Errc::kUnreachable, 0,
-          fmt::format("cannot reach the cluster at '{}': {}", options_.settings.servers, why)};
-      if (why.find("mismatch") != std::string::npos)
+      refusal_ =
+          Error{Errc::kUnreachable, 0,
+                fmt::format("cannot reach the cluster at '{}': {}", options_.settings.servers,
+                            why.empty() ? "no broker responded" : why),
+                problem_.cause};
+      if (problem_.cause == Cause::kNameMismatch)
         refusal_->context += "; through a port forward, use --connect-to";
       if (dropped) refusal_->context += "; if it requires TLS or SASL, check security.protocol";
       return;
     }
     if (std::exchange(told_, true)) return;
-    told = fmt::format("all brokers are unreachable, retrying{}{}", problem_.empty() ? "" : ": ",
-                       problem_);
+    told = fmt::format("all brokers are unreachable, retrying{}{}", why.empty() ? "" : ": ", why);
   }
   options_.tell_outage(told);
 }
 
 std::optional<Error> Client::refusal() {
   const std::lock_guard guard(mutex_);
+  if (!login_) return login_.error();
   if (reached_ || steady_ms() < refusal_from_ms_) return std::nullopt;
   return refusal_;
 }
 
+Result<void> Client::check_login() {
+  const std::lock_guard guard(mutex_);
+  return login_;
+}
+
 std::string Client::last_problem() {
   const std::lock_guard guard(mutex_);
-  return problem_;
+  return problem_.context;
 }
 
 void Client::note_alive() {
@@ -401,10 +440,7 @@ Result<void> Client::until_answered(const std::function<rd_kafka_resp_err_t(int)
 }
 
 Result<void> Client::reach() {
-  {
-    const std::lock_guard guard(mutex_);
-    if (reached_) return {};
-  }
+  if (reached_) return {};
   // Waits for the metadata that librdkafka requests on connecting, so short waits abandon nothing.
   const auto wait = [&](int wait_ms) {
     const std::int64_t begin = steady_ms();
@@ -500,7 +536,10 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets(
   for (int attempt = 1;; ++attempt) {
     bool passing = false;
     auto out = list_offsets_once(wanted, passing);
-    if (out || !passing || gives_up()) return out;
+    if (out) return out;
+    take_events();
+    TRY(check_login());
+    if (!passing || gives_up()) return out;
     if (steady_ms() - begin > (attempt < kOffsetAttemptsMin ? options_.reach_ms : kLeaderMs))
       return out;
     std::this_thread::sleep_for(kLeaderTick);

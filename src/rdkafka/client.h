@@ -2,6 +2,7 @@
 /// One instance of librdkafka: its configuration, its errors in words, and what every command asks
 /// of a cluster.
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -65,7 +66,7 @@ class Client {
   [[nodiscard]] int request_timeout_ms(int usual_ms) const;
 
   /// Makes sure that a server was reached; cheap when one was. Errc::kUnreachable with the reason
-  /// when none is, or none that lets us in.
+  /// when none is, or Errc::kLoginRefused.
   [[nodiscard]] Result<void> reach();
   /// Errc::kUnreachable if the cluster answers, but no broker at the address that it advertises.
   [[nodiscard]] Result<void> reach_advertised();
@@ -82,6 +83,8 @@ class Client {
 
   /// Why the cluster is not reached, where that is certain: refused, unknown, not let in.
   [[nodiscard]] std::optional<Error> refusal();
+  /// Errc::kLoginRefused once any login has been refused. librdkafka itself would retry for ever.
+  [[nodiscard]] Result<void> check_login();
   /// What was last wrong with a connection; may be empty.
   [[nodiscard]] std::string last_problem();
   /// Errors of connections come this way, while somebody waits for an answer.
@@ -107,7 +110,8 @@ class Client {
       const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool& passing);
   static void on_error(rd_kafka_t* handle, int code, const char* reason, void* opaque);
   static void on_log(const rd_kafka_t* handle, int level, const char* facility, const char* text);
-  void take_error(rd_kafka_resp_err_t code, std::string reason);
+  void note_problem(const Error& problem);
+  void note_down();
 
   const Rdkafka& rd_;
   const Options options_;
@@ -118,12 +122,13 @@ class Client {
   std::vector<Node> nodes_;
   bool reached_advertised_ = false;
   std::int64_t latency_ms_ = 0;  ///< of the last metadata request
+  std::atomic<bool> reached_ = false;
 
   std::mutex mutex_;  ///< guards all below
-  std::string problem_;
+  Error problem_;     ///< without a context while there has been none
+  Result<void> login_;
   std::optional<Error> refusal_;
   std::int64_t refusal_from_ms_ = 0;  ///< until then a reconnect may still succeed
-  bool reached_ = false;
   bool told_ = false;
 };
 

@@ -167,7 +167,7 @@ Result<void> GroupReader::poll(bool released) {
     } else if (pending_ && released) {
       TRY(complete_rebalance());
     } else {
-      return {};
+      return client_->check_login();
     }
   }
 }
@@ -189,6 +189,7 @@ Result<std::map<TopicPartition, Offset>> GroupReader::committed(
     for (int i = 0; i < list->cnt && code == RD_KAFKA_RESP_ERR_NO_ERROR; ++i)
       if (list->elems[i].err == RD_KAFKA_RESP_ERR_UNSTABLE_OFFSET_COMMIT) code = list->elems[i].err;
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) break;
+    TRY(client_->check_login());
     // The cluster ends the transaction of who died in it when its time is up.
     if (!may_pass(code) || code == RD_KAFKA_RESP_ERR__TIMED_OUT || client_->gives_up() ||
         std::chrono::steady_clock::now() > until)
@@ -207,9 +208,9 @@ Result<std::map<TopicPartition, Offset>> GroupReader::committed(
   return out;
 }
 
-/// Whether the caller has given up so long ago that no answer is waited for any more.
+/// Whether the caller has given up, or a login was refused, too long ago to wait for an answer.
 bool GroupReader::overdue() {
-  if (!client_->gives_up()) return false;
+  if (!client_->gives_up() && client_->check_login()) return false;
   const std::int64_t now = steady_ms();
   std::int64_t since = -1;
   return !gives_up_since_ms_.compare_exchange_strong(since, now) && now - since > kLastAnswerMs;
@@ -249,6 +250,7 @@ Result<void> GroupReader::commit(const std::map<TopicPartition, Offset>& offsets
   for (;;) {
     const auto code = try_commit(*list);
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) return {};
+    TRY(client_->check_login());
     if (has_moved(code))
       return fail(Errc::kConflict,
                   "the group rebalanced: the last records printed are not committed and will be "

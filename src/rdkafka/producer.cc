@@ -10,9 +10,11 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "base/text_file.h"
 #include "client/config/java_config.h"
+#include "kafka/api.h"
 
 namespace spool::remote {
 
@@ -135,6 +137,25 @@ Error produce_error(const Client& client, rd_kafka_resp_err_t code, const std::s
   return error_of(client.rd(), fatal, subject, denied ? "not authorized to produce" : why.data());
 }
 
+/// Runs on a broker's thread once the whole request is written, and so before its response.
+rd_kafka_resp_err_t count_request(rd_kafka_t* /*handle*/, int /*socket*/, const char* /*broker*/,
+                                  std::int32_t /*broker_id*/, std::int16_t key,
+                                  std::int16_t /*version*/, std::int32_t /*correlation_id*/,
+                                  std::size_t /*size*/, void* opaque) {
+  auto& sent = *static_cast<Producer::Sent*>(opaque);
+  if (kafka::ApiKey{key} == kafka::ApiKey::kEndTxn) ++sent.end_txn;
+  if (kafka::ApiKey{key} == kafka::ApiKey::kTxnOffsetCommit) ++sent.txn_offset_commit;
+  return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+rd_kafka_resp_err_t begin_counting(rd_kafka_t* handle, const rd_kafka_conf_t* /*conf*/, void* sent,
+                                   char* /*why*/, std::size_t /*why_size*/) {
+  const auto code =
+      load_rdkafka().value()->interceptor_add_on_request_sent(handle, "spool", count_request, sent);
+  CHECK(code == RD_KAFKA_RESP_ERR_NO_ERROR);  // it fails only for a second one of the same name
+  return code;
+}
+
 }  // namespace
 
 Producer::Producer(Options options, std::unique_ptr<Client> client)
@@ -145,14 +166,19 @@ Result<std::unique_ptr<Producer>> Producer::open(Options options) {
   // The callback finds the Producer by a pointer that is set before anything is sent.
   auto slot = std::make_unique<Producer*>(nullptr);
   client_options.owner = slot.get();
-  TRY_ASSIGN(
-      auto client,
-      Client::open(Client::Role::kProducer, std::move(client_options), [](rd_kafka_conf_t* conf) {
-        load_rdkafka().value()->conf_set_dr_msg_cb(conf, on_message);
-      }));
+  auto sent = std::make_unique<Sent>();
+  const auto configure = [&](rd_kafka_conf_t* conf) {
+    const Rdkafka& rd = *load_rdkafka().value();
+    rd.conf_set_dr_msg_cb(conf, on_message);
+    if (!options.transactional_id.empty())
+      (void)rd.conf_interceptor_add_on_new(conf, "spool", begin_counting, sent.get());
+  };
+  TRY_ASSIGN(auto client,
+             Client::open(Client::Role::kProducer, std::move(client_options), configure));
   std::unique_ptr<Producer> out(new Producer(std::move(options), std::move(client)));
   *slot = out.get();
   out->self_ = std::move(slot);
+  out->sent_ = std::move(sent);
   out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
   const std::uint64_t one = 1;
@@ -192,15 +218,33 @@ void Producer::fail_with(Error error) {
   if (!failure_) failure_ = std::move(error);
 }
 
+void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp_err_t code,
+                       std::string_view message) {
+  const std::string place = fmt::format("{}-{}", topic.name, partition);
+  Error error = produce_error(*client_, code, place, message);
+  error.subject = place;
+  // librdkafka takes no more records for a transaction that has failed, whatever the reason was.
+  if (!options_.transactional_id.empty() &&
+      (error.code == Errc::kIo || (code == RD_KAFKA_RESP_ERR__STATE && !has_fatal_error(*client_))))
+    error.code = Errc::kProducerLost;
+  fail_with(std::move(error));
+}
+
+void Producer::note_login() {
+  if (const auto login = client_->check_login(); !login) fail_with(login.error());
+}
+
 void Producer::poll() {
   std::uint64_t count = 0;
   [[maybe_unused]] const ssize_t n = ::read(wake_fd_, &count, sizeof count);
   (void)rd_.poll(client_->handle(), 0);
+  note_login();
   if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
 }
 
 bool Producer::push() {
   const bool done = rd_.flush(client_->handle(), kQueueFullMs) == RD_KAFKA_RESP_ERR_NO_ERROR;
+  if (!done) note_login();
   if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
   for (auto& [at, batch] : first_batches_) {
     batch.open_until_ms = 0;
@@ -236,6 +280,7 @@ bool Producer::drain() {
 
 bool Producer::wait_for_room() {
   (void)rd_.poll(client_->handle(), kRoomMs);
+  note_login();
   return !failed() && !client_->gives_up();
 }
 
@@ -289,7 +334,7 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
     // The first one that is refused is followed by others that are, so that the order stays.
     const rd_kafka_message_t& stuck = batch_[done];
     const bool full = stuck.err == RD_KAFKA_RESP_ERR__QUEUE_FULL;
-    if (!full) fail_with(produce_error(*client_, stuck.err, fmt::format("topic '{}'", topic.name)));
+    if (!full) fail_on(topic, partition.value(), stuck.err);
     if (!full || !wait_for_room()) {
       (void)take_in(topic, static_cast<std::int64_t>(done), 0);
       return std::nullopt;
@@ -344,7 +389,7 @@ bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
     if (code == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
       if (wait_for_room()) continue;
     } else {
-      fail_with(produce_error(*client_, code, fmt::format("topic '{}'", topic.name), why));
+      fail_on(topic, partition.value(), code, why);
     }
     if (list != nullptr) rd_.headers_destroy(list);
     return false;
@@ -413,11 +458,10 @@ void Producer::refuse(const rd_kafka_message_t& message) {
                       message.err == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT;
   // librdkafka also purges by itself, after a fatal error.
   if (purged && !has_fatal_error(*client_)) return;
-  fail_with(produce_error(*client_, message.err,
-                          fmt::format("{}-{}", topic.name, message.partition),
-                          message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
-                              ? "no acknowledgement in time: " + client_->last_problem()
-                              : std::string()));
+  fail_on(topic, message.partition, message.err,
+          message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
+              ? "no acknowledgement in time: " + client_->last_problem()
+              : std::string());
 }
 
 Result<void> Producer::finish(const std::function<bool()>& give_up) {
@@ -426,7 +470,8 @@ Result<void> Producer::finish(const std::function<bool()>& give_up) {
     if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
     // A record that was queued just as the error occurred would wait for its delivery timeout.
     if (has_fatal_error(*client_)) (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE);
-    if (!give_up()) continue;
+    note_login();
+    if (client_->check_login() && !give_up()) continue;
     given_up = true;
     (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
     (void)rd_.flush(client_->handle(), kPurgeMs);

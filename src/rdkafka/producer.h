@@ -3,6 +3,7 @@
 /// acknowledged.
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -104,6 +105,14 @@ class Producer {
   /// Records that nobody has spoken of yet. After finish() none.
   [[nodiscard]] std::int64_t under_way() const;
 
+  /// The requests that librdkafka has written to a connection, retries included. Transactions
+  /// resets the counts.
+  struct Sent {
+    std::atomic<int> end_txn = 0;
+    std::atomic<int> txn_offset_commit = 0;
+  };
+  [[nodiscard]] Sent& sent() const { return *sent_; }
+
  private:
   /// A copy of an acknowledged record that others have to be reported before.
   struct Kept {
@@ -137,9 +146,13 @@ class Producer {
   void expect_reports(std::int64_t records);
   [[nodiscard]] bool take_in(Topic& topic, std::int64_t records, std::size_t bytes);
   void fail_with(Error error);
+  void fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp_err_t code,
+               std::string_view message = {});
+  void note_login();
 
   const Options options_;
   std::unique_ptr<Producer*> self_;  ///< where the callback finds this
+  std::unique_ptr<Sent> sent_;       ///< outlives the client, whose threads count
   std::unique_ptr<Client> client_;
   const Rdkafka& rd_;
   int wake_fd_ = -1;

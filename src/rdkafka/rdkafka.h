@@ -25,6 +25,8 @@ namespace spool::remote {
   X(conf_set_resolve_cb)                      \
   X(conf_set_dr_msg_cb)                       \
   X(conf_set_rebalance_cb)                    \
+  X(conf_interceptor_add_on_new)              \
+  X(interceptor_add_on_request_sent)          \
   X(destroy_flags)                            \
   X(opaque)                                   \
   X(poll)                                     \
@@ -39,6 +41,7 @@ namespace spool::remote {
   X(error_string)                             \
   X(error_destroy)                            \
   X(error_is_retriable)                       \
+  X(error_txn_requires_abort)                 \
   X(init_transactions)                        \
   X(begin_transaction)                        \
   X(commit_transaction)                       \

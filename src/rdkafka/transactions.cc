@@ -28,6 +28,7 @@ Result<void> Transactions::until_done(const char* what, const Call& call) {
     const auto code = rd.error_code(error);
     const std::string why = rd.error_string(error);
     const bool again = rd.error_is_retriable(error) != 0;
+    const bool abortable = rd.error_txn_requires_abort(error) != 0;
     rd.error_destroy(error);
     client.take_events();
     if (client.gives_up()) return fail(Errc::kCancelled, "cancelled");
@@ -35,8 +36,13 @@ Result<void> Transactions::until_done(const char* what, const Call& call) {
     if (code == RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
       return fail(error_of(
           rd, code, fmt::format("{} as '{}'", what, *client.resolved().find("transactional.id"))));
-    if (!again && has_moved(code)) return fail(Errc::kConflict, what + (": " + why));
-    if (!again) return fail(error_of(rd, code, what, why));
+    if (again) continue;
+    Error failure = error_of(rd, code, what, why);
+    if (failure.code == Errc::kFenced) return fail(std::move(failure));
+    if (has_moved(code)) return fail(Errc::kConflict, what + (": " + why));
+    if (abortable && (failure.code == Errc::kIo || recovery_of(failure.code) == Recovery::kRetry))
+      failure.code = Errc::kProducerLost;
+    return fail(std::move(failure));
   }
 }
 
@@ -47,7 +53,16 @@ Result<void> Transactions::init() {
   });
 }
 
+bool Transactions::needs_new_epoch() const {
+  const Producer::Sent& sent = producer_.sent();
+  return sent.end_txn > 1 || sent.txn_offset_commit > 1;
+}
+
 Result<void> Transactions::begin() {
+  if (!needs_new_epoch()) {
+    producer_.sent().end_txn = 0;
+    producer_.sent().txn_offset_commit = 0;
+  }
   return until_done("cannot begin a transaction", [&](int /*timeout_ms*/) {
     return producer_.client().rd().begin_transaction(producer_.client().handle());
   });

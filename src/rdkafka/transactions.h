@@ -14,13 +14,14 @@ namespace spool::remote {
 /// For the Producer's thread. Each call waits until the cluster has answered; the client's
 /// give_up() ends that with Errc::kCancelled. After a failure of begin() or commit() abort() is to
 /// follow, or the end of the Producer: the cluster aborts what its successor of the same id finds
-/// open.
+/// open. Errc::kProducerLost is for a transaction that must be aborted, unless its cause is one
+/// that another attempt would meet again.
 class Transactions {
  public:
   explicit Transactions(Producer& producer) : producer_(producer) {}
 
   /// Before anything else. On return no transaction of this id is open any more, and an earlier
-  /// producer that still lives can do nothing: Errc::kConflict for that one.
+  /// producer that still lives can do nothing: Errc::kFenced for that one.
   [[nodiscard]] Result<void> init();
   [[nodiscard]] Result<void> begin();
   /// How far the group of `reader` has read, as a part of the transaction: it counts when that is
@@ -31,6 +32,12 @@ class Transactions {
   /// knows whether it is committed.
   [[nodiscard]] Result<void> commit();
   [[nodiscard]] Result<void> abort();
+
+  /// After commit() or abort(): whether librdkafka repeated a request whose first copy may still
+  /// arrive. It keeps its epoch, so a late EndTxn would end the next transaction halfway (KIP-890),
+  /// and a late TxnOffsetCommit would put old offsets into it. The Producer must then be replaced
+  /// by one with the same transactional id, whose init() fences those requests.
+  [[nodiscard]] bool needs_new_epoch() const;
 
  private:
   using Call = std::function<rd_kafka_error_t*(int timeout_ms)>;

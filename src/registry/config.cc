@@ -209,14 +209,8 @@ class ConfigReader {
       const std::string key = property.first.substr(kPropertyPrefix.size());
       if (key != "ssl.engine.factory.class") given.set(key, take(key));
     }
-    const auto translation = remote::translate_java_config(given);
-    if (!translation) {
-      Error error = translation.error();
-      if (const std::size_t at = error.context.find("ssl."); at != std::string::npos)
-        error.context.insert(at, kPropertyPrefix);
-      return fail(std::move(error));
-    }
-    for (const auto& [key, value] : translation->settings.properties)
+    TRY_ASSIGN(const auto translation, remote::translate_java_config(given, kPropertyPrefix));
+    for (const auto& [key, value] : translation.settings.properties)
       if (key.starts_with("ssl.")) unused_[key] = value;
     return {};
   }

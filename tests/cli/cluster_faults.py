@@ -133,6 +133,22 @@ def test_group_commands_wait_for_the_coordinator(root):
         assert proxy.fault.seen
 
 
+def test_a_forwarder_outlasts_a_source_without_a_leader(root):
+    proxy, _ = serve(root + "/log")
+    spool(root + "/log", "produce", "t", input=lines(2))
+    proxy.fault = faults.First(lambda r: faults.refuse_list_offsets(r, faults.NOT_LEADER_OR_FOLLOWER),
+                               {faults.LIST_OFFSETS}, times=sys.maxsize)
+    with start(proxy.address, "replay", "t", "-f", "-c", "2", "--to-dir", root + "/copy") as forwarder:
+        try:
+            # The command has seen the error only when its clients have given up.
+            assert any(line.endswith(b"; trying again\n") for line in forwarder.stderr)
+            proxy.fault = faults.Request.forward
+            equal(forwarder.wait(60 * SLOW), 0)
+        finally:
+            forwarder.kill()
+    equal(spool(root + "/copy", "consume", "t"), lines(2))
+
+
 def test_follow_prints_all_that_the_process_wrote(root):
     proxy, _ = serve(root)
     proxy.fault = faults.delay(0.3, {faults.FETCH})

@@ -34,7 +34,9 @@ class IssuerHandler(BaseHTTPRequestHandler):
     def do_POST(self):
         self.server.form = parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
         login = base64.b64decode(self.headers["Authorization"].split()[1]).decode()
-        if login == f"app:{SECRET}":
+        if self.server.failures:
+            status, answer = self.server.failures.pop(), {}
+        elif login == f"app:{SECRET}":
             self.server.issued += 1
             status, answer = 200, {"access_token": f"token-number-{self.server.issued}",
                                    "expires_in": self.server.seconds}
@@ -84,7 +86,7 @@ class OAuth(unittest.TestCase):
         self.environ = {k: v for k, v in os.environ.items() if not k.startswith(("SPOOL_", "AWS_", "XDG_"))}
         self.environ.update(HOME=str(self.root), no_proxy="*")
         self.issuer = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), IssuerHandler))
-        self.issuer.issued, self.issuer.seconds = 0, 600
+        self.issuer.issued, self.issuer.seconds, self.issuer.failures = 0, 600, []
         threading.Thread(target=self.issuer.serve_forever, args=(0.02,), daemon=True).start()
         self.addCleanup(self.issuer.shutdown)
         self.url = f"http://127.0.0.1:{self.issuer.server_port}/token"
@@ -147,7 +149,7 @@ class OAuth(unittest.TestCase):
         tls.load_cert_chain(pem + ".pem", pem + ".key")
         issuer = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), IssuerHandler))
         issuer.socket = tls.wrap_socket(issuer.socket, server_side=True)
-        issuer.issued, issuer.seconds = 10, 600
+        issuer.issued, issuer.seconds, issuer.failures = 10, 600, []
         threading.Thread(target=issuer.serve_forever, args=(0.02,), daemon=True).start()
         self.addCleanup(issuer.shutdown)
         config = self.java(url=f"https://127.0.0.1:{issuer.server_port}/token")
@@ -229,6 +231,25 @@ class OAuth(unittest.TestCase):
                 (self.java() + "sasl.usernme=x\n", 2, "sasl.usernme"),
                 (SASL, 2, "no source of tokens")):
             self.assertIn(cause, self.spool(config, "consume", "t", status=status))
+
+    def test_a_forwarder_outlasts_a_failing_issuer_but_not_a_refusal(self):
+        self.gate()
+        subprocess.run([SPOOL, "produce", "-d", "edge", "t", "--value", "a"], cwd=self.root, env=self.environ,
+                       check=True)
+
+        def forward(config, status):
+            (self.root / "target").write_text(f"bootstrap.servers={self.address}\n{config}")
+            done = subprocess.run([SPOOL, "replay", "-d", "edge", "t", "-f", "-c", "1", "--to-command-config",
+                                   "target"], cwd=self.root, env=self.environ, text=True, capture_output=True,
+                                  timeout=120, check=False)
+            self.assertEqual(done.returncode, status, done.stderr)
+            return done.stderr
+
+        for config in self.java(secret="mistyped"), f"{SASL}sasl.oauthbearer.token.command=echo forged\n":
+            self.assertNotIn("cannot reach", forward(config, 7))
+        self.issuer.failures = [408, 408, 408, 429, 503, 500]
+        self.assertIn("trying again", forward(self.java(), 0))
+        self.assertEqual(self.spool(self.java(), "consume", "t"), "a\n")
 
     def test_a_token_command_ends_with_spool(self):
         self.gate()

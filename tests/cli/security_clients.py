@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """With -b, commands need only the documented ACLs, and report denials and failed logins without retrying."""
 
+import contextlib
 import os
 import shlex
 import subprocess
@@ -9,6 +10,7 @@ import tempfile
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
+from ports import free_ports
 from secure_broker import SPOOL, TIMEOUT, Broker, certificate
 
 GRANTS = {
@@ -63,6 +65,7 @@ def command(broker, user, line):
 def expect(argv, status, text):
     done = subprocess.run(argv, input="x\n", capture_output=True, text=True, timeout=TIMEOUT)
     assert done.returncode == status and text in (done.stderr if status else done.stdout), done
+    return done.stderr
 
 
 def revoke_while_following(broker, user, line, resource):
@@ -92,6 +95,34 @@ def forward_with_own_login(broker):
     expect(forward("writer", "secret", "out"), 1, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
 
 
+def refuse_later_logins():
+    """A user who is deleted during a run is refused, which ends it at the next connection, whichever client logs in."""
+    flags = ("--listen", f"127.0.0.1:{free_ports(1)[0]}", "--sasl", "--tls-cert", "broker.pem",
+             "--tls-key", "broker.key")
+    local("serve users create rotated")
+    local("serve acls create --allow-principal rotated --operation all -t t -t late -g PLAIN -g SCRAM-SHA-256")
+    local("topics create late")
+    with contextlib.ExitStack() as stack:
+        children = []
+        with Broker("data", *flags) as broker:
+            for mechanism in "PLAIN", "SCRAM-SHA-256":
+                for line in "consume t -f", f"consume t -f -g {mechanism}", "produce late --report":
+                    child = stack.enter_context(subprocess.Popen(
+                        command(broker, "rotated", f"{line} -Xsasl.mechanism={mechanism}"), bufsize=0,
+                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+                    stack.callback(child.kill)
+                    child.stdin.write(b"before\n")
+                    assert child.stdout.readline(), child.args
+                    children.append(child)
+        local("serve users delete rotated -y")
+        with Broker("data", *flags):
+            for child in children:
+                _, err = child.communicate(b"after\n", timeout=TIMEOUT)
+                last = err.splitlines()[-1]
+                assert child.returncode == 7 and b"SASL authentication" in err, (child.args, child.returncode, err)
+                assert b"cannot reach" not in last, last
+
+
 def main():
     certificate("broker")
     Path("bulk").write_text(("x" * 999 + "\n") * 6000)
@@ -111,11 +142,13 @@ def main():
         forward_with_own_login(broker)
         for line in ("replay t -f --to-dir copy", "consume t -f", "consume t -g g", "produce t", "topics list",
                      "groups list -Xsasl.mechanism=PLAIN"):
-            expect(command(broker, "member", line + " -Xsasl.password=wrong"), 7, "SASL authentication")
+            said = expect(command(broker, "member", line + " -Xsasl.password=wrong"), 7, "SASL authentication")
+            assert "cannot reach" not in said, said
         for line in ("topics list", "serve users list"):
             expect(command(broker, "member", f"{line} -b ssl://127.0.0.1:{broker.port}"), 7, "security.protocol")
         revoke_while_following(broker, "reader", "consume t -f", "-t t")
         revoke_while_following(broker, "member", "consume t -f -g g", "-g g")
+    refuse_later_logins()
 
 
 if __name__ == "__main__":

@@ -129,9 +129,9 @@ def refuse_produce(request):
     return request.correlation + body[start:end] + result + details + bytes(4)
 
 
-def refuse_list_offsets(request):
-    """LEADER_NOT_AVAILABLE for the last partition of the response."""
+def refuse_list_offsets(request, error=LEADER_NOT_AVAILABLE):
+    """An error for the last partition of the response."""
     response = bytearray(request.forward())
     from_end = 18 + (4 if request.version >= 4 else 0) + (3 if request.version >= 6 else 0)
-    struct.pack_into(">hqq", response, len(response) - from_end, LEADER_NOT_AVAILABLE, -1, -1)
+    struct.pack_into(">hqq", response, len(response) - from_end, error, -1, -1)
     return bytes(response)

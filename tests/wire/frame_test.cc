@@ -203,6 +203,11 @@ TEST(ErrorCodes, HaveKafkasNamesAndComeBack) {
   EXPECT_EQ(errc_of(ErrorCode::kOffsetOutOfRange), Errc::kOutOfRange);
   EXPECT_EQ(errc_of(ErrorCode::kGroupAuthorizationFailed), Errc::kDenied);
   EXPECT_EQ(errc_of(ErrorCode::kUnknownServerError), Errc::kIo);
+  EXPECT_EQ(errc_of(ErrorCode::kNotLeaderOrFollower), Errc::kUnreachable);
+  EXPECT_EQ(local_errc_of(ErrorCode::kNotLeaderOrFollower), Errc::kConflict);
+  EXPECT_EQ(errc_of(ErrorCode::kInvalidProducerEpoch), Errc::kFenced);
+  EXPECT_EQ(errc_of(ErrorCode::kInvalidProducerIdMapping), Errc::kProducerLost);
+  EXPECT_EQ(errc_of(ErrorCode::kSaslAuthenticationFailed), Errc::kLoginRefused);
   EXPECT_EQ(errc_of(ErrorCode::kCoordinatorLoadInProgress), Errc::kTimeout);
   EXPECT_EQ(error_of(ErrorCode::kTopicAlreadyExists, "topic 'clicks'").message(),
             "topic 'clicks': the topic already exists (TOPIC_ALREADY_EXISTS 36)");

@@ -60,7 +60,7 @@ Result<std::int64_t> DirServer::producer_id() {
   request.transactional_id.reset();
   TRY_ASSIGN(const auto reply, server->call<kafka::InitProducerIdResponse>(request));
   if (reply.error_code != kafka::ErrorCode::kNone)
-    return fail(kafka::error_of(reply.error_code, "the server of '" + dir + "'"));
+    return fail(kafka::local_error_of(reply.error_code, "the server of '" + dir + "'"));
   producer_id_ = reply.producer_id;
   return producer_id_;
 }

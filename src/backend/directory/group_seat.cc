@@ -456,7 +456,7 @@ Result<void> GroupSeat::refused(const Names& names, ErrorCode error, const Topic
     default:
       break;
   }
-  return fail(kafka::error_of(
+  return fail(kafka::local_error_of(
       error, fmt::format("group '{}', {}-{}", group_, at.topic, at.partition.value())));
 }
 

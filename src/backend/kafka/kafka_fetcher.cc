@@ -140,7 +140,9 @@ Result<void> KafkaReads::poll_native_ends() {
     if (f->client_ == KafkaFetcher::Client::kNativeRequired && !f->ready) idle.push_back(f->at);
   const auto ends = backend_.list_offsets(idle, remote::kAtEnd, options_.read_committed);
   next_ends_ms_ = steady_ms() + kFetchTickMs;
-  if (!ends) return ends.error().code == Errc::kDenied ? fail(ends.error()) : Result<void>();
+  if (!ends && (ends.error().code == Errc::kDenied || ends.error().code == Errc::kLoginRefused))
+    return fail(ends.error());
+  if (!ends) return {};
   for (const auto& [number, f] : open_)
     if (ends->contains(f->at) && ends->at(f->at) > f->fetched_) {
       f->last_stable = ends->at(f->at);
@@ -170,7 +172,7 @@ Result<void> KafkaReads::poll() {
   } else if (throttled_ && steady_ms() >= wake_ms_) {
     shared_->wake_broker(*std::exchange(throttled_, std::nullopt), kFetchTickMs);
   }
-  return {};
+  return shared_->client().check_login();
 }
 
 void KafkaReads::prepare_wait(WaitSet& wait) {
@@ -290,6 +292,8 @@ Result<void> KafkaFetcher::fetch_librdkafka(Offset end) {
       reads_.receive(*this, *message);
     }
     reads_.seal();
+    if (queue_.empty()) reader_->client().take_events();
+    TRY(reader_->client().check_login());
     TRY(reads_.watch.check(KafkaReads::kWatchMs));
   }
   return {};

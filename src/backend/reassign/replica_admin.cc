@@ -39,8 +39,7 @@ constexpr Sides kThrottledRate{"leader.replication.throttled.rate",
 Result<void> check_code(ErrorCode code, std::string_view subject, std::string_view message = {}) {
   if (code == ErrorCode::kNone) return {};
   Error error = kafka::error_of(code, subject, message);
-  if (code == ErrorCode::kNotController || error.code == Errc::kTimeout)
-    error.code = Errc::kUnreachable;
+  if (error.code == Errc::kTimeout) error.code = Errc::kUnreachable;
   return fail(std::move(error));
 }
 

@@ -36,9 +36,7 @@ struct AdminTask {
     std::string message(part.error_message.value_or(""));
     if (code == kafka::ErrorCode::kClusterAuthorizationFailed)
       message = fmt::format("not authorized: this needs {} on the cluster", operation);
-    Error error = kafka::error_of(code, "cannot " + what, message);
-    if (code == kafka::ErrorCode::kNotController) error.code = Errc::kTimeout;  // retriable
-    return fail(std::move(error));
+    return fail(kafka::error_of(code, "cannot " + what, message));
   }
 
   [[nodiscard]] Result<void> check_each(const auto& parts, std::size_t expected) const {

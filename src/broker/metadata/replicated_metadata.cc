@@ -97,7 +97,7 @@ class ReplicatedMetadata final : public MetadataStore {
     const auto answer = node_.agree(ControlOp::kCreateTopic, request);
     if (answer.error == ErrorCode::kTopicAlreadyExists) return fail(Errc::kExists, answer.message);
     if (answer.error != ErrorCode::kNone)
-      return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
+      return fail(kafka::local_error_of(answer.error, "topic '" + name + "'", answer.message));
     TopicPtr topic = broker_.topics().find(name);
     if (!topic)
       return fail(Errc::kNotFound,
@@ -132,7 +132,7 @@ class ReplicatedMetadata final : public MetadataStore {
     request.assignment = assignment;
     const auto answer = node_.agree(ControlOp::kAlterTopic, request);
     if (answer.error != ErrorCode::kNone)
-      return fail(kafka::error_of(answer.error, "topic '" + name + "'", answer.message));
+      return fail(kafka::local_error_of(answer.error, "topic '" + name + "'", answer.message));
     return broker_.topics().find(name);
   }
 
@@ -164,7 +164,8 @@ class ReplicatedMetadata final : public MetadataStore {
     }
     const auto answer = node_.agree(ControlOp::kProducerIds, kIdsAtOnce);
     if (answer.error != ErrorCode::kNone)
-      return fail(kafka::error_of(answer.error, "cannot allocate a producer id", answer.message));
+      return fail(
+          kafka::local_error_of(answer.error, "cannot allocate a producer id", answer.message));
     const std::lock_guard guard(mutex_);
     next_id_ = answer.value;
     end_id_ = answer.value + kIdsAtOnce;

@@ -59,7 +59,7 @@ Result<Offset> ClusterNode::delete_records(Partition& partition, std::optional<O
                                    bounds.epoch.value()};
     if (const Answer answer = agree(ControlOp::kVoteStart, order);
         answer.error != kafka::ErrorCode::kNone)
-      return fail(kafka::error_of(answer.error, partition.place().name(), answer.message));
+      return fail(kafka::local_error_of(answer.error, partition.place().name(), answer.message));
     (void)partition.set_agreed_start(start);
   }
   return partition.trim(start);

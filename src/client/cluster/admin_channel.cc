@@ -76,7 +76,7 @@ Result<void> AdminChannel::run(std::optional<std::int32_t> node,
     const Error& error = done.error();
     if (error.code != Errc::kUnreachable && error.code != Errc::kTimeout) return done;
     if (!reached_ && !connected && attempt == 1) return done;
-    if (!reached_ && connected && is_disconnect(error.message()) &&
+    if (!reached_ && connected && error.cause == Cause::kDisconnected &&
         ++unanswered == kUnansweredAttemptsMax)
       return fail(error.code, error.message() + "; if it requires SASL, check security.protocol");
     // One silent broker can use up the time, as a bootstrap server and again by its own address.

@@ -33,8 +33,6 @@ Result<void> alter_topic_configs(AdminChannel& channel, const std::string& topic
       if (r.error_code == kafka::ErrorCode::kNone) continue;
       if (r.error_code == kafka::ErrorCode::kUnknownTopicOrPartition)
         return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
-      if (r.error_code == kafka::ErrorCode::kNotController)
-        return fail(Errc::kUnreachable, "the cluster has no controller");
       return fail(kafka::error_of(r.error_code, fmt::format("topic '{}'", topic),
                                   r.error_message.value_or(std::string_view())));
     }

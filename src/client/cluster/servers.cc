@@ -44,7 +44,7 @@ constexpr auto kTlsProperties = std::to_array<std::pair<std::string_view, std::s
 });
 
 Result<void> unheeded(const std::string& name, const std::string& value) {
-  return fail(Errc::kUsage, fmt::format("{}={}", name, value));
+  return bad_property(name, fmt::format("{}={}", name, value));
 }
 
 /// Takes a property down that our connections heed. Errc::kUsage for a value of which that is not
@@ -99,24 +99,16 @@ Result<Security> read_security(const Settings& settings) {
     if ((!out.tls && name.starts_with("ssl.")) || (!out.sasl && name.starts_with("sasl.")))
       continue;
     TRY_ASSIGN(const bool known, take_property(name, value, out));
-    if (!known && is_of_security(name)) return fail(Errc::kUsage, name);
+    if (!known && is_of_security(name)) return bad_property(name, name);
   }
   if (out.sasl && out.login.mechanism == "OAUTHBEARER")
     out.login.bearer = read_token_login(settings).value_or(std::nullopt);
   if (out.sasl && !out.login.bearer && !client::knows_mechanism(out.login.mechanism))
-    return fail(Errc::kUsage, "sasl.mechanism=" + out.login.mechanism);
+    return bad_property("sasl.mechanism", "sasl.mechanism=" + out.login.mechanism);
   return out;
 }
 
 }  // namespace
-
-bool is_disconnect(std::string_view reason) {
-  const auto has = [&](std::string_view text) {
-    return reason.find(text) != std::string_view::npos;
-  };
-  return has("Disconnected") || has("closed the connection") || has("reset by peer") ||
-         has("Broken pipe");
-}
 
 bool is_of_security(std::string_view name) {
   return name == "security.protocol" || name.starts_with("ssl.") || name.starts_with("sasl.") ||
@@ -193,7 +185,7 @@ bool needs_native_connections(const Settings& settings) {
     return settings.find("sasl.mechanism") != nullptr &&
            *settings.find("sasl.mechanism") == "OAUTHBEARER" &&
            read_token_login(settings).value_or(std::nullopt) &&
-           security.error().context.starts_with("sasl.");
+           security.error().subject.starts_with("sasl.");
   const Tls& tls = security->files;
   return security->login.bearer || tls.tls13_only || tls.ciphers.starts_with("TLS_") ||
          tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");
@@ -221,6 +213,7 @@ bool suits_own_connections(const Settings& settings) {
 Result<std::unique_ptr<client::Connection>> connect_any(
     const Settings& settings, const client::Connection::Options& options) {
   std::string_view list = settings.servers;
+  std::optional<Error> refusal;
   for (;;) {
     const std::size_t comma = list.find(',');
     std::string server(list.substr(0, comma));
@@ -228,13 +221,14 @@ Result<std::unique_ptr<client::Connection>> connect_any(
     TRY_ASSIGN(const net::Address address, net::parse_address(server));
     auto connection = client::Connection::open(address, options);
     for (int i = 0;
-         i < kHandshakeRetries && !connection && is_disconnect(connection.error().message()); ++i) {
+         i < kHandshakeRetries && !connection && connection.error().cause == Cause::kDisconnected;
+         ++i) {
       TRY(back_off(kHandshakeBackoffMs, options.give_up));
       connection = client::Connection::open(address, options);
     }
-    if (connection || comma == std::string_view::npos ||
-        connection.error().code == Errc::kCancelled)
-      return connection;
+    if (connection || connection.error().code == Errc::kCancelled) return connection;
+    if (connection.error().code == Errc::kLoginRefused) refusal = connection.error();
+    if (comma == std::string_view::npos) return fail(refusal.value_or(connection.error()));
     list.remove_prefix(comma + 1);
   }
 }

@@ -39,11 +39,7 @@ namespace spool::remote {
 /// Whether a property is about who is let in, and who is trusted.
 [[nodiscard]] bool is_of_security(std::string_view name);
 
-/// Whether an error text of either client says that an accepted connection was closed. librdkafka
-/// uses one error code for this and for a refused connection.
-[[nodiscard]] bool is_disconnect(std::string_view reason);
-
-/// The first server of the settings' list that answers; else the error of the last one.
+/// The first server of the settings' list that answers; else a refused login, or the last error.
 [[nodiscard]] Result<std::unique_ptr<client::Connection>> connect_any(
     const Settings& settings, const client::Connection::Options& options);
 

@@ -70,12 +70,13 @@ class Translator {
  public:
   explicit Translator(const Settings& given) : given_(given) {}
 
-  Result<Translation> run() {
+  Result<Translation> run(std::string_view prefix) {
     out_.settings.servers = given_.servers;
     if (sasl_) TRY(check_login());
     for (const auto& [name, value] : given_.properties)
       if (const auto done = translate(name, value); !done)
-        return fail(Errc::kUsage, fmt::format("property {}: {}", name, done.error().message()));
+        return bad_property(name,
+                            fmt::format("property {}{}: {}", prefix, name, done.error().message()));
     return std::move(out_);
   }
 
@@ -110,7 +111,7 @@ class Translator {
       problem =
           "the SASL user name or password is missing: put username=\"...\" password=\"...\" in "
           "sasl.jaas.config, or set sasl.username and sasl.password";
-    if (!problem.empty()) return fail(Errc::kUsage, problem);
+    if (!problem.empty()) return bad_property("sasl.jaas.config", problem);
     if (jaas.module == "Krb5LoginModule")
       out_.warnings.emplace_back(
           "ignoring the Kerberos options in sasl.jaas.config: use sasl.kerberos.keytab and "
@@ -203,10 +204,10 @@ bool is_java_property(std::string_view name) {
   return listed(name) || renamed(kJavaNames, name) != name;
 }
 
-Result<Translation> translate_java_config(const Settings& given) {
+Result<Translation> translate_java_config(const Settings& given, std::string_view prefix) {
   Settings settings = given;
   TRY(translate_oauth(settings));
-  return Translator(settings).run();
+  return Translator(settings).run(prefix);
 }
 
 std::optional<PartitionerKind> configured_partitioner(const Settings& settings) {

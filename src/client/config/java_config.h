@@ -16,7 +16,9 @@ struct Translation {
 };
 
 /// Also loads truststores and keystores. Errc::kUsage names what is unsupported and what to do.
-[[nodiscard]] Result<Translation> translate_java_config(const Settings& given);
+/// `prefix` is what the user wrote before each name, for messages.
+[[nodiscard]] Result<Translation> translate_java_config(const Settings& given,
+                                                        std::string_view prefix = {});
 
 /// The partitioner that the property selects; nullopt if it is unset or spool has no equivalent.
 [[nodiscard]] std::optional<PartitionerKind> configured_partitioner(const Settings& settings);

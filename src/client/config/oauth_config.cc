@@ -48,7 +48,7 @@ Result<void> check_oauth_names(const Settings& settings) {
     const std::string rest = name.substr(kOauthPrefix.size());
     if (!listed(rest) && !listed(rest.substr(0, rest.find('.') + 1)) &&
         !listed(rest.substr(0, rest.rfind("client."))))
-      return fail(Errc::kUsage, fmt::format("unknown property {}; see spool-properties(5)", name));
+      return bad_property(name, fmt::format("unknown property {}; see spool-properties(5)", name));
   }
   return {};
 }
@@ -81,8 +81,8 @@ Result<void> translate_jaas_options(const JaasEntry& jaas, Settings& settings) {
           option.starts_with("aws")    ? "use a profile with credential_process"
           : option.starts_with("ssl.") ? "set https.ca.location"
                                        : "use sasl.oauthbearer.token.command";
-      return fail(
-          Errc::kUsage,
+      return bad_property(
+          "sasl.jaas.config",
           fmt::format("the option {} of sasl.jaas.config is not supported: {}", option, advice));
     } else if (!known->second.empty()) {
       set_oauth_default(settings, known->second, value);
@@ -102,8 +102,8 @@ Result<std::string> read_extensions(const std::string& list) {
     if (equals == std::string::npos || name.empty() || name == "auth" ||
         !std::ranges::all_of(name, [](char c) { return c >= 'a' && c <= 'z'; }) ||
         !std::ranges::all_of(item, [](char c) { return c >= ' ' && c <= '~'; }))
-      return fail(
-          Errc::kUsage,
+      return bad_property(
+          "sasl.oauthbearer.extensions",
           "sasl.oauthbearer.extensions must be NAME=VALUE,... with only letters in each name");
     out += item + '\x01';
   }
@@ -134,11 +134,12 @@ Result<void> read_issuer(const Settings& settings, client::TokenSource& source) 
   source.ca_file = property_of(settings, "https.ca.location");
   if (source.ca_file == "probe") source.ca_file.clear();
   if (!source.place.starts_with("https://") && !source.place.starts_with("http://"))
-    return fail(Errc::kUsage,
-                "sasl.oauthbearer.token.endpoint.url must be the issuer's http or https URL");
+    return bad_property(
+        "sasl.oauthbearer.token.endpoint.url",
+        "sasl.oauthbearer.token.endpoint.url must be the issuer's http or https URL");
   if (source.client_id.empty() || source.client_secret.empty())
-    return fail(
-        Errc::kUsage,
+    return bad_property(
+        "sasl.jaas.config",
         "the OAuth client id or secret is missing: put clientId=\"...\" clientSecret=\"...\" in "
         "sasl.jaas.config, or set sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret");
   if (lower(oauth_property(settings, "header.urlencode")) != "true") return {};
@@ -154,14 +155,14 @@ Result<void> translate_oauth(Settings& settings) {
   const bool command = !oauth_property(settings, "token.command").empty();
   const bool sasl = lower(property_of(settings, "security.protocol")).starts_with("sasl");
   if (command && (!sasl || mechanism != "OAUTHBEARER"))
-    return fail(Errc::kUsage,
-                "sasl.oauthbearer.token.command requires security.protocol=SASL_SSL or "
-                "SASL_PLAINTEXT, and sasl.mechanism=OAUTHBEARER");
+    return bad_property("sasl.oauthbearer.token.command",
+                        "sasl.oauthbearer.token.command requires security.protocol=SASL_SSL or "
+                        "SASL_PLAINTEXT, and sasl.mechanism=OAUTHBEARER");
   if (!oauth_property(settings, "client.secret").empty() && lower(mechanism) == "oauthbearer" &&
       (!sasl || mechanism != "OAUTHBEARER"))
-    return fail(Errc::kUsage,
-                "an OIDC login requires security.protocol=SASL_SSL or SASL_PLAINTEXT, and "
-                "sasl.mechanism=OAUTHBEARER in capitals");
+    return bad_property("sasl.mechanism",
+                        "an OIDC login requires security.protocol=SASL_SSL or SASL_PLAINTEXT, and "
+                        "sasl.mechanism=OAUTHBEARER in capitals");
   if (!sasl || (mechanism != "OAUTHBEARER" && mechanism != "AWS_MSK_IAM")) return {};
   const JaasEntry jaas = parse_jaas(property_of(settings, "sasl.jaas.config"));
   const std::string classes = property_of(settings, "sasl.login.callback.handler.class") +
@@ -186,8 +187,8 @@ Result<void> translate_oauth(Settings& settings) {
   TRY_ASSIGN(const auto login, read_token_login(settings));
   if (login) return check_oauth_names(settings);
   if (names_other_grant(settings) || !oauth_property(settings, "config").empty()) return {};
-  return fail(
-      Errc::kUsage,
+  return bad_property(
+      "sasl.mechanism",
       "sasl.mechanism=OAUTHBEARER has no source of tokens, and spool cannot run Java's login "
       "classes: set sasl.oauthbearer.token.endpoint.url or sasl.oauthbearer.token.command");
 }
@@ -199,15 +200,16 @@ Result<std::optional<client::TokenLogin>> read_token_login(const Settings& setti
   const std::string method = lower(oauth_property(settings, "method"));
   if (const std::string command = oauth_property(settings, "token.command"); !command.empty()) {
     if (method == "oidc" || method == "aws_msk_iam")
-      return fail(Errc::kUsage,
-                  "sasl.oauthbearer.token.command cannot be combined with an OIDC or MSK login");
+      return bad_property(
+          "sasl.oauthbearer.token.command",
+          "sasl.oauthbearer.token.command cannot be combined with an OIDC or MSK login");
     source.kind = Kind::kCommand;
     source.place = command;
     std::int32_t ms = kTokenCommandMs;
     if (const std::string text = oauth_property(settings, "token.command.timeout.ms");
         !text.empty() && (!number(text, ms) || ms < 1))
-      return fail(Errc::kUsage,
-                  "sasl.oauthbearer.token.command.timeout.ms must be a positive number");
+      return bad_property("sasl.oauthbearer.token.command.timeout.ms",
+                          "sasl.oauthbearer.token.command.timeout.ms must be a positive number");
     source.timeout_ms = ms;
   } else if (method == "aws_msk_iam") {
     source.kind = Kind::kMsk;

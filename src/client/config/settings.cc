@@ -191,10 +191,8 @@ void Settings::set(std::string name, std::string value) {
 }
 
 Error Settings::locate(Error error) const {
-  const auto position = [&](const auto& origin) { return error.context.find(origin.first); };
-  const auto first = std::ranges::min_element(origins, {}, position);
-  if (first != origins.end() && position(*first) != std::string::npos)
-    error.context.insert(0, first->second);
+  const auto origin = std::ranges::find(origins, error.subject, &Properties::value_type::first);
+  if (origin != origins.end()) error.context.insert(0, origin->second);
   return error;
 }
 

@@ -26,9 +26,14 @@ struct Settings {
   /// Replaces any earlier value, whichever alias or `topic.` prefix it was given with.
   void set(std::string name, std::string value);
   [[nodiscard]] const std::string* find(std::string_view name) const;
-  /// Adds the file and line of the first property that the error names, if a file has set it.
+  /// Adds the file and line of the property that is the error's subject, if a file has set it.
   [[nodiscard]] Error locate(Error error) const;
 };
+
+/// Errc::kUsage with the property as its subject.
+[[nodiscard]] inline tl::unexpected<Error> bad_property(std::string name, std::string message) {
+  return fail({Errc::kUsage, 0, std::move(message), Cause::kOther, std::move(name)});
+}
 
 /// A value that takes precedence over `-X` and the config file.
 struct Override {
