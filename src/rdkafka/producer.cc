@@ -126,6 +126,10 @@ bool has_fatal_error(const Client& client) {
   return client.rd().fatal_error(client.handle(), &unused, 1) != RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
+bool is_purged(rd_kafka_resp_err_t code) {
+  return code == RD_KAFKA_RESP_ERR__PURGE_QUEUE || code == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT;
+}
+
 /// After a fatal error every call fails with a generic code, so this reports the cause instead.
 Error produce_error(const Client& client, rd_kafka_resp_err_t code, const std::string& subject,
                     std::string_view message = {}) {
@@ -157,6 +161,14 @@ rd_kafka_resp_err_t begin_counting(rd_kafka_t* handle, const rd_kafka_conf_t* /*
 }
 
 }  // namespace
+
+Error transaction_error(const Rdkafka& rd, const rd_kafka_error_t& error, std::string_view what) {
+  Error out = error_of(rd, rd.error_code(&error), what, rd.error_string(&error));
+  if (rd.error_txn_requires_abort(&error) != 0 &&
+      (out.code == Errc::kIo || recovery_of(out.code) == Recovery::kRetry))
+    out.code = Errc::kProducerLost;
+  return out;
+}
 
 Producer::Producer(Options options, std::unique_ptr<Client> client)
     : options_(std::move(options)), client_(std::move(client)), rd_(client_->rd()) {}
@@ -223,11 +235,23 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   const std::string place = fmt::format("{}-{}", topic.name, partition);
   Error error = produce_error(*client_, code, place, message);
   error.subject = place;
-  // librdkafka takes no more records for a transaction that has failed, whatever the reason was.
-  if (!options_.transactional_id.empty() &&
-      (error.code == Errc::kIo || (code == RD_KAFKA_RESP_ERR__STATE && !has_fatal_error(*client_))))
-    error.code = Errc::kProducerLost;
+  if (!options_.transactional_id.empty() && !failed()) {
+    unexplained_ =
+        (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) && !has_fatal_error(*client_);
+    if (unexplained_ || error.code == Errc::kIo) error.code = Errc::kProducerLost;
+  }
   fail_with(std::move(error));
+}
+
+/// librdkafka purges and rejects the records of a failed transaction without a reason. It gives
+/// the reason to the next transactional call, and this one sends nothing.
+void Producer::explain_failed_transaction() {
+  rd_kafka_error_t* const error = rd_.begin_transaction(client_->handle());
+  if (error == nullptr) return;
+  Error reason = transaction_error(rd_, *error, failure_->subject);
+  rd_.error_destroy(error);
+  reason.subject = failure_->subject;
+  failure_ = std::move(reason);
 }
 
 void Producer::note_login() {
@@ -454,10 +478,8 @@ void Producer::report(const Kept& kept) {
 void Producer::refuse(const rd_kafka_message_t& message) {
   Topic& topic = *topics_.at(rd_.topic_name(message.rkt));
   ++topic.refused;
-  const bool purged = message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE ||
-                      message.err == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT;
-  // librdkafka also purges by itself, after a fatal error.
-  if (purged && !has_fatal_error(*client_)) return;
+  // librdkafka also purges by itself, after a fatal error and when a transaction fails.
+  if (is_purged(message.err) && given_up_ && !has_fatal_error(*client_)) return;
   fail_on(topic, message.partition, message.err,
           message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
               ? "no acknowledgement in time: " + client_->last_problem()
@@ -465,21 +487,22 @@ void Producer::refuse(const rd_kafka_message_t& message) {
 }
 
 Result<void> Producer::finish(const std::function<bool()>& give_up) {
-  bool given_up = false;
+  given_up_ = false;
   while (rd_.flush(client_->handle(), kProducerTickMs) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
     if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
     // A record that was queued just as the error occurred would wait for its delivery timeout.
     if (has_fatal_error(*client_)) (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE);
     note_login();
     if (client_->check_login() && !give_up()) continue;
-    given_up = true;
+    given_up_ = true;
     (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
     (void)rd_.flush(client_->handle(), kPurgeMs);
     break;
   }
   if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+  if (std::exchange(unexplained_, false)) explain_failed_transaction();
   if (failure_) return fail(*failure_);
-  if (given_up) return fail(Errc::kCancelled, "some records were not acknowledged");
+  if (given_up_) return fail(Errc::kCancelled, "some records were not acknowledged");
   return {};
 }
 

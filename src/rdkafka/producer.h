@@ -32,6 +32,11 @@ struct Delivered {
   const RecordView* record = nullptr;
 };
 
+/// The error of a transactional call. One that requires an abort is Errc::kProducerLost, unless it
+/// has a kind that another transaction would meet again.
+[[nodiscard]] Error transaction_error(const Rdkafka& rd, const rd_kafka_error_t& error,
+                                      std::string_view what);
+
 /// For one thread. What was added in order to one partition is stored in that order.
 class Producer {
  public:
@@ -149,6 +154,7 @@ class Producer {
   void fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp_err_t code,
                std::string_view message = {});
   void note_login();
+  void explain_failed_transaction();
 
   const Options options_;
   std::unique_ptr<Producer*> self_;  ///< where the callback finds this
@@ -165,6 +171,8 @@ class Producer {
   std::deque<Kept> reports_;  ///< from record `reported_` + 1 on
   std::int64_t reported_ = 0;
   bool said_some_ = false;
+  bool given_up_ = false;     ///< finish() has purged the records
+  bool unexplained_ = false;  ///< `failure_` is only the symptom of a failed transaction
 };
 
 }  // namespace spool::remote

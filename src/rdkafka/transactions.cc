@@ -28,7 +28,7 @@ Result<void> Transactions::until_done(const char* what, const Call& call) {
     const auto code = rd.error_code(error);
     const std::string why = rd.error_string(error);
     const bool again = rd.error_is_retriable(error) != 0;
-    const bool abortable = rd.error_txn_requires_abort(error) != 0;
+    Error failure = transaction_error(rd, *error, what);
     rd.error_destroy(error);
     client.take_events();
     if (client.gives_up()) return fail(Errc::kCancelled, "cancelled");
@@ -37,11 +37,8 @@ Result<void> Transactions::until_done(const char* what, const Call& call) {
       return fail(error_of(
           rd, code, fmt::format("{} as '{}'", what, *client.resolved().find("transactional.id"))));
     if (again) continue;
-    Error failure = error_of(rd, code, what, why);
-    if (failure.code == Errc::kFenced) return fail(std::move(failure));
-    if (has_moved(code)) return fail(Errc::kConflict, what + (": " + why));
-    if (abortable && (failure.code == Errc::kIo || recovery_of(failure.code) == Recovery::kRetry))
-      failure.code = Errc::kProducerLost;
+    if (failure.code != Errc::kFenced && has_moved(code))
+      return fail(Errc::kConflict, what + (": " + why));
     return fail(std::move(failure));
   }
 }

@@ -14,8 +14,7 @@ namespace spool::remote {
 /// For the Producer's thread. Each call waits until the cluster has answered; the client's
 /// give_up() ends that with Errc::kCancelled. After a failure of begin() or commit() abort() is to
 /// follow, or the end of the Producer: the cluster aborts what its successor of the same id finds
-/// open. Errc::kProducerLost is for a transaction that must be aborted, unless its cause is one
-/// that another attempt would meet again.
+/// open.
 class Transactions {
  public:
   explicit Transactions(Producer& producer) : producer_(producer) {}

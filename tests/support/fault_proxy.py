@@ -55,6 +55,11 @@ class FaultProxy:
         self.address = f"127.0.0.1:{self._listener.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
 
+    def deliver(self, request):
+        """Gives the broker a request whose client has long closed the connection."""
+        with socket.create_connection(("127.0.0.1", self.broker_port)) as broker:
+            Request(request.frame, broker).forward()
+
     def _accept(self):
         while True:
             client, _ = self._listener.accept()

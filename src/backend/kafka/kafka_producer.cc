@@ -220,6 +220,15 @@ Result<void> KafkaProducer::connect() {
   return {};
 }
 
+Result<bool> KafkaProducer::replace_if_unsafe() {
+  if (!remote::Transactions(*rdkafka_).needs_new_epoch()) return false;
+  TRY(connect());
+  // Spares the first records a wait for the leaders; sending reports whatever is wrong.
+  for (const auto& [name, topic] : topics())
+    (void)rdkafka_->client().metadata(name);
+  return true;
+}
+
 /// Waits for the leaders of a topic that was just created.
 Result<TopicInfo> KafkaProducer::metadata(remote::Client& client, const std::string& name) const {
   const std::int64_t deadline = created_.contains(name) ? steady_ms() + kTopicPropagationMs : 0;
@@ -429,6 +438,8 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     TRY(seal(i));
   if (held_.empty() && offsets == nullptr) return {};
   const LongWait waiting("the cluster to confirm a transaction");
+  TRY_ASSIGN(const bool replaced, replace_if_unsafe());
+  if (replaced) initialized_ = false;
   remote::Transactions transaction(*rdkafka_);
   if (!initialized_) TRY(transaction.init());
   initialized_ = true;

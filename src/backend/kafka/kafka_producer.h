@@ -45,6 +45,9 @@ class KafkaProducer : public Producer {
   /// Whether the native client may send in librdkafka's place.
   [[nodiscard]] bool may_send_natively() const;
   [[nodiscard]] Result<void> open_native();
+  /// Between two transactions of librdkafka: replaces it if a delayed request could reach the next
+  /// one. True if so; Transactions::init() must follow.
+  [[nodiscard]] Result<bool> replace_if_unsafe();
   /// With a resume file: called before each record. False on failure.
   [[nodiscard]] virtual bool begin_record(const RecordOrigin& /*origin*/) { return true; }
   /// With a resume file: the record_checksum() of the last record sent to a partition.

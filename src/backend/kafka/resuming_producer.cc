@@ -7,7 +7,8 @@
 ///
 /// A run that finds a pending checkpoint repeats step 3. No other transaction has that epoch, so
 /// neither the repeat nor a delayed request can commit a part of another one. librdkafka keeps one
-/// epoch for many transactions; its pending transaction is aborted instead, if it is still open.
+/// epoch for many transactions; its pending transaction is aborted instead, if it is still open,
+/// and it is replaced after it has repeated a commit.
 
 #include <deque>
 
@@ -47,6 +48,7 @@ class ResumingProducer final : public KafkaProducer {
   Result<void> settle_pending();
   Result<void> take_first_epoch();
   Result<void> take_epoch(std::optional<kafka::TxnProducer> last);
+  Result<void> init_librdkafka();
   Result<void> note_stored();
   Result<void> commit(Save save);
   Result<void> save_checkpoint(Save save);
@@ -137,15 +139,12 @@ Result<void> ResumingProducer::take_first_epoch() {
   if (native_only_) {
     state.commits = state.commits.value_or(0);
     TRY(take_epoch(std::nullopt));
+    if (!checks_->detects_copies()) TRY(checks_->describe());
   } else {
     // librdkafka's timeout counts nothing.
     if (std::exchange(state.commits, std::nullopt)) TRY(resume_->save(state));
     if (!rdkafka_) TRY(connect());
-    TRY(remote::Transactions(*rdkafka_).init());
-  }
-  if (!native_only_ || !checks_->detects_copies()) {
-    TRY_ASSIGN(const auto latest, checks_->describe());
-    if (latest && !native_only_) producer_ = latest->producer;
+    TRY(init_librdkafka());
   }
   state.producer_id = producer_.id;
   state.producer_epoch = producer_.epoch;
@@ -158,6 +157,13 @@ Result<void> ResumingProducer::take_epoch(std::optional<kafka::TxnProducer> last
   TRY_ASSIGN(const kafka::TxnProducer next,
              native_->transactions().init(timeout_after(*resume_->state.commits), last));
   native_->begin(producer_ = next);
+  return {};
+}
+
+Result<void> ResumingProducer::init_librdkafka() {
+  TRY(remote::Transactions(*rdkafka_).init());
+  TRY_ASSIGN(const auto latest, checks_->describe());
+  if (latest) producer_ = latest->producer;
   return {};
 }
 
@@ -233,7 +239,12 @@ Result<void> ResumingProducer::commit(Save save) {
   TRY(resume_->save(state));
   phase_ = Phase::kEnded;
   if (save == Save::kLast) return {};
-  if (native_only_) TRY(take_epoch(producer_));
+  if (native_only_) {
+    TRY(take_epoch(producer_));
+  } else {
+    TRY_ASSIGN(const bool replaced, replace_if_unsafe());
+    if (replaced) TRY(init_librdkafka());
+  }
   phase_ = Phase::kIdle;
   return {};
 }
