@@ -34,15 +34,16 @@ bool Restarts::absorb(const Error& error) {
     if (recovery == Recovery::kRetry || failures_ >= kQuietEpochs)
       begin_outage(error.message() + "; trying again");
   }
-  return again_ = failed_ = true;
+  next_ = Next::kPauseFirst;
+  return true;
 }
 
 int Restarts::run(const std::function<int()>& attempt, const std::function<void()>& waiting) {
   for (;;) {
-    again_ = failed_ = false;
+    next_ = Next::kExit;
     const int result = attempt();
-    if (result != status::kOk || !again_ || pending_signal() != 0) return result;
-    if (!failed_) continue;
+    if (result != status::kOk || next_ == Next::kExit || pending_signal() != 0) return result;
+    if (next_ == Next::kAgain) continue;
     if (waiting) waiting();
     WaitSet wait;
     wait.add(signal_fd());

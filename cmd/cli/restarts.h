@@ -3,6 +3,7 @@
 /// cure, the command closes everything and resumes from its checkpoint, as it would after a kill.
 /// An outage gets one message when it begins and one when it ends.
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -38,8 +39,8 @@ class Restarts {
   /// Whether another attempt will deal with the error, which is then not to be reported.
   [[nodiscard]] bool absorb(const Error& error);
   /// Asks for another attempt, without a pause.
-  void again() { again_ = true; }
-  [[nodiscard]] bool wanted() const { return again_; }
+  void again() { next_ = std::max(next_, Next::kAgain); }
+  [[nodiscard]] bool wanted() const { return next_ != Next::kExit; }
   /// Records were stored, or none are left to store.
   void note_working();
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
@@ -47,15 +48,17 @@ class Restarts {
   void say_once(const std::string& message);
 
  private:
+  /// What follows the present attempt.
+  enum class Next : std::uint8_t { kExit, kAgain, kPauseFirst };
+
   void begin_outage(const std::string& message);
 
   const bool quiet_;
   const bool follows_;
   const std::optional<std::int64_t> timeout_ms_;
   const std::string activity_;
-  bool again_ = false;
-  bool failed_ = false;  ///< the present attempt
-  int failures_ = 0;     ///< since note_working()
+  Next next_ = Next::kExit;
+  int failures_ = 0;  ///< since note_working()
   std::atomic<std::int64_t> outage_since_ms_{-1};
   std::mutex mutex_;  ///< guards `said_`
   std::set<std::string> said_;

@@ -8,6 +8,7 @@
 
 #include "backend/producer.h"
 #include "backend/time_merge.h"
+#include "base/check.h"
 #include "consume/read_end.h"
 #include "consume/read_range.h"
 #include "format/record_output.h"
@@ -46,7 +47,8 @@ Result<void> Replayer::work() {
     TRY(checkpoint(Producer::Save::kNow));
     if (left_) *left_ -= target_->stored_before();
   }
-  begun_ = run_.begun = true;
+  phase_ = Phase::kCopying;
+  run_.begun = true;
   if (ends_.writer != nullptr && pacer_.paces() && !options_.verbatim) TRY(open_targets());
   last_record_ns_ = Pacer::now_ns();
   next_sync_ns_ = last_record_ns_ + kSyncEveryNs;
@@ -199,6 +201,7 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
 
 Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   const RecordView& record = source.record();
+  CHECK(phase_ == Phase::kCopying);
   PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
   TRY_ASSIGN(const RecordView* const selected, decoder_.select(source));
@@ -278,7 +281,7 @@ Result<void> Replayer::replay() {
     TRY_ASSIGN(const Flow flow, handle(static_cast<ReplaySource&>(*reader)));
     if (flow == Flow::kStop) return {};
   }
-  ended_ = true;
+  phase_ = Phase::kDone;
   return {};
 }
 
@@ -320,8 +323,10 @@ Result<void> Replayer::copy() {
       TRY(all);
       if (!*all) return {};
     }
-    ended_ = !follow;
-    if (ended_) return {};
+    if (!follow) {
+      phase_ = Phase::kDone;
+      return {};
+    }
     TRY_ASSIGN(const Flow flow, await_records());
     if (flow == Flow::kStop) return {};
   }
@@ -344,9 +349,10 @@ Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool fir
   return true;
 }
 
-/// Stores what was taken. `good`: everything below ReplaySource::done was.
-Result<void> Replayer::store_rest(bool good) {
-  if (file_ != nullptr) file_->ended = ended_;
+/// Stores what was taken.
+Result<void> Replayer::store_rest() {
+  if (file_ != nullptr) file_->ended = phase_ == Phase::kDone;
+  const bool good = phase_ != Phase::kOpening;
   auto stored = good ? checkpoint(Producer::Save::kLast) : Result<void>();
   const auto closed = target_->close();
   if (stored || file_ != nullptr || target_->doubt().empty()) return stored ? closed : stored;
@@ -390,11 +396,12 @@ Replayer::Outcome Replayer::run() {
     return out;
   }
   // What failed in reading does not touch what was read before; a writer that failed refuses.
-  const bool target_failed = begun_ && target_->failed();  // then `stored` has the error again
+  const bool target_failed =
+      phase_ != Phase::kOpening && target_->failed();  // then `stored` has the error again
   // The last checkpoint notes where the groups were put. If this one fails, that has the error.
   if (done && groups_ && pending_signal() == 0 && checkpoint(Producer::Save::kNow))
     done = move_groups();
-  const auto stored = store_rest(begun_);
+  const auto stored = store_rest();
   if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
   if (!options_.read.follow)
     for (const auto& [topic, error] : refused_)

@@ -114,8 +114,10 @@ Result<Replayer::Flow> Replayer::await_records() {
   if (ends_.outdated) return Flow::kStop;
   if (!options_.verbatim) {
     if (std::ranges::any_of(sources_, has_news)) return Flow::kOn;
-    ended_ = !sources_.empty() && std::ranges::all_of(sources_, &ReplaySource::finished);
-    if (ended_) return Flow::kStop;
+    if (!sources_.empty() && std::ranges::all_of(sources_, &ReplaySource::finished)) {
+      phase_ = Phase::kDone;
+      return Flow::kStop;
+    }
   }
 
   WaitSet wait;

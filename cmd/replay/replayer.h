@@ -133,6 +133,11 @@ class Replayer {
 
  private:
   enum class Flow { kOn, kStop };
+  enum class Phase : std::uint8_t {
+    kOpening,  ///< nothing is sent or saved; then kCopying
+    kCopying,  ///< ReplaySource::done counts; then kDone, unless a signal or an error stops it
+    kDone,     ///< all that was asked for is sent
+  };
 
   [[nodiscard]] Result<void> work();
   [[nodiscard]] Result<void> add_sources();
@@ -172,7 +177,7 @@ class Replayer {
     return options_.to_topic.value_or(topic);
   }
   void show_progress();
-  [[nodiscard]] Result<void> store_rest(bool good);
+  [[nodiscard]] Result<void> store_rest();
   [[nodiscard]] Error with_first_unstored(Error error) const;
 
   Consumer& consumer_;
@@ -206,9 +211,8 @@ class Replayer {
   std::int64_t next_backlog_ns_ = 0;
   std::int64_t last_record_ns_ = 0;
   std::int64_t looks_ = 0;
-  bool changed_ = false;      ///< since the last sync
-  bool begun_ = false;        ///< everything is opened: ReplaySource::done counts
-  bool ended_ = false;        ///< all that was asked for is done
+  bool changed_ = false;  ///< since the last sync
+  Phase phase_ = Phase::kOpening;
   bool stored_some_ = false;  ///< since the last round
   bool unsettled_ = false;    ///< the last checkpoint may still be under way
 };
