@@ -61,6 +61,7 @@ void Restarts::begin_outage(const std::string& message) {
 }
 
 void Restarts::note_working() {
+  worked_ = true;
   failures_ = 0;
   const std::int64_t since = outage_since_ms_.exchange(-1);
   if (since >= 0 && !quiet_)

@@ -43,6 +43,10 @@ class Restarts {
   [[nodiscard]] bool wanted() const { return next_ != Next::kExit; }
   /// Records were stored, or none are left to store.
   void note_working();
+  /// Before an attempt: the user's answers were for the doubts at the start, not for later ones.
+  void expire_answers(std::optional<ResumeOptions>& resume) const {
+    if (resume && worked_) resume->resend_doubtful = resume->skip_doubtful = false;
+  }
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
   /// Says what an earlier attempt has not said already. Any thread.
   void say_once(const std::string& message);
@@ -58,6 +62,7 @@ class Restarts {
   const std::optional<std::int64_t> timeout_ms_;
   const std::string activity_;
   Next next_ = Next::kExit;
+  bool worked_ = false;
   int failures_ = 0;  ///< since note_working()
   std::atomic<std::int64_t> outage_since_ms_{-1};
   std::mutex mutex_;  ///< guards `said_`

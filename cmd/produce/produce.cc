@@ -729,6 +729,7 @@ int produce_at(const Endpoint& given, const Args& args) {
   const int result = run.restarts.run([&] {
     const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
     if (!backend) return not_opened(backend.error());
+    run.restarts.expire_answers(options->producer.resume);
     const auto producer = (*backend)->producer(options->producer);
     if (!producer) return not_opened(producer.error());
     if (std::exchange(used, true)) {

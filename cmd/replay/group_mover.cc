@@ -130,7 +130,7 @@ Result<bool> GroupMover::commit(const std::string& name, Group& group, const std
     if (present) {
       TRY_ASSIGN(replace, replaces(name, *copy, *present, place, ours, first));
     }
-    if (place.kind != PlaceKind::kExact && (replace || present == place.offset))
+    if (place.kind >= PlaceKind::kEarlier && (replace || present == place.offset))
       notice_(fmt::format("group '{}' continues at offset {} of {} and may read records again: {}",
                           name, place.offset.value(), target_place(*copy),
                           place.kind == PlaceKind::kBeforeForeign

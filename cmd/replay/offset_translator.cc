@@ -121,7 +121,7 @@ Result<OffsetTranslator::Place> OffsetTranslator::translate(const CopiedPartitio
   const Offset start = logs.target.fetcher->log_start;
   // Unread records precede this copy. An earlier one may have brought them.
   if (std::max(offset, logs.source.fetcher->log_start) < ranges.begin().source)
-    return Place{start, start >= ranges.begin().target ? Kind::kExact : Kind::kEarlier};
+    return Place{start, start >= ranges.begin().target ? Kind::kFirstUnread : Kind::kEarlier};
   offset = std::max(offset, ranges.begin().source);
   read = std::max(read, start);
   Place place{ranges.end().target};
@@ -130,7 +130,7 @@ Result<OffsetTranslator::Place> OffsetTranslator::translate(const CopiedPartitio
       TRY_ASSIGN(const bool foreign, has_foreign(logs, range));
       if (foreign)
         return Place{std::max(range.begin.target, read),
-                     offset == range.begin.source ? Kind::kExact : Kind::kBeforeForeign};
+                     offset == range.begin.source ? Kind::kFirstUnread : Kind::kBeforeForeign};
     }
     if (offset >= range.end.source) continue;
     if (range.shared && range.end.target <= read)  // the group has read all of it
@@ -138,8 +138,8 @@ Result<OffsetTranslator::Place> OffsetTranslator::translate(const CopiedPartitio
     TRY_ASSIGN(place, place_in(logs, range, offset, known));
     break;
   }
-  place.offset = std::max(place.offset, start);
-  return place;
+  if (place.offset >= start) return place;
+  return Place{start, place.kind == Kind::kExact ? Kind::kFirstUnread : place.kind};
 }
 
 }  // namespace spool

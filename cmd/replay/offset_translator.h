@@ -35,6 +35,7 @@ class OffsetTranslator {
   struct Place {
     enum class Kind : std::uint8_t {
       kExact,
+      kFirstUnread,    ///< as good for the group, but no counterpart of the source offset
       kEarlier,        ///< only a bound, so records may be read again
       kBeforeForeign,  ///< the same, because another writer's records may follow
     };

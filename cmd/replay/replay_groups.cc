@@ -2,6 +2,7 @@
 ///
 ///   ranges TOPIC PARTITION TEXT        of a source partition, as OffsetRanges::text() has it
 ///   moved KEY OFFSET                   what was last committed for a group and a target partition
+///   filter last FILTER                 that of the run which saved the file
 ///   origin TOPIC PARTITION FROM TO     in older files: where the copy begins
 
 #include <fmt/format.h>
@@ -29,11 +30,15 @@ std::string note_key(std::string_view kind, const TopicPartition& at) {
 void Replayer::track_ranges() {
   for (const std::string& note : file_->next.notes) {
     std::string_view text = note;
-    const int key_fields = take_field(text) == "moved" ? 1 : 2;
+    const std::string_view kind = take_field(text);
+    const int key_fields = kind == "ranges" || kind == "origin" ? 2 : 1;
     for (int i = 0; i < key_fields; ++i)
       (void)take_field(text);
     notes_[note.substr(0, note.size() - text.size() - 1)] = text;
   }
+  std::uint32_t killed_filter = options_.filter;
+  (void)number(std::exchange(notes_["filter last"], std::to_string(options_.filter)),
+               killed_filter);
   std::map<std::int32_t, ReplaySource*> by_number;
   for (ReplaySource& s : sources_) {
     by_number[s.number] = &s;
@@ -48,14 +53,14 @@ void Replayer::track_ranges() {
       s.ranges.emplace(origin ? origin->begin() : OffsetPair{},
                        OffsetPair{file_->source(s.number).next, end->second.offset},
                        options_.filter);
-    if (s.ranges) s.ranges->skip_to(s.start, options_.filter);
   }
-  file_->on_stored = [this, by_number = std::move(by_number)](const StoredRun& run) {
+  file_->on_stored = [this, killed_filter, by_number = std::move(by_number)](const StoredRun& run) {
     const auto source = by_number.find(run.source);
     if (source == by_number.end()) return;
     ReplaySource& s = *source->second;
     if (!s.ranges || run.at.partition != s.at().partition) return;
-    s.ranges->add(run.source_end, run.base, run.records, options_.filter,
+    s.ranges->add(run.source_end, run.base, run.records,
+                  phase_ == Phase::kOpening ? killed_filter : options_.filter,
                   ends_.writer == nullptr && std::exchange(s.after_commit, false));
     s.ranges->shrink(ranges_max(sources_.size()));
   };
@@ -73,9 +78,11 @@ void Replayer::note_ranges() {
       s.ranges.reset();
       continue;
     }
-    if (!s.ranges)
-      s.ranges.emplace(
-          OffsetPair{s.start, file_->next.ends[{s.target->name(), s.at().partition}].offset});
+    const TopicPartition at{s.target->name(), s.at().partition};
+    if (!s.ranges || (phase_ == Phase::kOpening && file_->shortened.contains(at)))
+      s.ranges.emplace(OffsetPair{s.start, file_->next.ends[at].offset});
+    // What was passed over before this run began was deleted, whatever the filter.
+    s.ranges->skip_to(s.done, phase_ == Phase::kOpening ? 0 : options_.filter);
     s.after_commit = s.ranges->end().target > s.ranges->begin().target;
     s.ranges->shrink(ranges_max(sources_.size()));
     notes.push_back(fmt::format("{} {}", note_key("ranges", s.at()), s.ranges->text()));

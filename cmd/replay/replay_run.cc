@@ -206,6 +206,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   if (options_.to_target()) {
     ends.to = to_ ? destination.get() : ends.from;
     ProducerOptions writing;
+    run_.restarts.expire_answers(options_.resume);
     writing.resume = options_.resume;
     writing.copy =
         options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;

@@ -191,12 +191,12 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
                                            options.path, doubt, ways));
 }
 
-Result<void> ResumeFile::accept_loss(const std::string& partition, Offset end,
-                                     const std::string& how) {
-  TRY(decide(fmt::format("the target has lost records: {} reached offset {} at the last "
+Result<void> ResumeFile::accept_loss(const TopicPartition& at, Offset end, const std::string& how) {
+  TRY(decide(fmt::format("the target has lost records: {}-{} reached offset {} at the last "
                          "checkpoint, but {}",
-                         partition, end.value(), how),
+                         at.topic, at.partition.value(), end.value(), how),
              "", "continue without the lost records"));
+  shortened.insert(at);
   return {};
 }
 

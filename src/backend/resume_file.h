@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,6 +69,8 @@ class ResumeFile {
   ResumePoint next;
   /// The run has done all that it was asked for, so the next one may choose partitions anew.
   bool ended = false;
+  /// The partitions of the target whose loss of records the user has accepted in this run.
+  std::set<TopicPartition> shortened;
   /// Told of stored records in the order of each partition, before the checkpoint that has them.
   /// Those that a killed run left in a directory are told when the topic is opened, by each run
   /// until a checkpoint has passed them.
@@ -97,7 +100,7 @@ class ResumeFile {
   [[nodiscard]] Result<Answer> decide(const std::string& doubt, std::string_view if_resent,
                                       std::string_view if_skipped);
   /// A partition of the target no longer has all that it had below `end`; `how` is the evidence.
-  [[nodiscard]] Result<void> accept_loss(const std::string& partition, Offset end,
+  [[nodiscard]] Result<void> accept_loss(const TopicPartition& at, Offset end,
                                          const std::string& how);
   /// The target has records of a later run than the file knows.
   [[nodiscard]] Result<void> accept_outdated(const std::string& evidence);

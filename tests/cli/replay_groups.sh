@@ -130,6 +130,28 @@ eventually 30 offset_is l live,0,3
 kill "$forwarder"
 finish "$forwarder" 30
 
+# A group below the target's log start stays there while it advances on the source.
+seq 100 | spool produce cut "$here"
+copy cut --resume cut.state
+spool topics trim -y cut "$there" -o 50 >/dev/null 2>&1
+place c cut 10
+start spool replay cut "$here" -f --resume cut.state --to-bootstrap-server "$b" --groups c
+eventually 30 offset_is c cut,0,50
+place c cut 55
+eventually 30 offset_is c cut,0,55
+kill "$pid"
+finish "$pid" 30
+
+# Offsets that a restored target no longer has are not committed.
+seq 5 | spool produce short "$here"
+spool replay short "$here" --speed max --to-dir restored --resume short.state
+cp -a restored earlier
+seq 6 10 | spool produce short "$here"
+spool replay short "$here" --speed max --to-dir restored --resume short.state
+place s short 10
+spool replay short "$here" --speed max --to-dir earlier --resume short.state --groups s --skip-doubtful -q
+expect_eq short,0,5 "$(spool groups export s -d earlier)"
+
 # From a cluster, and by a file of version 1, which does not say where the copy began.
 spool replay state "$there" --speed max --to-dir back --groups half
 agree half state "$here" --dir=back

@@ -42,6 +42,7 @@ def check(seed, cluster):
     for where, compact in zip((here, there), compacts, strict=True):
         spool("topics", "create", topic, *where, "-p", PARTITIONS, *["-c", "cleanup.policy=compact,delete"] * compact)
     filters = rng.choice([[()], [("--grep", "[02468]$")], [(), ("--grep", "[0-4]$")]])
+    changes_rarely = rng.random() < 0.5
     shared, trimmed = rng.random() < 0.4, rng.random() < 0.3
     numbers, offsets = itertools.count(), {}
 
@@ -51,8 +52,9 @@ def check(seed, cluster):
 
     def copy(*more):
         return spool("replay", topic, *here, "--speed", "max", "--resume", f"{topic}.state", to, there[1],
-                     *rng.choice(filters), *more).stderr
+                     *(filters[step * len(filters) // STEPS] if changes_rarely else rng.choice(filters)), *more).stderr
 
+    step = 0
     copy()
     for step in range(STEPS):
         produce(here, "v")

@@ -16,9 +16,9 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 from fault_proxy import PRODUCE, Disconnect, FaultProxy, Request
-from secure_broker import HAS_LIBRDKAFKA, SPOOL, TIMEOUT, Broker, until
+from secure_broker import SPOOL, TIMEOUT, Broker, until
 
-END_TXN = 26
+INIT_PRODUCER_ID, END_TXN = 22, 26
 ACLS = ("-c", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
 BRIEF_IDS = ("-c", "transactional.id.expiration.ms=200")
 
@@ -219,6 +219,30 @@ def two_copies(s):
     until(lambda: s.values().split() == list(map(str, lines)))
 
 
+def overtaken_at_the_start(s):
+    s.serve()
+    s.append(0)
+    s.spool(*s.load())
+    shutil.copy(s.root / "state", s.root / "twin")
+    s.append(1)
+    held, free = threading.Event(), threading.Event()
+
+    def hold(request):
+        if request.key == INIT_PRODUCER_ID and not held.is_set():
+            held.set()
+            free.wait(TIMEOUT)
+        return request.forward()
+    s.proxy.fault = hold
+    twin = s.start(*s.load(state="twin"))
+    assert held.wait(TIMEOUT)
+    s.spool(*s.load())
+    free.set()
+    assert twin.wait(TIMEOUT) == 4, s.said()
+    s.spool(*s.load(state="twin"), status=4)
+    s.spool(*s.load())
+    assert s.values() == "0 1"
+
+
 def follower_outlasts(s):
     s.serve(*BRIEF_IDS)
     s.broker.stop()
@@ -258,10 +282,7 @@ def run(test, client):
 
 
 def main():
-    if not HAS_LIBRDKAFKA:
-        print("SKIP: librdkafka has not been built for the thread sanitizer")
-        return 77
-    either = [kill_with_write_rights_only, unknown_outcome, restored_file, lost_tail]
+    either = [kill_with_write_rights_only, unknown_outcome, restored_file, lost_tail, overtaken_at_the_start]
     native = [late_commit, rewritten_source, two_copies, follower_outlasts, results_outlive_their_source]
     cases = [(test, "auto") for test in either + native] + [(test, "minimal") for test in either] + [(lost_tail, "off")]
     with concurrent.futures.ThreadPoolExecutor(3) as pool:

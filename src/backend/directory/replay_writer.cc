@@ -8,6 +8,7 @@
 #include "backend/user_file.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/long_wait.h"
 #include "io/posix_fs.h"
 #include "record/builder.h"
 
@@ -117,6 +118,10 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
                store.env().locks.lock_byte(
                    (resume->kind == ResumeKind::kReplay ? "replay " : "produce --resume ") + file));
     TRY_ASSIGN(out->resume_, ResumeFile::open(*resume, false, options.notice));
+    const std::int64_t job = out->resume_->state.next_producer_id & ~kSourceIdBits;
+    const std::string name = "resume " + std::to_string(job);
+    const LongWait waiting("another process that uses a copy of '" + resume->path + "'");
+    TRY_ASSIGN(out->job_lock_, store.env().locks.lock_byte(name));
     out->tail_.emplace(store, *out->resume_, options.copy != ProducerOptions::Copy::kBatches);
   }
   return std::unique_ptr<Producer>(std::move(out));

@@ -88,6 +88,7 @@ class ReplayWriter final : public Producer {
 
   Store& store_;
   DirLocks::ByteLock resume_lock_;
+  DirLocks::ByteLock job_lock_;      ///< shared by all copies of the resume file
   std::optional<UnsavedTail> tail_;  ///< with a resume file
   AppenderCache appenders_;
   std::vector<std::unique_ptr<Topic>> open_;

@@ -83,7 +83,7 @@ Result<void> UnsavedTail::check_end(const PartitionPlace& place, Offset log_star
     }
   }
   if (how.empty()) return {};
-  TRY(file_.accept_loss(place.name(), end.offset, how));
+  TRY(file_.accept_loss({place.topic, place.partition}, end.offset, how));
   end = {std::min(end.offset, log_end)};
   return {};
 }

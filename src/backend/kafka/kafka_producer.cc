@@ -21,6 +21,8 @@ constexpr std::int64_t kAckGraceMs = 5000;
 /// How long a new topic may take to reach every broker and to get leaders.
 constexpr std::int64_t kTopicPropagationMs = 10'000;
 constexpr int kTopicPropagationPollMs = 20;
+/// A broker that has just started may not know a topic that a resume file knows.
+constexpr std::int64_t kKnownTopicMs = 3000;
 /// So much input at once suggests that more follows.
 constexpr std::size_t kBulkInputBytes = std::size_t{32} << 10;
 /// A copy does not flush librdkafka, because waiting for it would disturb the pace.
@@ -190,8 +192,13 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
   if (options.resume || options.copy != ProducerOptions::Copy::kNothing)
     config_.client.presets.emplace_back("linger.ms", kCopyLingerMs);
   if (options.outlasts_outages && !options.resume) {
-    config_.client.presets.emplace_back("message.timeout.ms", "0");
-    config_.client.write_patience_ms = INT64_MAX;
+    // librdkafka wants more than the time that a record lingers, and takes 0 for no limit.
+    const auto limit = backend.idle_timeout_ms();
+    const std::int64_t least = 2 * std::max<std::int64_t>(options.linger_ms.value_or(0), 1000);
+    config_.client.presets.emplace_back(
+        "message.timeout.ms",
+        std::to_string(limit ? std::min<std::int64_t>(std::max(*limit, least), INT32_MAX) : 0));
+    config_.client.write_patience_ms = limit.value_or(INT64_MAX);
   }
   config_.report = options.on_stored != nullptr;
   config_.report_contents = options.report_contents;
@@ -251,7 +258,9 @@ Result<TopicInfo> KafkaProducer::metadata(remote::Client& client, const std::str
 
 Result<TopicInfo> KafkaProducer::find_natively(const std::string& name) {
   remote::Session& session = *native_->session();
-  const std::int64_t deadline = created_.contains(name) ? steady_ms() + kTopicPropagationMs : 0;
+  const std::int64_t deadline = created_.contains(name) ? steady_ms() + kTopicPropagationMs
+                                : resume_->next.targets.contains(name) ? steady_ms() + kKnownTopicMs
+                                                                       : 0;
   auto found = session.find_topic(name);
   while (!found && found.error().code == Errc::kNotFound && steady_ms() < deadline) {
     TRY(remote::back_off(kTopicPropagationPollMs, config_.client.give_up));

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/clock.h"
 
 namespace spool {
 namespace {
@@ -15,6 +16,9 @@ constexpr std::int64_t kCommitsModulus = remote::kTransactionTimeoutMs - kCounti
 /// A delayed InitProducerId can set the coordinator's count back by a few.
 constexpr std::int64_t kCommitsBehindMax = 64;
 constexpr std::int64_t kSearchBytesMax = std::int64_t{256} << 20;
+/// How long a search waits for the open transactions of other producers.
+constexpr std::int64_t kOthersOpenMs = 2000;
+constexpr int kOthersPollMs = 20;
 
 using Edge = TargetLog::Edge;
 
@@ -149,35 +153,62 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
       now.last = end.last;
       continue;
     }
-    TRY(file_.accept_loss(remote::name_of(at), end.last ? end.last->offset + 1 : end.offset, how));
-    lost_ = true;
+    TRY(file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, how));
   }
   return {};
 }
 
-/// Looks for committed records of ours beyond the file's ends, and warns where it cannot.
-Result<void> ResumeChecks::search_later_commits(bool same_producer) {
-  std::vector<TopicPartition> grown;
-  for (const auto& [at, now] : ends_) {
-    const auto saved = file_.next.ends.find(at);
-    // A transaction takes an offset for its marker too.
-    if (now.offset > (saved == file_.next.ends.end() ? Offset(0) : saved->second.offset) + 1)
-      grown.push_back(at);
+Result<bool> ResumeChecks::survived(const TopicPartition& at, const ResumePoint::End& committed,
+                                    const ResumePoint::End& sent, bool sent_now) {
+  if (committed.last) {
+    TRY_ASSIGN(const std::string how, loss_in(at, committed, Offset(0), sent));
+    if (!how.empty()) return false;
   }
-  TRY_ASSIGN(const auto stable, log_.offsets(grown, Edge::kLastStable));
+  if (sent_now) return true;
+  const auto record = log_.record_at(at, sent.last->offset, false);
+  if (!record && record.error().code != Errc::kDenied) return fail(record.error());
+  return record && *record == sent.last->value;
+}
+
+std::vector<TopicPartition> ResumeChecks::partitions() const {
+  std::vector<TopicPartition> out;
+  for (const auto& [at, end] : ends_)
+    out.push_back(at);
+  return out;
+}
+
+/// Looks for committed records of ours that the file lacks. If `thorough`, warns where it cannot.
+Result<void> ResumeChecks::search_later_commits(bool thorough) {
+  const bool same_producer = latest_ && latest_->producer.id == file_.state.producer_id;
+  TRY_ASSIGN(const auto ends, log_.offsets(partitions(), Edge::kEnd));
+  std::map<TopicPartition, Offset> from;
+  std::vector<TopicPartition> grown;
+  for (const auto& [at, end] : ends) {
+    from[at] = std::max(file_.next.ends[at].offset, checked_[at]);
+    if (end > from[at] + 1)
+      grown.push_back(at);  // a transaction takes an offset for its marker too
+  }
+  std::map<TopicPartition, Offset> stable;
+  const auto hidden = [&](const TopicPartition& at) { return stable.at(at) < ends.at(at); };
+  for (const std::int64_t since = steady_ms();; wait_for({}, kOthersPollMs)) {
+    TRY_ASSIGN(stable, log_.offsets(grown, Edge::kLastStable));
+    if (!thorough || std::ranges::none_of(grown, hidden) || steady_ms() - since > kOthersOpenMs)
+      break;
+  }
   std::optional<TopicPartition> unsure;
   std::int64_t budget = kSearchBytesMax;
   for (const TopicPartition& at : grown) {
-    const Offset saved = file_.next.ends[at].offset;
-    const Offset from = std::max(saved, starts_.at(at));
+    const Offset start = std::max(from.at(at), starts_.at(at));
     TRY_ASSIGN(const TargetLog::Search search,
-               log_.find_producer(at, from, stable.at(at), file_.state.producer_id, budget));
+               log_.find_producer(at, start, stable.at(at), file_.state.producer_id, budget));
     if (search.found)
       return file_.accept_outdated(fmt::format("offset {} of {} is from a later run",
                                                search.found->value(), remote::name_of(at)));
-    if (!search.complete || from > saved + 1 || (search.others && !same_producer)) unsure = at;
+    if (!search.complete || hidden(at) || start > from.at(at) + 1 ||
+        (search.others && !same_producer))
+      unsure = at;
   }
-  if (unsure)
+  if (unsure && thorough)
     file_.notice(
         fmt::format("warning: cannot tell who has written to {} since '{}' was saved; if that file "
                     "was restored "
@@ -187,11 +218,28 @@ Result<void> ResumeChecks::search_later_commits(bool same_producer) {
 }
 
 Result<void> ResumeChecks::check_newest() {
-  if (file_.loaded() && !file_.state.legacy && !lost_) {
-    TRY_ASSIGN(const auto latest, describe());
-    const auto more = latest ? unknown_commits(*latest) : std::nullopt;
-    if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
-    if (!more) TRY(search_later_commits(latest && latest->producer.id == file_.state.producer_id));
+  if (!file_.loaded() || !file_.shortened.empty()) return {};
+  TRY_ASSIGN(auto stable, log_.offsets(partitions(), Edge::kLastStable));
+  TRY_ASSIGN(latest_, describe());
+  const auto more = latest_ ? unknown_commits(*latest_) : std::nullopt;
+  if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
+  if (!more && !file_.state.legacy) {
+    // An open transaction of ours would hide what follows it. This timeout counts nothing.
+    if (coordinator_ != nullptr && (!latest_ || latest_->state == kafka::TxnState::kOngoing))
+      TRY(coordinator_->init(remote::kTransactionTimeoutMs));
+    TRY(search_later_commits(true));
+    latest_.reset();
+  }
+  checked_ = std::move(stable);
+  return {};
+}
+
+Result<void> ResumeChecks::check_overtaken(const kafka::TxnProducer& taken) {
+  if (latest_ && !file_.state.legacy) {
+    // Aborting a transaction takes an epoch too.
+    const int steps = latest_->state == kafka::TxnState::kOngoing ? 2 : 1;
+    TRY(search_later_commits(taken.id == latest_->producer.id &&
+                             taken.epoch > latest_->producer.epoch + steps));
   }
   for (const auto& [at, now] : ends_)
     file_.next.ends[at] = now;

@@ -31,8 +31,15 @@ class ResumeChecks {
   /// Errc::kConflict if the topic has lost committed records.
   [[nodiscard]] Result<void> check_topic(const TopicInfo& topic);
   /// After all topics, and just before a new epoch is taken. Errc::kConflict if the id has commits
-  /// that the file lacks. Moves the file's ends to those of the logs.
+  /// that the file lacks.
   [[nodiscard]] Result<void> check_newest();
+  /// After that epoch is taken: the same for a commit in between, whose count the epoch has
+  /// replaced. Moves the file's ends to those of the logs.
+  [[nodiscard]] Result<void> check_overtaken(const kafka::TxnProducer& taken);
+  /// Whether a partition has kept what was committed and what was sent since, although its leader
+  /// epoch has changed. `sent_now`: all of the latter was sent under the present epoch.
+  [[nodiscard]] Result<bool> survived(const TopicPartition& at, const ResumePoint::End& committed,
+                                      const ResumePoint::End& sent, bool sent_now);
   /// Whether a later check_newest() can detect another process with a copy of the file.
   [[nodiscard]] bool detects_copies() const { return described_; }
   [[nodiscard]] Result<std::optional<remote::NativeTransactions::Latest>> describe();
@@ -43,15 +50,17 @@ class ResumeChecks {
   [[nodiscard]] std::optional<std::int64_t> unknown_commits(const Latest& latest) const;
   [[nodiscard]] Result<std::string> loss_in(const TopicPartition& at, const ResumePoint::End& end,
                                             Offset start, const ResumePoint::End& now);
-  [[nodiscard]] Result<void> search_later_commits(bool same_producer);
+  [[nodiscard]] std::vector<TopicPartition> partitions() const;
+  [[nodiscard]] Result<void> search_later_commits(bool thorough);
 
   ResumeFile& file_;
   TargetLog& log_;
   remote::NativeTransactions* const coordinator_;
   std::map<TopicPartition, ResumePoint::End> ends_;  ///< as check_topic() found them
   std::map<TopicPartition, Offset> starts_;
-  bool may_read_ = true;  ///< until the cluster denies it
-  bool lost_ = false;     ///< the user has accepted a loss
+  std::map<TopicPartition, Offset> checked_;  ///< no commit below these is unknown
+  std::optional<Latest> latest_;              ///< as check_newest() found it
+  bool may_read_ = true;                      ///< until the cluster denies it
   bool described_ = false;
 };
 

@@ -72,6 +72,8 @@ Result<void> ResumingProducer::open() {
   config_.client.write_patience_ms =
       backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
   native_only_ = may_send_natively();
+  // Older releases counted no commits, so any that the coordinator has counted are later ones.
+  if (resume_->state.legacy && native_only_) resume_->state.commits = 0;
   if (backend_.capabilities().native()) TRY(connect_natively());
   config_.report = true;
   config_.on_delivered = [this](const remote::Delivered* d) {
@@ -103,7 +105,10 @@ Result<void> ResumingProducer::settle_pending() {
   ResumeState& state = resume_->state;
   TRY_ASSIGN(std::optional<bool> committed, checks_->ask_coordinator());
   if (!committed) {
-    for (const auto& [name, target] : state.pending->targets) {
+    std::set<std::string> written;
+    for (const auto& [at, end] : state.pending->ends)
+      if (!state.done.ends.contains(at) || state.done.ends.at(at) != end) written.insert(at.topic);
+    for (const std::string& name : written) {
       const auto topic = find_topic(name);
       if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
       TRY(resume_->check_target(name, topic ? &*topic : nullptr));
@@ -145,6 +150,12 @@ Result<void> ResumingProducer::take_first_epoch() {
     if (std::exchange(state.commits, std::nullopt)) TRY(resume_->save(state));
     if (!rdkafka_) TRY(connect());
     TRY(init_librdkafka());
+  }
+  if (auto newest = checks_->check_overtaken(producer_); !newest) {
+    // Restores the evidence for the next run with this file.
+    if (native_only_ && newest.error().code == Errc::kConflict)
+      (void)native_->transactions().init(timeout_after(*state.commits + 1));
+    return newest;
   }
   state.producer_id = producer_.id;
   state.producer_epoch = producer_.epoch;
@@ -188,26 +199,31 @@ Result<void> ResumingProducer::note_stored() {
       native_only_ ? native_->take_stored() : std::exchange(reported_, {});
   CHECK(!stored.empty() && unreported_.empty());
   ResumePoint& next = resume_->next;
-  std::set<TopicPartition> written;
+  std::map<TopicPartition, Epoch> sent_under;  // the oldest leader epoch that was known then
   for (const Stored& s : stored) {
     ResumePoint::End& end = next.ends.at(s.at);
     if (s.base < Offset(0)) return lost(s.at, "the broker did not report an offset");
     if (s.base < end.offset) return lost(s.at, "the log has become shorter");
     end.offset = s.base + s.records;
     next.count += s.records;
-    written.insert(s.at);
+    sent_under.try_emplace(s.at, s.leader_epoch);
     if (resume_->on_stored)
       resume_->on_stored({s.last.source, s.last.offset + 1, s.at, s.base, s.records});
   }
+  std::vector<TopicPartition> written;
+  for (const auto& [at, epoch] : sent_under)
+    written.push_back(at);
   std::map<TopicPartition, Epoch> epochs;
-  TRY_ASSIGN(const auto ends,
-             log_->offsets({written.begin(), written.end()}, TargetLog::Edge::kEnd, &epochs));
+  TRY_ASSIGN(const auto ends, log_->offsets(written, TargetLog::Edge::kEnd, &epochs));
   for (const TopicPartition& at : written) {
     ResumePoint::End& end = next.ends.at(at);
     if (ends.at(at) < end.offset) return lost(at, "the log has become shorter");
-    if (epochs.contains(at) && epochs.at(at) != end.leader_epoch)
-      return lost(at, "the leader has changed");
     end.last = Witness{end.offset - 1, last_checksum(at)};
+    if (!epochs.contains(at) || std::exchange(end.leader_epoch, epochs.at(at)) == epochs.at(at))
+      continue;
+    TRY_ASSIGN(const bool kept, checks_->survived(at, resume_->state.done.ends.at(at), end,
+                                                  sent_under.at(at) == end.leader_epoch));
+    if (!kept) return lost(at, "the leader has changed");
   }
   return {};
 }

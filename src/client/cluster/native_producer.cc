@@ -423,7 +423,9 @@ void NativeProducer::acknowledge(Batch batch, Offset base) {
   acknowledged_ += records;
   p.topic->acknowledged += records;
   queued_bytes_ -= batch.bytes;
-  if (!options_.transactional_id.empty()) stored_.push_back({p.at, base, records, batch.last});
+  if (!options_.transactional_id.empty())
+    stored_.push_back({p.at, base, records, batch.last,
+                       session_->topic(p.at.topic).leader_epochs.at(p.at.partition)});
   if (spare_.size() < kSpareBuildersMax) spare_.push_back(std::move(batch.builder));
   progress_.notify_all();
 }

@@ -48,6 +48,7 @@ class NativeProducer {
     Offset base;
     std::int32_t records = 0;
     Mark last;
+    Epoch leader_epoch{-1};  ///< of its partition, as known before it was sent
   };
   class Topic;
 

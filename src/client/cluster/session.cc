@@ -98,7 +98,9 @@ Result<void> Session::refresh(const std::string& name) {
   const bool found = known != topics_.end();
   if (topic.error_code == ErrorCode::kUnknownTopicOrPartition) {
     if (!found) return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
-    if (trouble_since_ms_ >= 0 && steady_ms() - trouble_since_ms_ > kGoneAfterMs)
+    auto& since = known->second.unknown_since_ms;
+    if (!since) since = steady_ms();
+    if (steady_ms() - *since > kGoneAfterMs)
       return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted", name));
     return fail(Errc::kUnreachable, fmt::format("no broker has metadata for topic '{}'", name));
   }
@@ -116,8 +118,11 @@ Result<void> Session::refresh(const std::string& name) {
   Topic& out = topics_[name];
   out.id = id;
   out.current = true;
-  for (const auto& p : topic.partitions)
+  out.unknown_since_ms.reset();
+  for (const auto& p : topic.partitions) {
     out.leaders[PartitionId(p.partition_index)] = p.leader_id;
+    out.leader_epochs[PartitionId(p.partition_index)] = Epoch(p.leader_epoch);
+  }
   return {};
 }
 

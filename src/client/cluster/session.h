@@ -28,7 +28,9 @@ class Session {
   struct Topic {
     std::optional<Uuid> id;
     std::map<PartitionId, std::int32_t> leaders;  ///< -1: none
-    bool current = true;                          ///< no request has failed since they were told
+    std::map<PartitionId, Epoch> leader_epochs;
+    bool current = true;                           ///< no request has failed since they were told
+    std::optional<std::int64_t> unknown_since_ms;  ///< to the brokers that were asked
   };
 
   /// Errc::kUnreachable if no bootstrap server answers, and Errc::kUsage for a property that the
