@@ -225,10 +225,11 @@ Result<void> ResumeChecks::check_newest() {
   if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
   if (!more && !file_.state.legacy) {
     // An open transaction of ours would hide what follows it. This timeout counts nothing.
-    if (coordinator_ != nullptr && (!latest_ || latest_->state == kafka::TxnState::kOngoing))
+    if (coordinator_ != nullptr && (!latest_ || latest_->state == kafka::TxnState::kOngoing)) {
       TRY(coordinator_->init(remote::kTransactionTimeoutMs));
+      TRY_ASSIGN(latest_, describe());
+    }
     TRY(search_later_commits(true));
-    latest_.reset();
   }
   checked_ = std::move(stable);
   return {};
