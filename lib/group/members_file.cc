@@ -105,18 +105,17 @@ std::string group_hash(const std::string& group) {
 Result<void> MembersFile::open_for_writing(DirLocks& locks, std::uint32_t mode) {
   if (file_) return {};
   TRY_ASSIGN(auto file, fs_.open(path_, OpenMode::kCreate, mode));
-  TRY_ASSIGN(const FileStat st, file->stat());
-  if (st.size < static_cast<std::int64_t>(kRecordBytes)) {
+  Raw raw{};
+  TRY_ASSIGN(const std::size_t got, file->read_at(raw, 0));
+  // The file is never synced, so a power failure can leave anything in it.
+  if (got < raw.size() || !as_text(raw).starts_with(kName)) {
     TRY_ASSIGN(const auto byte, locks.lock_byte("groups"));
-    Raw raw{};
+    raw = {};
     std::memcpy(raw.data(), kMembersHead.data(), kMembersHead.size());
     TRY(file->write_at(raw, 0));
   }
-  std::array<std::byte, kMembersHead.size()> first{};
-  TRY_ASSIGN(const std::size_t got, file->read_at(first, 0));
-  const std::string_view line = as_text(Bytes(first).first(got));
-  if (line != kMembersHead)
-    return fail(line.starts_with(kName) ? Errc::kUnsupported : Errc::kCorrupt,
+  if (!as_text(raw).starts_with(kMembersHead))
+    return fail(Errc::kUnsupported,
                 fmt::format("'{}' was written by another version of spool; remove it once no "
                             "process is using the directory",
                             path_));
