@@ -187,6 +187,8 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
   if (!if_resent.empty()) ways = fmt::format("--resend-doubtful to {}", if_resent);
   if (!if_skipped.empty())
     ways += fmt::format("{}--skip-doubtful to {}", ways.empty() ? "" : ", or with ", if_skipped);
+  // Each option may settle another doubt, and nothing is saved until all are settled.
+  if (options.resend_doubtful || options.skip_doubtful) ways += ", in addition to the option given";
   return fail(Errc::kConflict, fmt::format("cannot resume from '{}': {}; run once with {}",
                                            options.path, doubt, ways));
 }

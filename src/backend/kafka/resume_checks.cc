@@ -218,7 +218,7 @@ Result<void> ResumeChecks::search_later_commits(bool thorough) {
 }
 
 Result<void> ResumeChecks::check_newest() {
-  if (!file_.loaded() || !file_.shortened.empty()) return {};
+  if (!file_.loaded()) return {};
   TRY_ASSIGN(auto stable, log_.offsets(partitions(), Edge::kLastStable));
   TRY_ASSIGN(latest_, describe());
   const auto more = latest_ ? unknown_commits(*latest_) : std::nullopt;
