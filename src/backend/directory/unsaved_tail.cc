@@ -18,6 +18,13 @@ std::int32_t sequence_of(Offset offset) {
   return static_cast<std::int32_t>(offset.value() & INT32_MAX);
 }
 
+std::string thinned_warning(const PartitionPlace& place, Offset from) {
+  return fmt::format(
+      "warning: records of {} from offset {} on were deleted or compacted since the interrupted "
+      "run; any that it stored there cannot be compared, and may be stored again",
+      place.name(), from.value());
+}
+
 }  // namespace
 
 Offset offset_of(std::int32_t sequence, Offset near) {
@@ -120,11 +127,7 @@ Result<void> UnsavedTail::scan(const PartitionPlace& place, Offset from, Offset 
   }
   partition.thinned = partition.thinned || due < log_start;
   if (partition.thinned && (interrupted_ || partition.records > 0) && marked_)
-    file_.notice(
-        fmt::format("warning: records of {} from offset {} on were deleted or compacted since the "
-                    "interrupted run; any that it stored there cannot be compared, and may be "
-                    "stored again",
-                    place.name(), from.value()));
+    file_.notice(thinned_warning(place, from));
   return {};
 }
 
@@ -138,14 +141,19 @@ std::optional<Offset> UnsavedTail::last_stored(std::int32_t source, const std::s
   return found->second.last;
 }
 
-/// Reads the checksums of the first batch.
+/// Reads the checksums of the first batch, unless it has lost records since the scan.
 Result<void> UnsavedTail::load(const PartitionPlace& place, Found& found) {
   found.loaded = true;
   found.checksums.clear();
   const Offset base = found.batches.front().base;
   Cursor cursor(store_.env(), place, base);
   TRY_ASSIGN(const Cursor::Step step, cursor.next());
-  if (step == Cursor::Step::kEnd || cursor.batch().header.base_offset > base) return {};
+  if (step == Cursor::Step::kEnd || cursor.batch().header.base_offset > base ||
+      cursor.batch().header.count <= cursor.batch().header.last_offset_delta) {
+    partitions_.at({place.topic, place.partition}).thinned = true;
+    file_.notice(thinned_warning(place, base));
+    return {};
+  }
   Buffer scratch;
   TRY_ASSIGN(RecordIterator records,
              open_records(cursor.batch(), decompressor_, kFoundBatchBytesMax, scratch));
@@ -166,8 +174,9 @@ Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
        found.loaded = false)
     found.batches.pop_front();
   if (found.batches.empty()) return false;
-  if (ahead.trusted || partitions_.at(at).thinned) return true;
-  if (!found.loaded) TRY(load(store_.place(topic, partition), found));
+  const bool& thinned = partitions_.at(at).thinned;
+  if (!ahead.trusted && !thinned && !found.loaded) TRY(load(store_.place(topic, partition), found));
+  if (ahead.trusted || thinned) return true;
   // Stored records may be passed over: they precede the checkpoint, or have left the source since.
   const auto equal = std::ranges::find(found.checksums, record_checksum(record.key, record.value));
   if (equal != found.checksums.end()) {
