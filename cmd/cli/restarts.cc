@@ -30,7 +30,10 @@ bool Restarts::absorb(const Error& error) {
   if (recovery == Recovery::kStop) return false;
   if (!follows_ && (recovery == Recovery::kRetry || failures_ >= kEpochsMax)) return false;
   if (pending_signal() == 0) {
-    if (timeout_ms_ && in_outage() && steady_ms() - outage_since_ms_ >= *timeout_ms_) return false;
+    // A new epoch is worth trying even after a long outage: it needs no waiting.
+    const bool lasts = recovery == Recovery::kRetry || failures_ >= kEpochsMax;
+    if (lasts && timeout_ms_ && in_outage() && steady_ms() - outage_since_ms_ >= *timeout_ms_)
+      return false;
     if (recovery == Recovery::kRetry || failures_ >= kQuietEpochs)
       begin_outage(error.message() + "; trying again");
   }
