@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
+
 namespace spool {
 
 Delivery::Delivery(const Output& output) : output_(output) {
@@ -36,7 +38,7 @@ Committer::~Committer() {
 }
 
 void Committer::start() {
-  if (rule_ != CommitRule::kNever) thread_ = std::thread([this] { run(); });
+  if (rule_ != CommitRule::kNever && !time_is_simulated()) thread_ = std::thread([this] { run(); });
 }
 
 void Committer::stop() {
@@ -96,7 +98,7 @@ Result<void> Committer::commit(std::unique_lock<std::mutex>& guard, Extent exten
   guard.unlock();
   auto done = commit_(ready);
   guard.lock();
-  committed_at_ = std::chrono::steady_clock::now();
+  committed_ms_ = steady_ms();
   if (!done && done.error().code == Errc::kRebalancing) return {};
   if (!done) {
     failure_ = done.error();
@@ -133,7 +135,7 @@ Offset Committer::ready(int number) {
 
 bool Committer::due() {
   const std::lock_guard guard(mutex_);
-  return std::chrono::steady_clock::now() - committed_at_ >= std::chrono::milliseconds(kTickMs);
+  return steady_ms() - committed_ms_ >= kTickMs;
 }
 
 bool Committer::settled(int number) {
@@ -182,18 +184,18 @@ std::optional<Error> Committer::failure() {
 }
 
 void Committer::run() {
-  using std::chrono::milliseconds, std::chrono::steady_clock;
+  using std::chrono::milliseconds;
   std::unique_lock guard(mutex_);
-  auto looked = steady_clock::now();
+  std::int64_t looked = steady_ms();
   while (!stop_) {
     const bool waiting = delivery_.is_pipe() && !marks_.empty();
     wake_.wait_for(guard, milliseconds(waiting ? kPipeTickMs : kTickMs), [&] { return stop_; });
     if (stop_) return;
     if (!marks_.empty()) fold(delivery_.taken());
     // What a reader takes last is committed without delay, what he takes in a stream now and then.
-    const auto now = steady_clock::now();
-    const bool quiet = marks_.empty() && now - committed_at_ >= milliseconds(kTickMs);
-    if (!quiet && now - looked < milliseconds(kTickMs)) continue;
+    const std::int64_t now = steady_ms();
+    const bool quiet = marks_.empty() && now - committed_ms_ >= kTickMs;
+    if (!quiet && now - looked < kTickMs) continue;
     looked = now;
     guard.unlock();
     if (on_tick) on_tick();

@@ -175,7 +175,7 @@ class Committer {
   std::deque<Mark> marks_;
   std::vector<Lane> lanes_;
   std::optional<Error> failure_;
-  std::chrono::steady_clock::time_point committed_at_{};
+  std::int64_t committed_ms_ = 0;
   bool stop_ = false;
   std::thread thread_;
 };

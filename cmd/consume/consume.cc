@@ -363,7 +363,7 @@ std::int64_t ConsumeLoop::await_pipe_reader() {
       const auto released = subscription_.release_revoked([](int /*id*/) { return false; });
       if (!released) return left;
     }
-    (void)::poll(nullptr, 0, Committer::kPipeTickMs);
+    wait_for({}, Committer::kPipeTickMs);
   }
 }
 
@@ -381,7 +381,7 @@ Result<void> ConsumeLoop::commit_final(Extent extent) {
               "cannot commit final offsets: group '{}' is rebalancing or changing coordinator",
               group_.name.value_or("")));
     TRY(subscription_.poll_group());
-    (void)::poll(nullptr, 0, Committer::kPipeTickMs);
+    wait_for({}, Committer::kPipeTickMs);
   }
 }
 

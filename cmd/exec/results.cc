@@ -314,7 +314,7 @@ Result<void> Results::finish() {
       return fail(Errc::kTimeout,
                   "the group is rebalancing: the last results are not stored and their offsets are "
                   "not committed; run again to retry");
-    (void)::poll(nullptr, 0, Committer::kPipeTickMs);
+    wait_for({}, Committer::kPipeTickMs);
     result = context_.subscription.poll_group();
     if (result) result = commit();
   }

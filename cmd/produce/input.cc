@@ -113,7 +113,7 @@ Input::Event Input::wait(std::int64_t timeout_ms, const std::vector<int>& wake_f
   if (input) fds.push_back({fd_, POLLIN, 0});
   const auto timeout =
       static_cast<int>(std::clamp<std::int64_t>(timeout_ms, -1, std::numeric_limits<int>::max()));
-  const int n = ::poll(fds.data(), fds.size(), timeout);
+  const int n = wait_for(fds, timeout);
   if (pending_signal() != 0) return Event::kSignal;
   if (n == 0) return Event::kTimeout;
   if (n < 0) return Event::kWake;  // interrupted: the caller looks around and comes again

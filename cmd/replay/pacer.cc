@@ -36,6 +36,7 @@ std::int64_t Pacer::due_ns(TimestampMs timestamp, std::int64_t now) {
 }
 
 void Pacer::sleep_until(std::int64_t due) {
+  if (time_is_simulated()) return (void)wait_for({}, 1);
   timespec at{};
   at.tv_sec = static_cast<time_t>(due / kNsPerSecond);
   at.tv_nsec = static_cast<long>(due % kNsPerSecond);

@@ -157,8 +157,7 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
     }
     std::array<pollfd, 2> fds{
         {{signal_fd(), POLLIN, 0}, {target_ != nullptr ? -1 : STDOUT_FILENO, 0, 0}}};
-    (void)::poll(fds.data(), fds.size(),
-                 static_cast<int>(std::min<std::int64_t>(left / kNanosPerMs, INT32_MAX)));
+    wait_for(fds, static_cast<int>(std::min<std::int64_t>(left / kNanosPerMs, INT32_MAX)));
     if ((fds[1].revents & (POLLERR | POLLHUP | POLLNVAL)) != 0) die_of(SIGPIPE);
   }
 }

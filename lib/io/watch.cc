@@ -9,6 +9,8 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "base/clock.h"
+
 namespace spool {
 
 namespace {
@@ -23,6 +25,7 @@ Watcher::Watcher(bool enabled) {
     problem_ = "the file system does not report changes made by other hosts";
     return;
   }
+  if (time_is_simulated()) return;
   fd_ = ::inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
   if (fd_ < 0) problem_ = "inotify: " + std::generic_category().message(errno);
 }

@@ -92,6 +92,11 @@ Batcher::Batcher(AppenderCache& appenders, Options options)
     : appenders_(appenders), options_(std::move(options)) {
   wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wake_fd_ < 0) error_ = system_error(errno, "cannot create an eventfd");
+  if (time_is_simulated()) {
+    CHECK(options_.hold && !options_.report);  // send() then does all the work
+    append_done_ = sync_done_ = true;
+    return;
+  }
   try {
     append_thread_ = std::thread([this] { run_thread(&Batcher::append_loop, append_done_); });
     sync_thread_ = std::thread([this] { run_thread(&Batcher::sync_loop, sync_done_); });
@@ -257,6 +262,12 @@ bool Batcher::send(Lane& lane) {
   open_records_ -= batch.count;
   open_bytes_ -= std::min(open_bytes_, batch.bytes - kBatchHeaderBytes);
   batch_done_ = true;
+  if (time_is_simulated()) {
+    std::vector<Batch> run;
+    run.push_back(std::move(batch));
+    if (const auto held = append_run(run); !held) fail_with(held.error());
+    return !failed();
+  }
   std::unique_lock guard(mutex_);
   if (queued_bytes_ > batch.bytes && lane.topic->options.codec == Codec::kNone) {
     // The appender has enough to do, and a checksum is work that this thread can take over.
@@ -778,8 +789,8 @@ Result<void> Batcher::finish() {
   if (!wait_for_room(guard, [&] { return sync_done_; }))
     return fail(Errc::kTimeout, "the disk is not responding");
   guard.unlock();
-  append_thread_.join();
-  sync_thread_.join();
+  if (append_thread_.joinable()) append_thread_.join();
+  if (sync_thread_.joinable()) sync_thread_.join();
   if (error_) return fail(*error_);
   return {};
 }

@@ -198,7 +198,7 @@ Result<void> DirectoryConsumer::await_transactions(const std::vector<TopicPartit
           fmt::format("group '{}': an open transaction still has a pending offset for {}-{}; see "
                       "'spool topics describe {}'",
                       *options.group, unstable->topic, unstable->partition.value(), kOffsetsTopic));
-    (void)::poll(nullptr, 0, kUnstableOffsetsPollMs);
+    wait_for({}, kUnstableOffsetsPollMs);
   }
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "backend/signals.h"
+#include "base/clock.h"
 
 namespace spool {
 
@@ -22,7 +23,7 @@ std::vector<Result<void>> IoPool::run(std::size_t count, const Task& task) {
   constexpr std::size_t kTasksPerThread = 4;
   Job job{task, std::vector<Result<void>>(count)};
   std::unique_lock guard(mutex_);
-  if (count >= kTasksPerThread) {
+  if (count >= kTasksPerThread && !time_is_simulated()) {
     try {
       while (threads_.size() < std::min(count / kTasksPerThread, kIoThreadsMax))
         threads_.emplace_back([this] { work(); });

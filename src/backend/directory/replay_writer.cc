@@ -250,6 +250,8 @@ Result<void> ReplayWriter::begin_sync(Then then) {
   std::vector<std::shared_ptr<client::PartitionWriter>> all;
   for (auto& [key, appender] : std::exchange(dirty_, {}))
     all.push_back(std::move(appender));
+  // Not by address, so that a simulated run repeats.
+  std::ranges::sort(all, {}, [](const auto& a) { return std::string_view(a->place().dir); });
   unsynced_bytes_ = 0;
   {
     const std::lock_guard guard(mutex_);

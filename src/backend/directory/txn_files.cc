@@ -63,7 +63,11 @@ Result<Appender*> TxnFiles::appender(const TopicPartition& at) {
 
 Result<void> TxnFiles::sync() {
   Result<void> result;
-  for (const auto& writer : std::exchange(unsynced_, {}))
+  std::vector<AppenderCache::Writer> all(unsynced_.begin(), unsynced_.end());
+  unsynced_.clear();
+  // Not by address, so that a simulated run repeats.
+  std::ranges::sort(all, {}, [](const auto& w) { return std::string_view(w->place().dir); });
+  for (const auto& writer : all)
     if (auto done = synced_ ? writer->appender().sync() : Result<void>(); result) result = done;
   return result;
 }
