@@ -139,6 +139,24 @@ endif()
 spool_test(sim.cluster COMMAND $<TARGET_FILE:spool_sim> 1 ${spool_schedules}
   LABELS sim COST 30 TIMEOUT 600)
 
+# The commands that write exactly once, under seeded faults; its arguments are those of spool_sim.
+# It has no threads.
+if(NOT SPOOL_SANITIZE STREQUAL "thread")
+  file(GLOB SPOOL_WRITER_SIM_SOURCES CONFIGURE_DEPENDS sim/writer/*.cc)
+  add_executable(spool_writer_sim ${SPOOL_WRITER_SIM_SOURCES} fault/mem_disk.cc
+    fault/mem_disk_crash.cc)
+  target_include_directories(spool_writer_sim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+  target_compile_options(spool_writer_sim PRIVATE -O1)
+  spool_fewer_checks(spool_writer_sim)
+  target_link_libraries(spool_writer_sim PRIVATE spool_cmd spool_flags fmt::fmt)
+  set(spool_schedules 2000)
+  if(SPOOL_SANITIZE)
+    set(spool_schedules 300)
+  endif()
+  spool_test(sim.writer COMMAND $<TARGET_FILE:spool_writer_sim> 1 ${spool_schedules}
+    LABELS sim COST 30 TIMEOUT 600)
+endif()
+
 # Bytes that others wrote: the corpora, and some thousand changes of them. For long:
 # `spool_fuzz --seconds 1200 batch tests/fuzz/corpus/batch`, best in the asan build.
 if(NOT SPOOL_SANITIZE STREQUAL "thread")

@@ -191,11 +191,9 @@ bool MemDisk::due(Call call) {
 Result<void> MemDisk::enter(Call call, const std::string& path) {
   if (dead_) return refuse(EIO, "reach", path);
   if (changes_something(call)) {
-    ++changes_;
-    if (changes_ == die_at_) {
-      dead_ = true;
-      return refuse(EIO, "reach", path);
-    }
+    if (on_change) on_change();
+    if (++changes_ == die_at_) die();
+    if (dead_) return refuse(EIO, "reach", path);
   }
   ++calls_.at(static_cast<std::size_t>(call));
   if (!due(call)) return {};

@@ -15,6 +15,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -66,6 +67,10 @@ class MemDisk final : public Fs {
   /// The call that is the Nth from now of those that change something does not happen, nor does any
   /// after it, until kill() or lose_power(). 0: never.
   void die_at(std::int64_t nth);
+  /// The same from now on, or from within on_change for the call that is under way.
+  void die() { dead_ = true; }
+  /// Called before each call that changes something.
+  std::function<void()> on_change;
   [[nodiscard]] bool dead() const { return dead_; }
   [[nodiscard]] std::int64_t changes() const { return changes_; }
   /// The process died between a sync that failed and whatever it would have done about it: no trace

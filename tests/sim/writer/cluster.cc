@@ -1,0 +1,284 @@
+#include "cluster.h"
+
+#include "kafka/frame.h"
+
+namespace spool::sim {
+
+using namespace kafka;
+
+namespace {
+
+const Uuid kTopicId = Uuid::from({1, 2, 3});
+
+template <class... Request>
+struct Served {
+  static void each(auto call) { (call(Request{}), ...); }
+};
+using Requests = Served<ApiVersionsRequest, MetadataRequest, DescribeConfigsRequest,
+                        FindCoordinatorRequest, InitProducerIdRequest, AddPartitionsToTxnRequest,
+                        EndTxnRequest, DescribeTransactionsRequest, ProduceRequest,
+                        ListOffsetsRequest, OffsetForLeaderEpochRequest, FetchRequest>;
+
+}  // namespace
+
+Cluster::Cluster(World& world, const Plan& plan)
+    : brokers(world.pick(2, 3)),
+      topic(world, plan.target_partitions, brokers),
+      coordinator(world, topic, brokers),
+      world_(world),
+      plan_(plan),
+      verifies_(world.chance(70)) {}
+
+std::string Cluster::answer(int node, const std::string& request) {
+  const Request parsed = must(read_request(as_bytes(request)));
+  const std::int16_t version = parsed.header.api_version;
+  node_ = node;
+  fetched_.clear();
+  wire::Output out;
+  Requests::each([&]<class M>(const M& /*type*/) {
+    if (M::kApi.key != parsed.api->key) return;
+    const M message = must(wire::read<M>(parsed.body, version));
+    const auto response = handle(message);
+    must(write_response(parsed.header, response, out));
+    if (!world_.tracing() || std::is_same_v<M, ApiVersionsRequest>) return;
+    world_.trace("broker {}: {} {} -> {}", node, M::kApi.name, wire::dump(message, version),
+                 wire::dump(response, version));
+  });
+  if (out.bytes.empty()) throw Broken{fmt::format("{} is not simulated", parsed.api->name)};
+  return std::string(out.bytes.text());
+}
+
+ApiVersionsResponse Cluster::handle(const ApiVersionsRequest& /*request*/) {
+  // The last versions before KIP-890's second part, and before topics were named by id.
+  const std::map<ApiKey, std::int16_t> limits{{ApiKey::kProduce, 11},
+                                              {ApiKey::kEndTxn, 3},
+                                              {ApiKey::kAddPartitionsToTxn, 3},
+                                              {ApiKey::kFetch, 12}};
+  ApiVersionsResponse out;
+  for (const wire::Api& api : kApis) {
+    const auto limit = limits.find(static_cast<ApiKey>(api.key));
+    out.api_keys.push_back(
+        {api.key, api.versions.first, limit == limits.end() ? api.versions.last : limit->second});
+  }
+  return out;
+}
+
+MetadataResponse Cluster::handle(const MetadataRequest& request) {
+  MetadataResponse out;
+  out.cluster_id = "simulated";
+  out.controller_id = 0;
+  for (int node = 0; node < brokers; ++node)
+    out.brokers.push_back({node, kBrokerHost, node + 1, std::nullopt});
+  if (request.topics && request.topics->empty()) return out;
+  auto& told = out.topics.emplace_back();
+  told.name = kTargetTopic;
+  told.topic_id = kTopicId;
+  for (int i = 0; i < topic.size(); ++i) {
+    const auto& p = topic.at(i);
+    const ErrorCode error = p.leader < 0 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kNone;
+    told.partitions.push_back({error, i, p.leader, p.epoch, {0, 1}, {0, 1}, {}});
+  }
+  return out;
+}
+
+DescribeConfigsResponse Cluster::handle(const DescribeConfigsRequest& request) {
+  DescribeConfigsResponse out;
+  for (const auto& resource : request.resources) {
+    auto& result = out.results.emplace_back();
+    result.resource_type = resource.resource_type;
+    result.resource_name = resource.resource_name;
+    if (plan_.faults.contains(Fault::kWriteOnly)) {
+      result.error_code = ErrorCode::kTopicAuthorizationFailed;
+      continue;
+    }
+    auto& config = result.configs.emplace_back();
+    config.name = "cleanup.policy";
+    config.value = plan_.faults.contains(Fault::kCompactTarget) ? "compact,delete" : "delete";
+    config.config_source = 1;  // set for the topic
+  }
+  return out;
+}
+
+FindCoordinatorResponse Cluster::handle(const FindCoordinatorRequest& request) {
+  FindCoordinatorResponse out;
+  out.node_id = coordinator.node();
+  out.host = kBrokerHost;
+  out.port = out.node_id + 1;
+  for (const std::string_view key : request.coordinator_keys) {
+    coordinator.look_up(key);
+    out.coordinators.push_back({key, out.node_id, out.host, out.port});
+  }
+  return out;
+}
+
+InitProducerIdResponse Cluster::handle(const InitProducerIdRequest& request) {
+  if (!request.transactional_id) throw Broken{"a producer without a transactional id"};
+  broker::TxnInit init{0, std::string(*request.transactional_id), request.transaction_timeout_ms,
+                       std::nullopt};
+  if (request.producer_id >= 0) init.known = {request.producer_id, request.producer_epoch};
+  const auto reply = coordinator.take(node_, init);
+  return {0, reply.error, reply.producer.id, reply.producer.epoch};
+}
+
+AddPartitionsToTxnResponse Cluster::handle(const AddPartitionsToTxnRequest& request) {
+  broker::TxnAdd add{0,
+                     std::string(request.v3_and_below_transactional_id),
+                     {request.v3_and_below_producer_id, request.v3_and_below_producer_epoch},
+                     {}};
+  const auto& partitions = request.v3_and_below_topics.at(0).partitions;
+  for (const std::int32_t partition : partitions)
+    add.partitions.push_back({kTargetTopic, PartitionId(partition)});
+  const ErrorCode error = coordinator.take(node_, add).error;
+  AddPartitionsToTxnResponse out;
+  auto& told = out.results_by_topic_v3_and_below.emplace_back();
+  told.name = kTargetTopic;
+  for (const std::int32_t partition : partitions)
+    told.results_by_partition.push_back({partition, error});
+  return out;
+}
+
+EndTxnResponse Cluster::handle(const EndTxnRequest& request) {
+  const broker::TxnEnd end{0,
+                           std::string(request.transactional_id),
+                           {request.producer_id, request.producer_epoch},
+                           request.committed};
+  return {0, coordinator.take(node_, end).error};
+}
+
+DescribeTransactionsResponse Cluster::handle(const DescribeTransactionsRequest& request) {
+  DescribeTransactionsResponse out;
+  auto& told = out.transaction_states.emplace_back();
+  told.transactional_id = request.transactional_ids.at(0);
+  told.error_code = coordinator.availability(node_);
+  if (told.error_code != ErrorCode::kNone) return out;
+  const TxnRecord* const record = coordinator.find();
+  if (record == nullptr) {
+    told.error_code = ErrorCode::kTransactionalIdNotFound;
+    return out;
+  }
+  told.transaction_state = txn_state_name(record->state);
+  told.transaction_timeout_ms = record->timeout_ms;
+  told.transaction_start_time_ms = record->started.value_or(TxnTime(-1)).count();
+  told.producer_id = record->producer.id;
+  told.producer_epoch = record->producer.epoch;
+  return out;
+}
+
+ErrorCode Cluster::leadership(int partition, std::int32_t known_epoch) {
+  const auto& p = topic.at(partition);
+  if (known_epoch >= 0 && known_epoch < p.epoch) return ErrorCode::kFencedLeaderEpoch;
+  return p.leader == node_ ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
+}
+
+ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_offset) {
+  if (const ErrorCode error = leadership(partition); error != ErrorCode::kNone) return error;
+  BatchHeader h;
+  if (check_batch(as_bytes(batch), h) != BatchState::kWhole || h.size() != std::ssize(batch))
+    throw Broken{"a Produce request does not hold one whole batch for a partition"};
+  const TxnRecord* const txn = coordinator.find();
+  const auto& p = topic.at(partition);
+  const auto judged = p.producers.judge(h);
+  using enum Producers::Verdict;
+  base_offset = (judged.verdict == kDuplicate ? judged.stored.base_offset : p.end).value();
+  if (judged.verdict == kDuplicate) return ErrorCode::kNone;
+  if (judged.verdict == kFenced) return ErrorCode::kInvalidProducerEpoch;
+  if (verifies_ && !p.open.contains(h.producer_id)) {
+    if (txn == nullptr || txn->producer.id != h.producer_id)
+      return ErrorCode::kInvalidProducerIdMapping;
+    if (txn->producer.epoch != h.producer_epoch) return ErrorCode::kInvalidProducerEpoch;
+    if (txn->state != TxnState::kOngoing ||
+        !txn->partitions.contains({kTargetTopic, PartitionId(partition)}))
+      return ErrorCode::kInvalidTxnState;
+  }
+  if (judged.verdict == kOutOfOrder) return ErrorCode::kOutOfOrderSequenceNumber;
+  topic.append(partition, std::move(batch));
+  return ErrorCode::kNone;
+}
+
+ProduceResponse Cluster::handle(const ProduceRequest& request) {
+  ProduceResponse out;
+  auto& told = out.responses.emplace_back();
+  told.name = kTargetTopic;
+  for (const auto& data : request.topic_data.at(0).partition_data) {
+    auto& row = told.partition_responses.emplace_back();
+    row.index = data.index;
+    row.error_code =
+        store(data.index, std::string(as_text(std::get<Bytes>(data.records))), row.base_offset);
+    row.log_start_offset = topic.at(data.index).start.value();
+    if (row.error_code != ErrorCode::kNone) row.base_offset = -1;
+  }
+  return out;
+}
+
+ListOffsetsResponse Cluster::handle(const ListOffsetsRequest& request) {
+  ListOffsetsResponse out;
+  auto& told = out.topics.emplace_back();
+  told.name = kTargetTopic;
+  for (const auto& wanted : request.topics.at(0).partitions) {
+    auto& row = told.partitions.emplace_back();
+    row.partition_index = wanted.partition_index;
+    row.error_code = leadership(wanted.partition_index, wanted.current_leader_epoch);
+    if (row.error_code != ErrorCode::kNone) continue;
+    const auto& p = topic.at(wanted.partition_index);
+    const bool earliest = wanted.timestamp == kEarliestTimestamp;
+    row.offset = (earliest ? p.start : request.isolation_level == 1 ? p.stable() : p.end).value();
+    row.leader_epoch = earliest ? p.epoch_starts.begin()->first : p.epoch;
+  }
+  return out;
+}
+
+OffsetForLeaderEpochResponse Cluster::handle(const OffsetForLeaderEpochRequest& request) {
+  OffsetForLeaderEpochResponse out;
+  auto& told = out.topics.emplace_back();
+  told.topic = kTargetTopic;
+  for (const auto& wanted : request.topics.at(0).partitions) {
+    const auto [epoch, end] = topic.at(wanted.partition).end_of_epoch(wanted.leader_epoch);
+    told.partitions.push_back({leadership(wanted.partition, wanted.current_leader_epoch),
+                               wanted.partition, epoch, end.value()});
+  }
+  return out;
+}
+
+FetchResponse::Partition Cluster::read(const FetchRequest::Partition& wanted, bool committed) {
+  FetchResponse::Partition out;
+  out.partition_index = wanted.partition;
+  out.records = Bytes();
+  out.error_code = plan_.faults.contains(Fault::kWriteOnly)
+                       ? ErrorCode::kTopicAuthorizationFailed
+                       : leadership(wanted.partition, wanted.current_leader_epoch);
+  const auto& p = topic.at(wanted.partition);
+  const Offset from(wanted.fetch_offset);
+  if (out.error_code == ErrorCode::kNone && (from < p.start || from > p.end))
+    out.error_code = ErrorCode::kOffsetOutOfRange;
+  if (out.error_code != ErrorCode::kNone) return out;
+  out.high_watermark = p.end.value();
+  out.last_stable_offset = p.stable().value();
+  out.log_start_offset = p.start.value();
+  std::string& records = fetched_.emplace_back();
+  const auto bytes_max = static_cast<std::size_t>(world_.chance(70) ? 1 << 20 : 1);
+  Offset upto = from;
+  for (const std::string& batch : p.batches) {
+    const BatchHeader h = view_of(batch).header;
+    if (records.size() >= bytes_max || (committed && h.base_offset >= p.stable())) break;
+    if (h.last_offset() < from) continue;
+    records += p.visible(batch);
+    upto = h.next_offset();
+  }
+  out.records = as_bytes(records);
+  for (const auto& aborted : p.aborted)
+    if (committed && aborted.marker >= from && aborted.first < upto &&
+        !p.compacted.contains(aborted.marker))
+      out.aborted_transactions->push_back({aborted.producer_id, aborted.first.value()});
+  return out;
+}
+
+FetchResponse Cluster::handle(const FetchRequest& request) {
+  FetchResponse out;
+  auto& told = out.responses.emplace_back();
+  told.topic = kTargetTopic;
+  for (const auto& wanted : request.topics.at(0).partitions)
+    told.partitions.push_back(read(wanted, request.isolation_level == 1));
+  return out;
+}
+
+}  // namespace spool::sim

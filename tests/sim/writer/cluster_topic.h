@@ -1,0 +1,60 @@
+#pragma once
+/// The one topic of the simulated cluster: logs, leaders and producer state as in Kafka.
+
+#include "log/producers.h"
+#include "topic.h"
+
+namespace spool::sim {
+
+class ClusterTopic final : public Topic {
+ public:
+  struct Partition {
+    struct Aborted {
+      std::int64_t producer_id = 0;
+      Offset first;
+      Offset marker;
+    };
+    int leader = 0;  ///< -1 during an election
+    std::int32_t epoch = 0;
+    std::map<std::int32_t, Offset> epoch_starts{{0, Offset(0)}};
+    Offset start;
+    std::vector<std::string> batches;         ///< as they were appended
+    std::map<Offset, std::string> compacted;  ///< what is left of some of them, if anything
+
+    // These follow from `batches`.
+    Offset end;
+    Producers producers;
+    std::map<std::int64_t, Offset> open;  ///< the first offsets of transactions
+    std::vector<Aborted> aborted;
+
+    void note(const std::string& batch);
+    [[nodiscard]] Offset stable() const;
+    /// Empty if the batch was compacted away.
+    [[nodiscard]] const std::string& visible(const std::string& batch) const;
+    /// The answer to OffsetForLeaderEpoch.
+    [[nodiscard]] std::pair<std::int32_t, Offset> end_of_epoch(std::int32_t wanted) const;
+  };
+
+  ClusterTopic(World& world, int partitions, int brokers);
+
+  void append(int partition, std::string batch) override;
+  void trim(int partition) override;
+  void compact(int partition) override;
+  /// An unclean election.
+  bool truncate(int partition) override;
+  std::vector<Record> history(int partition) override {
+    return committed_records(at(partition).batches);
+  }
+
+  /// Begins a leader epoch, sometimes after a time without a leader.
+  void elect(int partition);
+  [[nodiscard]] Partition& at(int index) { return partitions_.at(static_cast<std::size_t>(index)); }
+  [[nodiscard]] int size() const { return static_cast<int>(partitions_.size()); }
+
+ private:
+  World& world_;
+  const int brokers_;
+  std::vector<Partition> partitions_;
+};
+
+}  // namespace spool::sim

@@ -1,0 +1,105 @@
+#include "coordinator.h"
+
+namespace spool::sim {
+
+using kafka::ErrorCode;
+
+ErrorCode Coordinator::availability(int node) const {
+  if (node != node_) return ErrorCode::kNotCoordinator;
+  return world_.now() < loaded_at_ ? ErrorCode::kCoordinatorLoadInProgress : ErrorCode::kNone;
+}
+
+const kafka::TxnRecord* Coordinator::find() {
+  broker::TxnActions actions;
+  state_.on_time(now(), actions);
+  perform(std::move(actions));
+  return state_.find(id_);
+}
+
+broker::TxnReply Coordinator::take(int node, broker::TxnEvent event) {
+  if (const ErrorCode error = availability(node); error != ErrorCode::kNone)
+    return {0, error, {}, {}};
+  if (std::visit([&](const auto& e) { return e.id != id_; }, event))
+    return {0, ErrorCode::kProducerFenced, {}, {}};
+  const broker::TxnReply busy{0, ErrorCode::kConcurrentTransactions, {}, {}};
+  if (const auto* record = find(); record != nullptr && record->prepared()) return busy;
+  std::visit([&](auto& e) { e.token = ++token_; }, event);
+  auto* const init = std::get_if<broker::TxnInit>(&event);
+  if (init != nullptr) init->fresh_id = next_producer_id_++;
+  const bool plain_init = init != nullptr && !init->known;
+  broker::TxnActions actions;
+  state_.take(std::move(event), now(), actions);
+  const auto reply = perform(std::move(actions));
+  // It has begun an abort. Kafka does not keep the request until that is over.
+  if (!reply && plain_init) reload();
+  return reply.value_or(busy);
+}
+
+std::optional<broker::TxnReply> Coordinator::perform(broker::TxnActions actions) {
+  std::optional<broker::TxnReply> out;
+  for (std::size_t i = 0; i < actions.size(); ++i) {
+    const broker::TxnAction action = std::move(actions[i]);
+    if (const auto* reply = std::get_if<broker::TxnReply>(&action)) {
+      if (reply->token == token_) out = *reply;
+    } else if (const auto* store = std::get_if<broker::StoreTxn>(&action)) {
+      if (store->value)
+        world_.trace("coordinator: {}, producer {} epoch {}, timeout {}",
+                     txn_state_name(store->value->state), store->value->producer.id,
+                     store->value->producer.epoch, store->value->timeout_ms);
+      state_.stored(store->ticket, true, now(), actions);
+    } else if (const auto* markers = std::get_if<broker::WriteMarkers>(&action)) {
+      state_.written(markers->ticket, actions);
+      write_markers(*markers);
+    }
+  }
+  return out;
+}
+
+void Coordinator::write_markers(const broker::WriteMarkers& markers) {
+  marking_ = markers.ticket;
+  const std::int64_t delay_max = world_.chance(70) ? 1 : world_.chance(85) ? 20 : kMarkerDelayMaxMs;
+  for (const TopicPartition& at : markers.partitions)
+    world_.after(world_.pick<std::int64_t>(0, delay_max), [this, markers, at] {
+      if (markers.ticket != marking_) return;
+      topic_.append(at.partition.value(), make_marker(markers.producer.id, markers.producer.epoch,
+                                                      markers.commit, world_.now()));
+    });
+  world_.after(delay_max, [this, ticket = markers.ticket] {
+    broker::TxnActions actions;
+    state_.marked(ticket, true, now(), actions);
+    perform(std::move(actions));
+  });
+}
+
+void Coordinator::move() {
+  node_ = world_.pick(0, brokers_ - 1);
+  loaded_at_ = world_.now() + (world_.chance(70) ? 0 : world_.pick<std::int64_t>(1, 5 * kSecond));
+  world_.inject(Fault::kMove, fmt::format("of the coordinator to broker {}", node_));
+  reload();
+}
+
+/// Keeps only what the log has: not the waiting requests, nor the producer's previous epoch.
+void Coordinator::reload() {
+  const kafka::TxnRecord* const found = find();
+  if (found == nullptr) return;
+  const kafka::TxnRecord record = *found;
+  broker::TxnActions actions;
+  state_.unload();
+  state_.load(id_, record, now(), actions);
+  perform(std::move(actions));
+}
+
+void Coordinator::expire() {
+  const kafka::TxnRecord* const record = find();
+  if (record == nullptr || record->open()) return;
+  world_.inject(Fault::kExpire);
+  state_.unload();
+}
+
+void Coordinator::fence() {
+  if (find() == nullptr) return;
+  world_.inject(Fault::kFence);
+  (void)take(node_, broker::TxnInit{0, id_, 60'000, std::nullopt});
+}
+
+}  // namespace spool::sim

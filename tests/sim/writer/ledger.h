@@ -1,0 +1,50 @@
+#pragma once
+/// The oracle: every record that the source ever had, and how often the target may have it.
+
+#include <map>
+#include <vector>
+
+#include "topic.h"
+
+namespace spool::sim {
+
+class Ledger {
+ public:
+  struct Entry {
+    Record record;
+    int stream = 0;
+    int least = 1;
+    int most = 1;
+    bool loose = false;  ///< exempt from the order
+  };
+  /// The value of a record of another writer.
+  static constexpr std::string_view kForeign = "foreign";
+
+  Ledger(World& world, const Plan& plan) : world_(world), plan_(plan) {}
+
+  /// A record with a value of its own. An aborted one must not be copied.
+  [[nodiscard]] Record add(int stream, bool aborted = false);
+  [[nodiscard]] std::string random_key() { return fmt::format("k{}", world_.pick(0, 11)); }
+  [[nodiscard]] std::size_t size() const { return entries_.size(); }
+
+  /// The stream has lost all its other records, perhaps before they were copied.
+  void keep_only(int stream, std::span<const Record> records);
+  /// These records begin a new file too, which is stored whole unless it continues the old one.
+  void repeat(std::span<const Record> records);
+  // For the records that exist now.
+  void allow_duplicates();
+  void allow_losses();
+
+  /// Throws if a record is in the target too often or out of order. Otherwise returns the first
+  /// one that it lacks among the first `count`, if any.
+  [[nodiscard]] std::optional<std::string> check(Topic& target, std::size_t count);
+
+ private:
+  [[nodiscard]] std::size_t index_of(const Record& record) const;
+
+  World& world_;
+  const Plan& plan_;
+  std::vector<Entry> entries_;
+};
+
+}  // namespace spool::sim

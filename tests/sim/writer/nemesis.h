@@ -1,0 +1,47 @@
+#pragma once
+/// Chooses when the faults of the plan happen.
+
+#include "network.h"
+#include "source.h"
+
+namespace spool::sim {
+
+class Nemesis {
+ public:
+  /// `cluster` and `network` are null for a directory.
+  Nemesis(World& world, const Plan& plan, Ledger& ledger, Source& source, Topic& target,
+          Cluster* cluster, Network* network);
+
+  /// The faults that happen while no command runs.
+  void strike_between_runs();
+  /// Prepares those of the next command, within its first `ms`.
+  [[nodiscard]] World::Fate arm(std::int64_t ms);
+  /// No more faults until the next arm(). An outage or an election may still have to end.
+  void disarm();
+  /// How often the target has lost records.
+  [[nodiscard]] int truncations() const { return truncations_; }
+
+ private:
+  [[nodiscard]] bool wants(Fault fault, int percent) {
+    return plan_.faults.contains(fault) && world_.chance(percent);
+  }
+  void strike(Fault fault);
+  void write_as_another(int partition);
+  void restore_state();
+
+  World& world_;
+  const Plan& plan_;
+  Ledger& ledger_;
+  Source& source_;
+  Topic& target_;
+  Cluster* const cluster_;
+  Network* const network_;
+  int round_ = 0;  ///< events of an earlier one are void
+  std::multimap<int, Fault> at_request_;
+  int requests_ = 0;
+  int truncations_ = 0;
+  std::int64_t producers_ = 1000;
+  std::vector<std::string> backups_;  ///< of the state file
+};
+
+}  // namespace spool::sim

@@ -1,0 +1,141 @@
+#include "network.h"
+
+#include <cerrno>
+
+#include "kafka/frame.h"
+#include "net/listener.h"
+
+namespace spool::sim {
+namespace {
+
+tl::unexpected<Error> unreachable(int sys_errno) {
+  return fail(Error{Errc::kUnreachable, sys_errno, "cannot reach the simulated broker"});
+}
+
+kafka::ApiKey key_of(const std::string& request) {
+  return must(kafka::read_request(as_bytes(request))).header.api_key;
+}
+
+}  // namespace
+
+class Network::Socket final : public client::Stream {
+ public:
+  Socket(Network& network, int node) : network_(network), world_(network.world_) {
+    link_->node = node;
+  }
+
+  /// Takes one whole frame. It arrives even if the process dies at its next step.
+  Result<void> write(Bytes bytes) override {
+    if (!world_.step() || link_->reset) return unreachable(EPIPE);
+    world_.after(0, [&network = network_, link = link_,
+                     request = std::string(as_text(bytes.subspan(kafka::kFrameLengthBytes)))] {
+      network.carry(*link, request);
+    });
+    return {};
+  }
+
+  Result<void> read(Buffer& to, std::int64_t timeout_ms) override {
+    if (!world_.step()) return unreachable(ECONNRESET);
+    const TimestampMs deadline = world_.now() + timeout_ms;
+    world_.pass(0);
+    world_.pass(timeout_ms, [&] { return !link_->replies.empty() || link_->reset; });
+    if (link_->slow_until > world_.now())
+      world_.pass(std::min(link_->slow_until, deadline) - world_.now());
+    if (world_.dead() || link_->replies.empty() || link_->slow_until > world_.now())
+      return unreachable(link_->reset ? ECONNRESET : ETIMEDOUT);
+    to.append(as_bytes(std::exchange(link_->replies, {})));
+    return {};
+  }
+
+ private:
+  Network& network_;
+  World& world_;
+  const std::shared_ptr<Link> link_ = std::make_shared<Link>();
+};
+
+Result<std::unique_ptr<client::Stream>> Network::connect(const net::Address& address) {
+  const int node = address.port - 1;
+  if (world_.step()) world_.pass(0);
+  if (world_.dead() || is_down(node)) return unreachable(ECONNREFUSED);
+  return std::make_unique<Socket>(*this, node);
+}
+
+std::optional<Fault> Network::draw_fault(const std::string& request) {
+  using enum kafka::ApiKey;
+  const kafka::ApiKey key = key_of(request);
+  const bool writes = key == kProduce || key == kInitProducerId || key == kAddPartitionsToTxn;
+  if (faults_left_ == 0 || !world_.chance(key == kEndTxn ? 50 : writes ? 25 : 4)) return {};
+  const Fault fault =
+      std::array{Fault::kLose, Fault::kDelay, Fault::kRepeat}[world_.pick<std::size_t>(0, 2)];
+  if (!plan_.faults.contains(fault)) return {};
+  --faults_left_;
+  world_.inject(fault, kafka::api_of(key).name);
+  return fault;
+}
+
+void Network::carry(Link& link, const std::string& request) {
+  using enum Link::State;
+  const auto sever = [&](Link::State state) {
+    link.state = state;
+    link.reset = world_.chance(70);
+  };
+  if (link.state == kOpen && is_down(link.node)) sever(kLosingRequests);
+  if (const auto held = link.held.lock()) held->requests.push_back(request);
+  if (link.state == kLosingRequests) return;
+  on_request();
+  const std::optional<Fault> fault = link.state == kOpen ? draw_fault(request) : std::nullopt;
+  if (fault == Fault::kLose) sever(world_.chance(50) ? kLosingRequests : kLosingReplies);
+  if (fault == Fault::kDelay && world_.chance(25)) {
+    link.slow_until = world_.now() + world_.pick<std::int64_t>(1, 40 * kSecond);
+  } else if (fault == Fault::kDelay) {
+    sever(kLosingRequests);
+    link.held = hold(link.node, request);
+  }
+  if (link.state == kLosingRequests) return;
+  const std::string reply = cluster_.answer(link.node, request);
+  if (link.state == kOpen) link.replies += reply;
+  if (key_of(request) == kafka::ApiKey::kApiVersions) return;
+  deliver_due();
+  if (fault == Fault::kRepeat) hold(link.node, request);
+}
+
+std::shared_ptr<Network::Held> Network::hold(int node, const std::string& request) {
+  const int overtakers = world_.pick(1, world_.chance(70) ? 8 : 50);
+  return held_.emplace_back(std::make_shared<Held>(Held{node, {request}, overtakers}));
+}
+
+void Network::deliver_due() {
+  const auto state = [this] {
+    const kafka::TxnRecord* const record = cluster_.coordinator.find();
+    return record != nullptr ? std::optional(std::pair(record->producer, record->state))
+                             : std::nullopt;
+  };
+  std::erase_if(held_, [&](const std::shared_ptr<Held>& held) {
+    if (--held->overtakers > 0) return false;
+    for (const std::string& request : held->requests) {
+      world_.trace("a late request arrives");
+      const auto before = state();
+      (void)cluster_.answer(held->node, request);
+      if (key_of(request) != kafka::ApiKey::kEndTxn && state() != before)
+        world_.inject(Fault::kFence);
+    }
+    return true;
+  });
+}
+
+void Network::begin_outage() {
+  const std::int64_t ms = world_.pick<std::int64_t>(1, (world_.chance(80) ? 5 : 400) * kSecond);
+  const int only = world_.pick(-1, cluster_.brokers - 1);
+  world_.inject(Fault::kOutage, fmt::format("of broker {} for {} ms", only, ms));
+  for (int node = 0; node < cluster_.brokers; ++node)
+    if (only < 0 || only == node) down_until_[node] = world_.now() + ms;
+}
+
+void Network::heal() {
+  faults_left_ = 0;
+  down_until_.clear();
+  while (!held_.empty())
+    deliver_due();
+}
+
+}  // namespace spool::sim

@@ -1,0 +1,111 @@
+#include "plan.h"
+
+#include <array>
+
+#include "world.h"
+
+namespace spool::sim {
+namespace {
+
+Faults draw_faults(World& world, const Plan& plan) {
+  using enum Fault;
+  Faults out;
+  const auto maybe = [&](int percent, std::initializer_list<Fault> faults) {
+    for (const Fault fault : faults)
+      if (world.chance(percent)) out.insert(fault);
+  };
+  maybe(70, {kKill});
+  maybe(35, {kPowerCut, kOtherWriter});
+  maybe(20, {kStall, kTrimTarget, kCompactTarget});
+  if (plan.cluster) maybe(40, {kLose, kDelay, kRepeat, kOutage, kMove, kWriteOnly});
+  if (plan.cluster) maybe(12, {kExpire, kFence});
+  if (plan.job != Job::kProduce) maybe(15, {kTrimSource, kCompactSource});
+  // These justify a status 4, so most schedules have none. A group keeps no evidence of them.
+  if (plan.job != Job::kConsume) maybe(10, {kTruncateTarget, kRestoreState});
+  if (plan.job == Job::kReplay) maybe(10, {kTruncateSource});
+  if (plan.job == Job::kProduce) maybe(20, {kReplaceFile});
+
+  // Known limits: the other faults would destroy all evidence of the first.
+  const auto exclude = [&](Fault first, std::initializer_list<Fault> others) {
+    for (const Fault other : others)
+      if (out.contains(first)) out.erase(other);
+  };
+  exclude(kRestoreState, {kDelay, kRepeat, kFence});
+  exclude(kTruncateSource, {kTrimSource, kCompactSource});
+  exclude(kTruncateTarget, {kTrimTarget});
+  if (!plan.cluster) exclude(kTruncateTarget, {kCompactTarget});
+  if (!plan.cluster) exclude(kRestoreState, {kTrimTarget, kCompactTarget});
+  return out;
+}
+
+}  // namespace
+
+std::string_view name_of(Fault fault) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"kill",           "power-cut",       "stall",           "lose",
+       "delay",          "repeat",          "outage",          "move",
+       "expire",         "fence",           "write-only",      "other-writer",
+       "trim-target",    "compact-target",  "truncate-target", "trim-source",
+       "compact-source", "truncate-source", "replace-file",    "restore-state"});
+  return kNames.at(static_cast<std::size_t>(fault));
+}
+
+std::string Faults::text() const {
+  std::string out;
+  for (const Fault fault : *this)
+    out += fmt::format(" {}", name_of(fault));
+  return out;
+}
+
+Plan Plan::draw(World& world) {
+  Plan out;
+  out.job = world.chance(10) ? Job::kConsume : world.chance(50) ? Job::kProduce : Job::kReplay;
+  out.cluster = out.job != Job::kConsume && world.chance(60);
+  if (out.job == Job::kReplay && world.chance(50)) out.target_dir = kRoot + "/target";
+  out.streams = world.pick(1, 3);
+  out.target_partitions = world.chance(50) ? out.streams : world.pick(1, 3);
+  out.faults = draw_faults(world, out);
+  out.keyed = world.chance(40) || out.faults.any(Fault::kCompactSource, Fault::kCompactTarget);
+  out.filtered = out.job != Job::kProduce && world.chance(25);
+  out.hashed = out.target_partitions < out.streams || world.chance(30);
+  out.trickle = out.job == Job::kReplay && world.chance(4);
+  out.follow_percent = 50 * world.pick(0, 2);
+  out.resends = world.chance(50);
+  return out;
+}
+
+std::string Plan::job_name() const {
+  return job == Job::kProduce ? "produce" : job == Job::kReplay ? "replay" : "consume";
+}
+
+std::vector<std::string> Plan::options(World& world, bool follow) const {
+  std::vector<std::string> out;
+  const auto add = [&](auto... words) { (out.emplace_back(words), ...); };
+  const std::string bootstrap = kBrokerHost + ":1";
+  // A paced run has several checkpoints.
+  const bool paced = world.chance(50);
+  switch (job) {
+    case Job::kProduce:
+      add("-t", kTargetTopic, "--resume", kStateFile);
+      add(cluster ? "-b" : "-d", cluster ? bootstrap : target_dir);
+      if (keyed) add("-K", ":");
+      if (paced) add("--rate", "10");
+      if (world.chance(30)) add("--batch-bytes", "1024");
+      break;
+    case Job::kReplay:
+      add("-d", kSourceDir, "--to-topic", kTargetTopic, "--resume", kStateFile);
+      if (cluster) add("--to-bootstrap-server", bootstrap);
+      if (!cluster && target_dir != kSourceDir) add("--to-dir", target_dir);
+      add("--partitions", hashed ? "hash" : "keep");
+      if (!follow) add("--speed", paced ? "1" : "max");
+      break;
+    case Job::kConsume:
+      add("-d", kSourceDir, "-g", "copy", "--to", kTargetTopic);
+      break;
+  }
+  if (filtered) add("--grep", kSelected);
+  if (follow) add("-f");
+  return out;
+}
+
+}  // namespace spool::sim

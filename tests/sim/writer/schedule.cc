@@ -1,0 +1,255 @@
+#include "schedule.h"
+
+#include <fmt/ranges.h>
+
+#include "cli/endpoint.h"
+#include "commands.h"
+#include "directory_topic.h"
+#include "nemesis.h"
+
+namespace spool::sim {
+namespace {
+
+using enum Fault;
+
+const std::string kResend = "--resend-doubtful";
+const std::string kSkip = "--skip-doubtful";
+/// The source of a follower grows, and faults happen, for this long.
+constexpr std::int64_t kBusyMs = 4 * kSecond;
+/// Longer than any outage and the retries after it.
+constexpr std::int64_t kCatchUpMs = 2000 * kSecond;
+
+bool mentions(const std::string& said, std::string_view text) {
+  return said.find(text) != std::string::npos;
+}
+
+class Schedule {
+ public:
+  Schedule(World& world, const Plan& plan, const std::string& folder);
+  /// Returns the ending.
+  std::string run();
+
+ private:
+  void grow(int count) { source_->append(world_.pick(0, plan_.streams - 1), count); }
+  void grow_all();
+  void feed_follower(std::int64_t& busy_ms);
+  void watch_follower(std::int64_t patience_ms);
+  [[nodiscard]] int execute(const std::vector<std::string>& words);
+  /// Whether it ended with everything copied.
+  bool run_command(bool follow, bool faulty);
+  /// A record that the running command should have copied by now.
+  [[nodiscard]] std::optional<std::string> missing_among(std::size_t records);
+  void run_until_done();
+  void judge_messages(const std::string& said);
+  void judge_conflict(const std::string& said);
+  [[nodiscard]] bool conflict_is_justified() const;
+
+  World& world_;
+  const Plan& plan_;
+  Ledger ledger_{world_, plan_};
+  std::optional<Cluster> cluster_;
+  std::optional<Network> network_;
+  std::optional<DirectoryTopic> directory_;
+  Topic* target_ = nullptr;
+  std::unique_ptr<Source> source_;
+  std::optional<Nemesis> nemesis_;
+  int runs_ = 0;                  ///< events of an earlier one are void
+  bool caught_up_ = false;        ///< the follower was stopped with everything copied
+  std::set<std::string> advice_;  ///< the options for the next run
+  std::set<std::string> doubts_;
+  int truncations_ = 0;  ///< before the running command started
+};
+
+Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
+    : world_(world), plan_(plan) {
+  must(world.disk.make_dir(kRoot, 0));
+  must(world.disk.sync_dir("/"));
+  if (plan.cluster) {
+    network_.emplace(world, plan, cluster_.emplace(world, plan));
+    target_ = &cluster_->topic;
+  } else {
+    target_ = &directory_.emplace(world, plan.target_dir, kTargetTopic, plan.target_partitions,
+                                  plan.faults.contains(kCompactTarget));
+  }
+  source_ = plan.job == Job::kProduce ? make_files(world, plan, ledger_, folder)
+                                      : make_source_topic(world, plan, ledger_);
+  nemesis_.emplace(world, plan, ledger_, *source_, *target_, cluster_ ? &*cluster_ : nullptr,
+                   network_ ? &*network_ : nullptr);
+}
+
+void Schedule::grow_all() {
+  for (int i = world_.pick(1, 4); i > 0; --i)
+    grow(world_.pick(1, 10));
+}
+
+void Schedule::feed_follower(std::int64_t& busy_ms) {
+  const auto later = [&](std::int64_t ms, int count) {
+    world_.after(ms, [this, count, run = runs_] {
+      if (run == runs_) grow(count);
+    });
+  };
+  if (!plan_.trickle || runs_ > 0) {
+    for (int i = world_.pick(0, 4); i > 0; --i)
+      later(world_.pick<std::int64_t>(0, busy_ms), world_.pick(1, 6));
+    return;
+  }
+  // A replay looks at the clock once in 256 records.
+  const int singles = world_.chance(10) ? 200 : world_.pick(1, 6);
+  grow(256 - singles - static_cast<int>(ledger_.size()));
+  for (int i = singles + (world_.chance(50) ? 0 : world_.pick(1, 8)); i > 0; --i)
+    later(busy_ms += world_.pick<std::int64_t>(100, 2 * kSecond), 1);
+}
+
+std::optional<std::string> Schedule::missing_among(std::size_t records) {
+  // Only the next start has to notice a loss.
+  return ledger_.check(*target_, nemesis_->truncations() == truncations_ ? records : 0);
+}
+
+/// Stops the follower once it has copied everything.
+void Schedule::watch_follower(std::int64_t patience_ms) {
+  world_.after(patience_ms, [this, patience_ms, run = runs_] {
+    if (run != runs_) return;
+    judge_messages(world_.said());
+    const auto missing = missing_among(ledger_.size());
+    if (missing && patience_ms > kCatchUpMs) throw Broken{"a follower is idle, but " + *missing};
+    if (missing) return watch_follower(2 * patience_ms);
+    caught_up_ = true;
+    world_.kill();
+  });
+}
+
+int Schedule::execute(const std::vector<std::string>& words) {
+  const std::string name = plan_.job_name();
+  world_.trace("$ spool {} {}", name, fmt::join(words, " "));
+  static std::map<std::vector<std::string>, Args> parsed;  // parsing is slower than most runs
+  if (!parsed.contains(words)) parsed[words] = must(parse_options(*find_command(name), words));
+  const Args& args = parsed[words];
+  Endpoint endpoint = must(read_endpoint(name, args));
+  endpoint.common.fs = &world_.disk;
+  endpoint.common.transport = network_ ? &*network_ : nullptr;
+  if (plan_.job == Job::kProduce) return produce_at(endpoint, args);
+  return plan_.job == Job::kReplay ? replay_at(endpoint, args) : consume_at(endpoint, args);
+}
+
+bool Schedule::run_command(bool follow, bool faulty) {
+  std::vector<std::string> words = plan_.options(world_, follow);
+  for (std::string& name : source_->names())
+    words.push_back(std::move(name));
+  // A follower either ends by itself, or must outlast every fault.
+  const bool endless = follow && (!faulty || world_.chance(75));
+  if (follow && !endless) words.insert(words.end(), {"--timeout", "3s"});
+  words.insert(words.end(), advice_.begin(), advice_.end());
+  if (advice_.contains(kResend)) ledger_.allow_duplicates();
+  if (advice_.contains(kSkip)) ledger_.allow_losses();
+
+  std::int64_t busy_ms = kBusyMs;
+  if (follow && advice_.empty()) feed_follower(busy_ms);
+  caught_up_ = false;
+  truncations_ = nemesis_->truncations();
+  if (endless)
+    world_.after(busy_ms, [this, run = runs_] {
+      if (run != runs_) return;
+      nemesis_->disarm();
+      watch_follower(kSecond);
+    });
+  const std::size_t records = ledger_.size();
+  const World::Exit exit =
+      world_.run(faulty ? nemesis_->arm(busy_ms) : World::Fate(), [&] { return execute(words); });
+  ++runs_;
+  nemesis_->disarm();
+
+  judge_messages(exit.said);
+  if (exit.killed || exit.status != status::kConflict) advice_.clear();
+  if (exit.killed) return caught_up_;
+  if (exit.status == status::kOk && !follow) {
+    if (faulty && world_.chance(50)) return true;  // so that the next run may meet late markers
+    world_.pass(Coordinator::kMarkerDelayMaxMs);
+    if (const auto missing = missing_among(records)) throw Broken{"status 0, but " + *missing};
+    return true;
+  }
+  const bool gave_up = (exit.status == status::kUnreachable || exit.status == status::kTimeout) &&
+                       faulty && world_.injected.any(kLose, kDelay, kOutage, kMove, kStall);
+  if (exit.status == status::kConflict) {
+    judge_conflict(exit.said);
+  } else if (endless || !(gave_up || (follow && exit.status == status::kTimeout))) {
+    throw Broken{fmt::format("status {}: {}", exit.status, exit.said)};
+  }
+  return false;
+}
+
+/// A warning of duplicates excuses them, if the evidence against them may be gone.
+void Schedule::judge_messages(const std::string& said) {
+  if (mentions(said, "start over")) throw Broken{"advice to start over: " + said};
+  if (!mentions(said, "may be stored again") && !mentions(said, "are stored a second time")) return;
+  const Faults& f = world_.injected;
+  // An InitProducerId that had to be repeated looks like that of another process.
+  if (plan_.cluster ? !f.any(kExpire, kFence, kLose, kDelay) : !f.any(kTrimTarget, kCompactTarget))
+    throw Broken{"an unjustified warning: " + said};
+  doubts_.insert("a warning of duplicates");
+  if (!plan_.cluster || f.any(kRestoreState)) ledger_.allow_duplicates();
+  if (mentions(said, "cannot be compared") && f.any(kReplaceFile, kTruncateSource))
+    ledger_.allow_losses();
+}
+
+bool Schedule::conflict_is_justified() const {
+  const Faults& f = world_.injected;
+  if (f.any(kTruncateSource, kTruncateTarget, kRestoreState, kFence)) return true;
+  if (!plan_.cluster) return f.any(kReplaceFile);
+  return f.any(kExpire) && f.any(kWriteOnly, kTrimTarget, kCompactTarget);
+}
+
+void Schedule::judge_conflict(const std::string& said) {
+  if (!conflict_is_justified()) throw Broken{"an unjustified status 4: " + said};
+  const bool resend = mentions(said, kResend) && (plan_.resends || !mentions(said, kSkip));
+  if (!resend && !mentions(said, kSkip)) throw Broken{"status 4 without a way on: " + said};
+  doubts_.insert("status 4, then " + *advice_.insert(resend ? kResend : kSkip).first);
+}
+
+/// Each of several doubts may take a run.
+void Schedule::run_until_done() {
+  constexpr int kRunsMax = 4;
+  // A follower could be stopped before it has saved how a doubt was settled.
+  const auto follow = [&] { return doubts_.empty() && world_.chance(plan_.follow_percent / 2); };
+  for (int i = 0; !run_command(follow(), false); ++i)
+    if (i == kRunsMax) throw Broken{"no run succeeds although the faults have stopped"};
+}
+
+std::string Schedule::run() {
+  for (int rounds = world_.pick(1, 3); rounds > 0; --rounds) {
+    grow_all();
+    run_command((plan_.trickle && runs_ == 0) || world_.chance(plan_.follow_percent), true);
+    nemesis_->strike_between_runs();
+  }
+  if (network_) network_->heal();
+  world_.trace("the faults stop");
+  if (world_.chance(50)) grow_all();
+  run_until_done();
+  if (doubts_.empty()) return "exactly once";
+
+  // No doubt extends to later records.
+  const std::string ending = fmt::format("{}", fmt::join(std::exchange(doubts_, {}), "; "));
+  world_.injected.clear();
+  grow_all();
+  run_until_done();
+  return ending;
+}
+
+}  // namespace
+
+Outcome run_schedule(std::uint64_t seed, bool trace, const std::string& folder) {
+  World world(seed, trace);
+  const Plan plan = Plan::draw(world);
+  Outcome out;
+  out.job = plan.job_name() + (plan.cluster ? " into a cluster" : " into a directory");
+  world.trace("{}, with:{}", out.job, plan.faults.text());
+  try {
+    out.ending = Schedule(world, plan, folder).run();
+  } catch (const Broken& broken) {
+    out.ending = "broken";
+    out.broken = fmt::format("{}, after{}: {}", out.job, world.injected.text(), broken.what);
+  }
+  out.digest = world.digest();
+  return out;
+}
+
+}  // namespace spool::sim

@@ -1,0 +1,128 @@
+#include "source.h"
+
+#include <array>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "directory_topic.h"
+
+namespace spool::sim {
+namespace {
+
+class Files final : public Source {
+ public:
+  Files(World& world, const Plan& plan, Ledger& ledger, const std::string& folder)
+      : world_(world), ledger_(ledger) {
+    for (int stream = 0; stream < plan.streams; ++stream) {
+      paths_.push_back(fmt::format("{}/{}.log", folder, static_cast<char>('a' + stream)));
+      write(paths_.back(), O_TRUNC, {});
+    }
+  }
+
+  std::vector<std::string> names() const override { return paths_; }
+
+  void append(int stream, int count) override {
+    write(paths_[static_cast<std::size_t>(stream)], O_APPEND, add(stream, count));
+  }
+
+  /// Overwrites the file, or renames another over it, that begins with some of its lines.
+  void suffer(Fault fault, int stream) override {
+    std::vector<Record>& lines = lines_[stream];
+    lines.resize(world_.pick<std::size_t>(0, lines.size()));
+    world_.inject(fault, fmt::format("{}, keeping {} lines", stream, lines.size()));
+    ledger_.keep_only(stream, lines);
+    ledger_.repeat(lines);
+    add(stream, world_.pick(1, 20));
+    const std::string& path = paths_[static_cast<std::size_t>(stream)];
+    const std::string written = world_.chance(50) ? path : path + ".new";
+    write(written, O_TRUNC, lines);
+    CHECK(::rename(written.c_str(), path.c_str()) == 0);
+  }
+
+ private:
+  std::span<const Record> add(int stream, int count) {
+    std::vector<Record>& lines = lines_[stream];
+    for (int i = 0; i < count; ++i)
+      lines.push_back(ledger_.add(stream));
+    world_.trace("file {} has {} new lines, up to record {}", stream, count, ledger_.size() - 1);
+    return std::span(lines).last(static_cast<std::size_t>(count));
+  }
+
+  void write(const std::string& path, int mode, std::span<const Record> lines) {
+    std::string text;
+    for (const Record& line : lines)
+      text += fmt::format("{}{}{}\n", line.key, line.key.empty() ? "" : ":", line.value);
+    const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | mode, 0600);
+    CHECK(::write(fd, text.data(), text.size()) == std::ssize(text));
+    const std::int64_t ms = world_.now().value();
+    const timespec modified{ms / kSecond, ms % kSecond * 1'000'000 + ++writes_};
+    CHECK(::futimens(fd, std::array{modified, modified}.data()) == 0);
+    ::close(fd);
+  }
+
+  World& world_;
+  Ledger& ledger_;
+  std::vector<std::string> paths_;
+  std::map<int, std::vector<Record>> lines_;
+  int writes_ = 0;  ///< makes each modification time unique
+};
+
+class SourceTopic final : public Source {
+ public:
+  SourceTopic(World& world, const Plan& plan, Ledger& ledger)
+      : world_(world),
+        ledger_(ledger),
+        topic_(world, kSourceDir, kSourceTopic, plan.streams,
+               plan.faults.contains(Fault::kCompactSource)),
+        transactions_(world.chance(40) && !plan.trickle &&
+                      !plan.faults.any(Fault::kTrimSource, Fault::kTruncateSource)) {}
+
+  std::vector<std::string> names() const override { return {kSourceTopic}; }
+
+  void append(int stream, int count) override {
+    constexpr std::int64_t kSpacingMs = 100;
+    const std::int64_t producer_id = transactions_ && world_.chance(50) ? ++producers_ : -1;
+    const bool aborted = producer_id >= 0 && world_.chance(40);
+    const TimestampMs first = began_ + kSpacingMs * static_cast<std::int64_t>(ledger_.size());
+    std::vector<Record> records;
+    for (int i = 0; i < count; ++i)
+      records.push_back(ledger_.add(stream, aborted));
+    world_.trace("in-{} gets {} records, up to record {}", stream, count, ledger_.size() - 1);
+    topic_.append(stream, make_batch(records, first, kSpacingMs, producer_id));
+    if (producer_id >= 0) topic_.append(stream, make_marker(producer_id, 0, !aborted, first));
+  }
+
+  void suffer(Fault fault, int stream) override {
+    if (fault == Fault::kTrimSource) topic_.trim(stream);
+    if (fault == Fault::kCompactSource) topic_.compact(stream);
+    if (fault == Fault::kTruncateSource && !topic_.truncate(stream)) return;
+    world_.inject(fault, std::to_string(stream));
+    ledger_.keep_only(stream, topic_.readable(stream));
+    if (fault == Fault::kTruncateSource && world_.chance(60)) append(stream, world_.pick(1, 30));
+  }
+
+ private:
+  World& world_;
+  Ledger& ledger_;
+  DirectoryTopic topic_;
+  /// Not with trimming or truncation, which have known faults: a reader waits for ever for a marker
+  /// that was trimmed, and a checkpoint has no witness for aborted records that it has passed.
+  const bool transactions_;
+  const TimestampMs began_ = world_.now();
+  std::int64_t producers_ = 2000;
+};
+
+}  // namespace
+
+std::unique_ptr<Source> make_files(World& world, const Plan& plan, Ledger& ledger,
+                                   const std::string& folder) {
+  return std::make_unique<Files>(world, plan, ledger, folder);
+}
+
+std::unique_ptr<Source> make_source_topic(World& world, const Plan& plan, Ledger& ledger) {
+  return std::make_unique<SourceTopic>(world, plan, ledger);
+}
+
+}  // namespace spool::sim
