@@ -159,15 +159,15 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
 }
 
 Result<bool> ResumeChecks::survived(const TopicPartition& at, const ResumePoint::End& committed,
-                                    const ResumePoint::End& sent, bool sent_now) {
+                                    const ResumePoint::End& sent, Epoch sent_under) {
   if (committed.last) {
     TRY_ASSIGN(const std::string how, loss_in(at, committed, Offset(0), sent));
     if (!how.empty()) return false;
   }
-  if (sent_now) return true;
-  const auto record = log_.record_at(at, sent.last->offset, false);
-  if (!record && record.error().code != Errc::kDenied) return fail(record.error());
-  return record && *record == sent.last->value;
+  if (sent_under == sent.leader_epoch) return true;
+  // The last record proves nothing: a new leader may have taken it after losing earlier ones.
+  TRY_ASSIGN(const auto kept, log_.end_of_epoch(at, sent_under));
+  return kept && *kept >= sent.offset;
 }
 
 std::vector<TopicPartition> ResumeChecks::partitions() const {

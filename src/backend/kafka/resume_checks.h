@@ -37,9 +37,9 @@ class ResumeChecks {
   /// replaced. Moves the file's ends to those of the logs.
   [[nodiscard]] Result<void> check_overtaken(const kafka::TxnProducer& taken);
   /// Whether a partition has kept what was committed and what was sent since, although its leader
-  /// epoch has changed. `sent_now`: all of the latter was sent under the present epoch.
+  /// epoch has changed. `sent_under` is the oldest epoch that may have taken the latter.
   [[nodiscard]] Result<bool> survived(const TopicPartition& at, const ResumePoint::End& committed,
-                                      const ResumePoint::End& sent, bool sent_now);
+                                      const ResumePoint::End& sent, Epoch sent_under);
   /// Whether a later check_newest() can detect another process with a copy of the file.
   [[nodiscard]] bool detects_copies() const { return described_; }
   [[nodiscard]] Result<std::optional<remote::NativeTransactions::Latest>> describe();

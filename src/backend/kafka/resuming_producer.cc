@@ -221,8 +221,8 @@ Result<void> ResumingProducer::note_stored() {
     end.last = Witness{end.offset - 1, last_checksum(at)};
     if (!epochs.contains(at) || std::exchange(end.leader_epoch, epochs.at(at)) == epochs.at(at))
       continue;
-    TRY_ASSIGN(const bool kept, checks_->survived(at, resume_->state.done.ends.at(at), end,
-                                                  sent_under.at(at) == end.leader_epoch));
+    TRY_ASSIGN(const bool kept,
+               checks_->survived(at, resume_->state.done.ends.at(at), end, sent_under.at(at)));
     if (!kept) return lost(at, "the leader has changed");
   }
   return {};
