@@ -92,6 +92,23 @@ std::uint64_t source_checksum(const RecordView& record) {
          static_cast<std::uint64_t>(record.timestamp.value());
 }
 
+namespace {
+
+Result<std::optional<Witness>> witness_at(Consumer& consumer, const ReplaySource& s,
+                                          Offset offset) {
+  PartitionReader reader(consumer, *s.info, s.at().partition);
+  reader.fetcher->log_start = s.fetcher->log_start;
+  reader.fetcher->last_stable = s.fetcher->last_stable;
+  reader.fetcher->high_watermark = s.fetcher->high_watermark;
+  reader.end = offset + 1;
+  TRY(reader.open(offset, Access::kScan, 1));
+  TRY_ASSIGN(const bool found, reader.next());
+  if (!found || reader.record().offset != offset) return std::nullopt;
+  return std::optional(Witness{offset, source_checksum(reader.record())});
+}
+
+}  // namespace
+
 /// The evidence that a source no longer has what was copied from it; empty if there is none.
 Result<std::string> Replayer::change_in(ReplaySource& s, const ResumePoint::Source& saved) {
   Fetcher& log = *s.fetcher;
@@ -99,21 +116,14 @@ Result<std::string> Replayer::change_in(ReplaySource& s, const ResumePoint::Sour
     return fmt::format("now ends at {}", log.high_watermark.value());
   if (!saved.last || saved.last->offset < log.log_start) return std::string();
   const Offset offset = saved.last->offset;
-  PartitionReader reader(consumer_, *s.info, s.at().partition);
-  reader.fetcher->log_start = log.log_start;
-  reader.fetcher->last_stable = log.last_stable;
-  reader.fetcher->high_watermark = log.high_watermark;
-  reader.end = offset + 1;
-  TRY(reader.open(offset, Access::kScan, 1));
-  TRY_ASSIGN(const bool found, reader.next());
-  if (found && reader.record().offset == offset)
-    return source_checksum(reader.record()) == saved.last->value
-               ? std::string()
-               : fmt::format("offset {} now has another record", offset.value());
+  TRY_ASSIGN(const auto now, witness_at(consumer_, s, offset));
+  if (now == saved.last) return std::string();
+  if (now) return fmt::format("offset {} now has another record", offset.value());
   // Only in a directory is it known that no compaction has removed it.
   if (!s.info->dense || !consumer_.options.read_committed) return std::string();
-  TRY(consumer_.load_offsets({reader.fetcher.get()}, {}));
-  if (offset < reader.fetcher->log_start) return std::string();
+  const auto fresh = consumer_.fetcher(*s.info, s.at().partition);
+  TRY(consumer_.load_offsets({fresh.get()}, {}));
+  if (offset < fresh->log_start) return std::string();
   return fmt::format("its record at offset {} is gone", offset.value());
 }
 
@@ -131,6 +141,9 @@ Result<void> Replayer::resume_source(ReplaySource& s) {
                              fmt::format("continue at offset {}", later.value())));
     file_->restart_source(s.number,
                           answer == ResumeFile::Answer::kSkip ? later : s.fetcher->log_start);
+    if (saved.next > s.fetcher->log_start) {
+      TRY_ASSIGN(saved.last, witness_at(consumer_, s, saved.next - 1));
+    }
     s.resumed = false;
   }
   s.start = retained_from(consumer_, *s.fetcher, saved.next);
