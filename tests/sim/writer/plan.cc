@@ -34,7 +34,7 @@ Faults draw_faults(World& world, const Plan& plan) {
   exclude(kTruncateSource, {kTrimSource, kCompactSource});
   exclude(kTruncateTarget, {kTrimTarget});
   if (!plan.cluster) exclude(kTruncateTarget, {kCompactTarget});
-  if (!plan.cluster) exclude(kRestoreState, {kTrimTarget, kCompactTarget});
+  if (!plan.cluster) exclude(kRestoreState, {kTrimTarget, kCompactTarget, kTruncateTarget});
   return out;
 }
 

@@ -168,7 +168,8 @@ bool Schedule::run_command(bool follow, bool faulty) {
     return true;
   }
   const bool gave_up = (exit.status == status::kUnreachable || exit.status == status::kTimeout) &&
-                       faulty && world_.injected.any(kLose, kDelay, kOutage, kMove, kStall);
+                       faulty &&
+                       world_.injected.any(kLose, kDelay, kOutage, kMove, kStall, kTruncateTarget);
   if (exit.status == status::kConflict) {
     judge_conflict(exit.said);
   } else if (endless || !(gave_up || (follow && exit.status == status::kTimeout))) {
@@ -228,7 +229,8 @@ std::string Schedule::run() {
 
   // No doubt extends to later records.
   const std::string ending = fmt::format("{}", fmt::join(std::exchange(doubts_, {}), "; "));
-  world_.injected.clear();
+  // What was stored of a lost source tail raises its doubt only when the source has grown again.
+  if (!world_.injected.contains(kTruncateSource)) world_.injected.clear();
   grow_all();
   run_until_done();
   return ending;
