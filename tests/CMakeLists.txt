@@ -7,6 +7,12 @@ if(SPOOL_SANITIZE)
   set(CMAKE_CROSSCOMPILING_EMULATOR ${runner})
 endif()
 
+if(SPOOL_SANITIZE STREQUAL "thread")
+  add_library(spool_tsan_librdkafka OBJECT sanitizers/librdkafka.cc)
+  target_link_libraries(spool_tsan_librdkafka PRIVATE spool_flags)
+  target_link_libraries(spool PRIVATE spool_tsan_librdkafka)
+endif()
+
 # ctest starts the tests with the highest COST first, so that no long one runs alone at the end.
 # Status 77 skips a test.
 function(spool_test name)

@@ -303,7 +303,4 @@ class OAuth(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if os.environ.get("SPOOL_SANITIZE") == "thread":
-        print("SKIP: librdkafka has not been built for the thread sanitizer")
-        sys.exit(77)
     unittest.main(warnings="ignore")

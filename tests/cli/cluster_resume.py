@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: threads
 """replay --resume to a cluster goes on without gap or double however often it is killed, while
 another process appends to the same topic: for those who read committed records.
 
@@ -96,9 +97,6 @@ def scenario(name, brokers, partitions, extra, rng, longest, keep):
 
 
 def main():
-    if os.environ.get("SPOOL_SANITIZE") == "thread":
-        print("SKIP: librdkafka has not been built for the thread sanitizer")
-        sys.exit(77)
     if "librdkafka.so.1" not in subprocess.run(["ldconfig", "-p"], capture_output=True,
                                                text=True).stdout:
         print("SKIP: librdkafka1 is not installed")

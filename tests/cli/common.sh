@@ -172,7 +172,6 @@ start() {
 	pids="$pids $pid"
 }
 need_librdkafka() {
-	[ "${SPOOL_SANITIZE-}" != thread ] || skip 'librdkafka has not been built for the thread sanitizer'
 	ldconfig -p | grep -q 'librdkafka\.so\.1' || skip 'librdkafka1 is not installed'
 }
 # serve_cluster DIR: starts a server of it, $server, that `-b "$b"` reaches. No directory is used by

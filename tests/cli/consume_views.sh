@@ -140,7 +140,6 @@ spool produce refunds --value-schema w.proto:Refund --schema-id 7 --value '{"id"
 run spool consume refunds --value-schema r.proto:Refund
 expect_err_has "another message of the file than 'Refund'"
 
-[ "${SPOOL_SANITIZE-}" != thread ] || exit 0
 serve_cluster "$T/served"
 export SPOOL_BOOTSTRAP_SERVER="$b"
 views

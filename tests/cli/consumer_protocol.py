@@ -20,7 +20,7 @@ from confluent_kafka import (  # noqa: E402
 )
 from confluent_kafka.admin import AdminClient  # noqa: E402
 from ports import free_ports  # noqa: E402
-from secure_broker import HAS_LIBRDKAFKA, SPOOL, TIMEOUT, Broker, until  # noqa: E402
+from secure_broker import SPOOL, TIMEOUT, Broker, until  # noqa: E402
 
 HEARTBEAT_MS = 500 if os.environ.get("SPOOL_SANITIZE") else 200  # also librdkafka's timeout for a heartbeat
 FAST = ("-c", f"group.consumer.min.heartbeat.interval.ms={HEARTBEAT_MS}",
@@ -96,7 +96,7 @@ def administration(address, local):
         assert [g.group_id for g in admin.list_consumer_groups(types={kind}).result().valid] == names
     assert error_of(admin.delete_consumer_groups(["g"])["g"].result) == KafkaError.NON_EMPTY_GROUP
     reset = ("reset-offsets", "-g", "g", "-t", "t", "--execute", "--to-offset")
-    remote = ("-b", address) if HAS_LIBRDKAFKA else local
+    remote = ("-b", address)
     for where in local, remote:
         members = spool("groups", "describe", "g", "--members", *where)
         assert "0,1,2" in members and "3,4,5" in members, members

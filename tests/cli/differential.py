@@ -201,8 +201,8 @@ def main():
     options = parser.parse_args()
     if "SPOOL" not in os.environ:
         parser.error("set SPOOL to the path of the binary to test")
-    if os.environ.get("SPOOL_SANITIZE") == "thread" or not ctypes.util.find_library("rdkafka"):
-        print("SKIP: needs librdkafka, and a build without the thread sanitizer")
+    if not ctypes.util.find_library("rdkafka"):
+        print("SKIP: needs librdkafka")
         return 77
     check_planted_differences()
     passed, failed = [], []

@@ -115,7 +115,7 @@ class Pipeline:
 
 def main():
     rng = random.Random(int(os.environ.get("SEED", "1")))
-    for served in (False,) if os.environ.get("SPOOL_SANITIZE") == "thread" else (False, True):
+    for served in False, True:
         for options, records in (["--stream"], 5000), (["-j", "8", "--keep-metadata"], 60):
             with tempfile.TemporaryDirectory(prefix="spool-kills.") as root:
                 pipeline = Pipeline(Path(root), served, options)

@@ -79,7 +79,6 @@ check() {
 }
 
 check
-[ "${SPOOL_SANITIZE-}" != thread ] || exit 0 # librdkafka has not been built for it
 ldconfig -p | grep -q 'librdkafka\.so\.1' || exit 0
 unset SPOOL_DIR
 start spool serve -d "$T/served" --listen 127.0.0.1:0 --print-address >address

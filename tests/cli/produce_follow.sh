@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: threads
 # produce -f follows files that appear, grow, rotate and shrink.
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"

@@ -115,9 +115,8 @@ def main():
     rng = random.Random(int(os.environ.get("SEED", "1")))
     cases = [(False, ["create", "delaycompress"], ["app.log"]),
              (False, ["create"], ["app.log*", "-K:"]),
-             (False, ["copytruncate"], ["app.log*"])]
-    if os.environ.get("SPOOL_SANITIZE") != "thread":
-        cases.append((True, ["create", "delaycompress"], ["app.log", "-K:"]))
+             (False, ["copytruncate"], ["app.log*"]),
+             (True, ["create", "delaycompress"], ["app.log", "-K:"])]
     for served, rules, arguments in cases:
         with tempfile.TemporaryDirectory(prefix="spool-kills.") as name:
             root = Path(name)

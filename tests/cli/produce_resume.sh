@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: long
+# ctest: threads long
 # produce --resume stores each record of each file once, whatever happens to the files between runs.
 # shellcheck source=common.sh
 . "$(dirname "$0")/common.sh"
@@ -279,7 +279,6 @@ cp "$(dirname "$script")/produce_resume.state" state
 touch -d @1700000000 log.gz
 loaded c log.gz
 
-[ "${SPOOL_SANITIZE-}" != thread ] || exit 0
 cd "$T"
 where=cluster
 serve_cluster "$T/served"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: threads long
 """replay -f forwards each record once and in order while it is killed and either end restarts.
 
 $SPOOL_KILLS and $SPOOL_OUTAGE (seconds) scale it up. With $SPOOL_KAFKA_TOOLS, the folder of Kafka's `start` and
@@ -18,7 +18,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
 from ports import free_ports
-from secure_broker import HAS_LIBRDKAFKA, SPOOL, Broker
+from secure_broker import SPOOL, Broker
 
 SEED = int(os.environ.get("SPOOL_SEED", "1"))
 KILLS = int(os.environ.get("SPOOL_KILLS", "6"))
@@ -172,9 +172,6 @@ def start_during_outage(server):
 
 
 def main():
-    if not HAS_LIBRDKAFKA:
-        print("SKIP: librdkafka has not been built for the thread sanitizer")
-        return 77
     rng = random.Random(SEED)
     with tempfile.TemporaryDirectory(prefix="spool-test.") as folder:
         os.chdir(folder)

@@ -570,14 +570,12 @@ def test_admits_only_what_was_added(cluster):
 
 def test_new_cluster(cluster, written):
     """Two of three are lost with their disks."""
-    # librdkafka has not been built for the thread sanitizer.
-    stuck = None if os.environ.get("SPOOL_SANITIZE") == "thread" else StuckProducer(cluster)
+    stuck = StuckProducer(cluster)
     for node in (1, 2):
         cluster.kill(node)
         shutil.rmtree(cluster.directory(node))
     # What waits for the others does not keep it from stopping.
-    if stuck:
-        stuck.end()
+    stuck.end()
     late = Client(cluster.servers[3])
     late.send(0, 3, late.produce_body("t", batch([b"late"]), -1))
     equal(cluster.servers.pop(3).end()[0], 0)
@@ -585,8 +583,7 @@ def test_new_cluster(cluster, written):
     found = cluster.read()
     equal({o: found.get(o) for o in written}, written)
     cluster.write(1000)
-    if stuck:
-        stuck.check()
+    stuck.check()
     # The option stays in the service's command line: the cluster is the same one, also once others
     # have joined.
     told = cluster.servers[3]
@@ -609,9 +606,8 @@ def main():
         written = test_survives(cluster)
         test_only_the_leader_answers(cluster)
         test_trims_everywhere(cluster)
-        if os.environ.get("SPOOL_SANITIZE") != "thread":  # librdkafka
-            test_describes_without_leader(cluster)
-            test_reads_what_has_a_leader(cluster)
+        test_describes_without_leader(cluster)
+        test_reads_what_has_a_leader(cluster)
         test_local_commands(cluster)
         test_one_process_a_node(cluster)
         test_counts_at_once(cluster)

@@ -268,8 +268,6 @@ def test_leaves_nothing_behind(cluster):
 
 def test_copies_gaps(cluster):
     """A node that begins with an empty disk when a topic is not compacted any more."""
-    if os.environ.get("SPOOL_SANITIZE") == "thread":
-        return  # librdkafka crashes under it
 
     def spool(*arguments, given=None):
         return subprocess.run([serve.SPOOL, *arguments], input=given, stdout=subprocess.PIPE,

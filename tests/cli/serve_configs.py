@@ -84,8 +84,7 @@ def test_warnings(directory):
         assert "'preallocate' has no effect" in said and "flush" not in said, said
     server = Server(directory, "-c", "log.roll.jitter.hours=1", "-c", "log.flush.interval.ms=9",
                     "-c", "group.coordinator.rebalance.protocols=classic,share")
-    # librdkafka has not been built for the thread sanitizer.
-    where = ("-d", directory) if os.environ.get("SPOOL_SANITIZE") == "thread" else ("-b", f"127.0.0.1:{server.port}")
+    where = ("-b", f"127.0.0.1:{server.port}")
     assert "'local.retention.ms' has no effect" in stderr_of(
         0, "topics", *where, "create", "u", "-c", "local.retention.ms=1")
     alter(Client(server), TOPIC, "t", {"file.delete.delay.ms": "1"})

@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../support"))
 import venv_packages  # noqa: F401
 from confluent_kafka import KafkaException, admin
 from ports import free_ports
-from secure_broker import HAS_LIBRDKAFKA, SPOOL, TIMEOUT, Broker, Client, certificate, plain_users, sized, string, until
+from secure_broker import SPOOL, TIMEOUT, Broker, Client, certificate, plain_users, sized, string, until
 
 SHA256, SHA512 = "SCRAM-SHA-256", "SCRAM-SHA-512"
 MECHANISMS = ("PLAIN", SHA256, SHA512)
@@ -207,8 +207,7 @@ def main(root):
         idle_connections_give_way(broker)
 
     with Broker(directory, *tls, "--sasl", properties={"super.users": "User:alice"}) as broker:
-        if HAS_LIBRDKAFKA:
-            real_clients(broker, ca)
+        real_clients(broker, ca)
 
     # Connections that never log in leave the broker descriptors for its files.
     with Broker(directory, properties=properties({}), launcher=["prlimit", "--nofile=256"]) as broker:

@@ -46,7 +46,7 @@ serve_limited
 run spool produce many --partitioner rr <in
 expect_ok
 expect_eq 9600 "$(records many)" 'records'
-if ldconfig -p | grep -q 'librdkafka\.so\.1' && [ "${SPOOL_SANITIZE-}" != thread ]; then
+if ldconfig -p | grep -q 'librdkafka\.so\.1'; then
 	read -r b <address
 	b=${b#BROKERS=}
 	expect_eq 9600 "$(spool -b "$b" consume many -F 'r\n' | wc -l)" 'records by the network'

@@ -19,7 +19,6 @@ from tiered import SPOOL, TIERED, Directory, files_in, lines, run_tests, until  
 
 OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE, REPLICA_NOT_AVAILABLE, INVALID_REQUEST, KAFKA_STORAGE_ERROR = 1, 2, 9, 42, 56
 EARLIEST, EARLIEST_LOCAL, LATEST_TIERED = -2, -4, -5
-HAS_LIBRDKAFKA = os.environ.get("SPOOL_SANITIZE") != "thread"
 
 
 def list_offset(server, timestamp):
@@ -49,7 +48,7 @@ def test_clients_see_one_log(root):
     assert [list_offset(server, what) for what in (EARLIEST, LATEST_TIERED, 150_000)] == [
         (0, 0), (0, local_start - 1), (0, 150)]
     assert epoch_end(server, "t", 0) == (0, 5300)
-    for native in ("auto", "off") if HAS_LIBRDKAFKA else ():
+    for native in ("auto", "off"):
         assert over_network(server, "consume", "t", native=native).stdout == lines(0, 300) + lines(300, 5300, 1000)
     log.run("topics", "trim", "t", "-o", 150, "-y")
     assert Client(server).fetch("t", 149)[0] == OFFSET_OUT_OF_RANGE and list_offset(server, EARLIEST) == (0, 150)
@@ -65,7 +64,7 @@ def test_many_partitions(root):
     log.run("produce", "t", "-K:", stdin="".join(f"{n}:{n}\n" for n in range(1000)))
     log.run("topics", "offload", "--roll")
     server = Server(str(log.path))
-    for native in ("auto", "off") if HAS_LIBRDKAFKA else ():
+    for native in ("auto", "off"):
         assert sorted(map(int, over_network(server, "consume", "t", native=native).stdout.split())) == [*range(1000)]
     stop(server)
 
@@ -77,8 +76,7 @@ def test_network_clients_cannot_set_the_store(root):
     reply = Client(server).ask(44, 0, struct.pack(">ib", 1, 127) + string(request) + struct.pack(">ib", 0, 0))
     assert struct.unpack_from(">h", reply, 8)[0] == INVALID_REQUEST and not (root / "store").exists()
     assert over_network(server, "topics", "tier", f"file://{root}/store").returncode == 2
-    if HAS_LIBRDKAFKA:
-        assert "has no store" in over_network(server, "topics", "create", "t", *TIERED).stderr
+    assert "has no store" in over_network(server, "topics", "create", "t", *TIERED).stderr
     stop(server)
 
 
@@ -103,8 +101,7 @@ def test_transactions(root):
         server = Server(str(directory.path))
         _, _, aborted, records = Producer(server).committed("t", 0, wait_ms=60_000)
         assert aborted == [(bad.producer, 0)] and len(values(records)) == 2, aborted
-        if HAS_LIBRDKAFKA:
-            assert over_network(server, "consume", "t", native="off").stdout == "committed\n"
+        assert over_network(server, "consume", "t", native="off").stdout == "committed\n"
         stop(server)
 
 
@@ -151,17 +148,17 @@ def test_store_down_and_damaged(root):
     log.fails(7, f"{root}/store", "topics", "offload", "--roll")
     assert Client(server).fetch("t", 0, wait_ms=60_000)[0] == list_offset(server, 0)[0] == KAFKA_STORAGE_ERROR
     assert values(Client(server).fetch("t", 200)[2]) == [(200, [b"200"])]
-    for native in ("auto", "off") if HAS_LIBRDKAFKA else ():
+    for native in ("auto", "off"):
         done = over_network(server, "consume", "t", "--timeout", "1s", native=native)
         assert done.returncode in (7, 124) and done.stdout == "", done
-    for flags in (["-f"], ["-n", "150"], ["--from", "1970-01-01T00:00:42Z"]) if HAS_LIBRDKAFKA else ():
+    for flags in (["-f"], ["-n", "150"], ["--from", "1970-01-01T00:00:42Z"]):
         done = over_network(server, "consume", "t", *flags, native="auto")
         assert done.returncode == 7 and "tiered storage" in done.stderr, done
     (root / "unmounted").rename(root / "store")
     until("the broker to retry", lambda: log.local_segments() == [201])
     next((root / "store" / log.manifest()[1][2]).glob("*.log")).unlink()
     until("the error", lambda: Client(server).fetch("t", 100, wait_ms=60_000)[0] == CORRUPT_MESSAGE)
-    for native in ("auto", "off") if HAS_LIBRDKAFKA else ():
+    for native in ("auto", "off"):
         # A failure from the outage can still be delivered for a moment.
         done = until("the store", lambda n=native: (d := over_network(server, "consume", "t", native=n)).returncode != 7
                      and d)

@@ -14,7 +14,6 @@ import tempfile
 import time
 
 SPOOL = os.environ["SPOOL"]
-HAS_LIBRDKAFKA = os.environ.get("SPOOL_SANITIZE") != "thread"  # -b crashes under the thread sanitizer
 TIMEOUT = 200 if os.environ.get("SPOOL_SANITIZE") else 20
 SCRAM_HASHES = {"SCRAM-SHA-256": "sha256", "SCRAM-SHA-512": "sha512"}
 
