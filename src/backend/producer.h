@@ -101,6 +101,9 @@ struct ProducerOptions {
   /// consumers nor runs into the transaction timeout.
   bool transactional = false;
   bool commits_offsets = false;  ///< the transactions have TransactionOffsets
+  /// On a cluster, a producer fences an earlier one of the same name and aborts its open
+  /// transaction. Empty for a random name.
+  std::string transactional_name;
 
   /// Called for each acknowledged record in the order of sending, and with null when there are no
   /// more for now; possibly on another thread. Returning false makes wake_fd() readable.

@@ -186,7 +186,8 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
   config_.level = options.level;
   config_.linger_ms = options.linger_ms;
   config_.batch_bytes = options.batch_bytes;
-  if (options.transactional) config_.transactional_id = "spool-" + Uuid::random().text();
+  if (const std::string& name = options.transactional_name; options.transactional)
+    config_.transactional_id = "spool-" + (name.empty() ? Uuid::random().text() : name);
   if (options.commits_offsets)
     config_.client.presets.emplace_back("transaction.timeout.ms", kOffsetsTransactionMs);
   if (options.resume || options.copy != ProducerOptions::Copy::kNothing)
