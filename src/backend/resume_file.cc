@@ -87,6 +87,8 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   ResumeState& state = out->state;
   out->loaded_ = saved.has_value();
   if (saved) state = std::move(*saved);
+  // A run may have died between its rename and the sync, and this one is about to act on the file.
+  if (saved) TRY(out->fs_.sync_dir(parent_path(out->real_path_)));
   if (saved && state.transactional_id.empty() == to_cluster)
     return fail(Errc::kConflict, fmt::format("'{}' belongs to a {} into {}: use another file",
                                              out->options.path, job_of(kind),

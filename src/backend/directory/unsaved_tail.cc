@@ -74,7 +74,8 @@ Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic)
 Result<void> UnsavedTail::check_end(const PartitionPlace& place, Offset log_start, Offset log_end,
                                     ResumePoint::End& end) {
   std::string how;
-  if (log_end < end.offset) how = fmt::format("now ends at {}", log_end.value());
+  const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));
+  if (log_end < reached) how = fmt::format("now ends at {}", log_end.value());
   // The log end offset never falls below the recovery point, so it does not show every lost end.
   for (const Offset offset : std::set{end.offset - 1, end.last ? end.last->offset : Offset(-1)}) {
     if (!how.empty() || offset < log_start) continue;
@@ -90,7 +91,7 @@ Result<void> UnsavedTail::check_end(const PartitionPlace& place, Offset log_star
     }
   }
   if (how.empty()) return {};
-  TRY(file_.accept_loss({place.topic, place.partition}, end.offset, how));
+  TRY(file_.accept_loss({place.topic, place.partition}, reached, how));
   end = {std::min(end.offset, log_end)};
   return {};
 }
@@ -226,6 +227,8 @@ const ResumeState& UnsavedTail::snapshot() {
       if (found.last >= file_.source(source).next) unpassed.insert(at);
   next.count = count_;
   for (auto& [at, partition] : partitions_) {
+    // Even where the end stays, the checkpoint covers records that were found beyond it.
+    if (partition.records > 0) next.ends[at].last = partition.end.last;
     if (!unpassed.contains(at)) {
       next.ends[at] = partition.end;
       partition.records = 0;

@@ -113,6 +113,8 @@ void Network::deliver_due() {
   std::erase_if(held_, [&](const std::shared_ptr<Held>& held) {
     if (--held->overtakers > 0) return false;
     for (const std::string& request : held->requests) {
+      // It changes nothing at a broker, but tells the simulated coordinator which id to serve.
+      if (key_of(request) == kafka::ApiKey::kFindCoordinator) continue;
       world_.trace("a late request arrives");
       const auto before = state();
       (void)cluster_.answer(held->node, request);

@@ -184,7 +184,9 @@ void Schedule::judge_messages(const std::string& said) {
   if (!mentions(said, "may be stored again") && !mentions(said, "are stored a second time")) return;
   const Faults& f = world_.injected;
   // An InitProducerId that had to be repeated looks like that of another process.
-  if (plan_.cluster ? !f.any(kExpire, kFence, kLose, kDelay) : !f.any(kTrimTarget, kCompactTarget))
+  const bool guessed = f.any(kRestoreState) && !advice_.empty();  // a commit's outcome, by the user
+  if (plan_.cluster ? !f.any(kExpire, kFence, kLose, kDelay) && !guessed
+                    : !f.any(kTrimTarget, kCompactTarget))
     throw Broken{"an unjustified warning: " + said};
   doubts_.insert("a warning of duplicates");
   if (!plan_.cluster || f.any(kRestoreState)) ledger_.allow_duplicates();
@@ -226,6 +228,8 @@ std::string Schedule::run() {
   if (world_.chance(50)) grow_all();
   run_until_done();
   if (doubts_.empty()) return "exactly once";
+
+  if (caught_up_) run_until_done();  // the follower may have been stopped before a checkpoint
 
   // No doubt extends to later records.
   const std::string ending = fmt::format("{}", fmt::join(std::exchange(doubts_, {}), "; "));
