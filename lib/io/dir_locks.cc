@@ -61,8 +61,10 @@ Result<void> DirLocks::wait_for_server() {
     if (std::chrono::steady_clock::now() > give_up)
       return fail(Errc::kConflict, "a server is taking over '" + dir_ + "'");
     if (gives_up())
-      return fail(Errc::kCancelled, "a server that is taking over '" + dir_ +
-                                        "' is not making progress; check whether it is suspended");
+      return fail(Error{Errc::kCancelled, 0,
+                        "a server that is taking over '" + dir_ +
+                            "' is not making progress; check whether it is suspended",
+                        Cause::kOther, dir_});
     std::this_thread::sleep_for(kServerPoll);
   }
 }
@@ -249,9 +251,11 @@ Result<bool> DirLocks::lock_named(std::string_view name, ByteLock& lock, bool wa
     while (!got && got.error().code == Errc::kCancelled && !gives_up())
       got = file->lock(LockKind::kExclusive, at, 1);
     if (!got && got.error().code == Errc::kCancelled)
-      return fail(Errc::kCancelled, fmt::format("'{}': another process holds the lock '{}' and is "
-                                                "not making progress; resume or stop that process",
-                                                dir_, name));
+      return fail(Error{Errc::kCancelled, 0,
+                        fmt::format("'{}': another process holds the lock '{}' and is "
+                                    "not making progress; resume or stop that process",
+                                    dir_, name),
+                        Cause::kOther, dir_});
     if (!got) return fail(got.error());
     const std::lock_guard guard(mutex_);
     const auto named = bytes_named();

@@ -38,7 +38,8 @@ Result<Connection*> Line::get() {
 
 Result<void> Turns::next(const Error& why) {
   if (give_up_ && give_up_())
-    return fail(Errc::kCancelled, "the server of '" + dir_ + "' does not answer");
+    return fail(Error{Errc::kCancelled, 0, "the server of '" + dir_ + "' does not answer",
+                      Cause::kOther, dir_});
   const std::int64_t now = steady_ms();
   if (since_ms_ < 0) {
     since_ms_ = now;

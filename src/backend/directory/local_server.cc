@@ -46,7 +46,8 @@ Result<std::unique_ptr<Connection>> connect_local(Fs& fs, const std::string& roo
          error.sys_errno == ECONNRESET || error.sys_errno == EPIPE || error.sys_errno == 0);
     if (!absent || std::chrono::steady_clock::now() > end) return connection;
     if (options.give_up && options.give_up())
-      return fail(Errc::kCancelled, "the server of '" + root + "' does not answer");
+      return fail(Error{Errc::kCancelled, 0, "the server of '" + root + "' does not answer",
+                        Cause::kOther, root});
     std::this_thread::sleep_for(kPoll);
   }
 }
