@@ -4,7 +4,7 @@
 . "$(dirname "$0")/common.sh"
 
 need_broker
-KAFKA_EXTRA='listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT
+export KAFKA_EXTRA='listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT
 inter.broker.listener.name=PLAINTEXT
 sasl.enabled.mechanisms=PLAIN
 sasl.mechanism.inter.broker.protocol=PLAIN
@@ -12,7 +12,6 @@ listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.
 super.users=User:ANONYMOUS;User:admin
 allow.everyone.if.no.acl.found=false
 log.cleaner.backoff.ms=200'
-export KAFKA_EXTRA
 unset SPOOL_DIR
 broker=$(HOME=$kafka_home "$tools/start" 3)
 for user in admin edge; do

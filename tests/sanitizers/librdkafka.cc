@@ -57,9 +57,9 @@ int thrd_create(thrd_t* thread, thrd_start_t function, void* argument) {
 }
 
 int thrd_join(thrd_t thread, int* result) {
-  void* value = nullptr;
-  const int error = pthread_join(thread, &value);
-  if (result != nullptr) *result = static_cast<int>(reinterpret_cast<std::intptr_t>(value));
+  void* returned = nullptr;
+  const int error = pthread_join(thread, &returned);
+  if (result != nullptr) *result = static_cast<int>(reinterpret_cast<std::intptr_t>(returned));
   return status(error);
 }
 
