@@ -84,7 +84,7 @@ Result<bool> take_property(const std::string& name, const std::string& value, Se
     // These apply only to other mechanisms, to Windows, or together with ssl.engine.location.
     return name.starts_with("sasl.kerberos.") ||
            name.find("sasl.oauthbearer.") != std::string::npos || name == "connect.to" ||
-           name == "https.ca.location" ||  // read elsewhere
+           name == "https.ca.location" || name == "https.ca.pem" ||  // read elsewhere
            name == "ssl.ca.certificate.stores" || name == "ssl.engine.id";
   }
   return true;
@@ -113,7 +113,7 @@ Result<Security> read_security(const Settings& settings) {
 bool is_of_security(std::string_view name) {
   return name == "security.protocol" || name.starts_with("ssl.") || name.starts_with("sasl.") ||
          name.starts_with("enable.sasl") || name.starts_with("enable.ssl") ||
-         name == "connect.to" || name == "https.ca.location";
+         name == "connect.to" || name == "https.ca.location" || name == "https.ca.pem";
 }
 
 std::optional<std::string> unsupported_security(const Settings& settings) {
