@@ -96,7 +96,8 @@ Result<> check_aws_region(const std::string& region) {
 AwsProfile::AwsProfile(AwsVariables variable, const std::string& name)
     : variable_(std::move(variable)),
       use_environment_(name.empty()),
-      name_(aws_first_set({name, variable_("AWS_PROFILE"), "default"})),
+      name_(aws_first_set(
+          {name, variable_("AWS_PROFILE"), variable_("AWS_DEFAULT_PROFILE"), "default"})),
       credentials_path_(
           aws_first_set({variable_("AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials"})),
       config_path_(aws_first_set({variable_("AWS_CONFIG_FILE"), "~/.aws/config"})) {
@@ -153,6 +154,10 @@ Result<std::string> AwsProfile::endpoint(const std::string& service) const {
   return url;
 }
 
+std::string AwsProfile::ca_bundle() const {
+  return aws_first_set({variable_("AWS_CA_BUNDLE"), setting("ca_bundle")});
+}
+
 Result<AwsCredentials> AwsProfile::web_identity(const Request& request) const {
   AwsWebIdentity identity;
   identity.token_file = setting("AWS_WEB_IDENTITY_TOKEN_FILE", "web_identity_token_file");
@@ -162,7 +167,7 @@ Result<AwsCredentials> AwsProfile::web_identity(const Request& request) const {
                 "incomplete AWS credentials: a web identity token needs AWS_ROLE_ARN or role_arn");
   identity.session_name =
       aws_first_set({setting("AWS_ROLE_SESSION_NAME", "role_session_name"), "spool"});
-  identity.ca_bundle = variable_("AWS_CA_BUNDLE");
+  identity.ca_bundle = ca_bundle();
   TRY_ASSIGN(identity.endpoint, endpoint("sts"));
   if (identity.endpoint.empty()) {
     TRY_ASSIGN(const std::string name, region(request.default_region));
@@ -207,6 +212,11 @@ Result<AwsCredentials> AwsProfile::select(const Request& request) const {
   if (const std::optional<AwsCredentials> keys = aws_keys(config_)) return *keys;
   for (const char* key : {"sso_session", "sso_start_url"})
     if (!setting(key).empty()) return unsupported(key);
+  // A misspelled profile must not fall back to the machine's role.
+  if (use_environment_ && (name_ == "default" || !config_.empty() || !credentials_.empty())) {
+    TRY_ASSIGN(const auto endpoint, aws_credentials_endpoint(variable_));
+    if (endpoint) return aws_endpoint_credentials(*endpoint, request.give_up);
+  }
   return fail(
       Errc::kUnreachable,
       fmt::format("no AWS credentials: {}add the keys to profile '{}' in '{}', or set its "

@@ -1,6 +1,6 @@
 #pragma once
-/// The AWS credential chain and settings, for S3 and MSK. It never contacts an instance metadata
-/// or container credentials address.
+/// The AWS credential chain and settings, for S3 and MSK. It contacts a container or instance
+/// credentials endpoint only if an environment variable names it.
 
 #include <cstdint>
 #include <functional>
@@ -28,8 +28,8 @@ using AwsVariables = std::function<std::string(const char* name)>;
 /// precedence over the credentials file, and that over the config file.
 class AwsProfile {
  public:
-  /// Without a `name`, AWS_PROFILE selects the profile. With one, credentials in the environment
-  /// are ignored, as in botocore.
+  /// Without a `name`, AWS_PROFILE or AWS_DEFAULT_PROFILE selects the profile. With one,
+  /// credentials and their endpoints in the environment are ignored.
   explicit AwsProfile(AwsVariables variable, const std::string& name = {});
 
   /// `fallback` if none is set. Errc::kUsage if it is invalid.
@@ -38,6 +38,8 @@ class AwsProfile {
   [[nodiscard]] bool region_from_config_file() const;
   /// For "s3" or "sts"; without a trailing slash, and empty for AWS. Errc::kUsage if it is invalid.
   [[nodiscard]] Result<std::string> endpoint(const std::string& service) const;
+  /// A file of CA certificates; empty for the system's.
+  [[nodiscard]] std::string ca_bundle() const;
 
   struct Request {
     std::string default_region;  ///< for STS

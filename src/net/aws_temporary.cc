@@ -23,7 +23,8 @@ namespace {
 constexpr std::int64_t kAwsProcessTimeoutMs = 60'000;
 constexpr std::int64_t kAwsRenewAheadMs = 900'000;
 constexpr std::int64_t kAwsRenewRetryMs = 10'000;
-constexpr int kStsAttempts = 3;
+constexpr int kAwsAttempts = 3;
+constexpr int kAwsEndpointTimeoutMs = 5'000;
 
 /// Parses RFC 3339, ignoring fractions of a second. A time without a zone is UTC.
 std::optional<std::int64_t> aws_time_ms(std::string text) {
@@ -37,9 +38,10 @@ std::optional<std::int64_t> aws_time_ms(std::string text) {
   return (std::int64_t{::timegm(&time)} - zone.tm_gmtoff) * 1000;
 }
 
-/// STS and credential_process use the same field names.
-Result<AwsCredentials> aws_returned_keys(const std::function<std::string(const char*)>& field) {
-  AwsCredentials keys{field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken")};
+/// All sources use the same field names, except for the session token.
+Result<AwsCredentials> aws_returned_keys(const std::function<std::string(const char*)>& field,
+                                         const char* token = "SessionToken") {
+  AwsCredentials keys{field("AccessKeyId"), field("SecretAccessKey"), field(token)};
   if (keys.access_key_id.empty() || keys.secret_access_key.empty())
     return fail(Errc::kUnreachable, "returned no AccessKeyId or no SecretAccessKey");
   if (const std::string text = field("Expiration"); !text.empty()) {
@@ -124,20 +126,80 @@ Result<AwsCredentials> aws_run_process(const std::string& command,
   return aws_returned_keys([&](const char* name) { return members[name]; });
 }
 
+Result<std::string> aws_read_token(const std::string& path, std::string_view what) {
+  Result<std::string> file = read_file(posix_fs(), path, std::size_t{1} << 20);
+  if (!file)
+    return fail(Errc::kUnreachable, fmt::format("needs the {}: {}", what, file.error().message()));
+  file->erase(file->find_last_not_of(" \t\r\n") + 1);
+  if (!file->empty()) return file;
+  return fail(Errc::kUnreachable,
+              fmt::format("needs the {}, but '{}' is empty", what, printable(path)));
+}
+
 XmlElement sts_child(const XmlElement& parent, std::string_view name) {
   const auto found = std::ranges::find(parent.children, name, &XmlElement::name);
   return found == parent.children.end() ? XmlElement() : *found;
 }
 
+XmlElement sts_error(const HttpResponse& response) {
+  return sts_child(parse_xml(response.body).value_or(XmlElement()), "Error");
+}
+
+/// Retries failures that are likely to pass.
+Result<HttpResponse> aws_send(const HttpOptions& options, const HttpRequest& request) {
+  for (int attempt = 1;; ++attempt) {
+    Result<HttpResponse> response = HttpClient(options).send(request);
+    const bool passing = response ? response->status >= 500 || response->status == 429 ||
+                                        sts_error(*response)["Code"] == "IDPCommunicationError"
+                                  : response.error().code == Errc::kUnreachable;
+    if (passing && attempt < kAwsAttempts) continue;
+    if (!response) response.error().context.insert(0, "is unreachable: ");
+    return response;
+  }
+}
+
+Result<std::string> aws_ask_endpoint(const char* method, const std::string& url,
+                                     const std::string& header,
+                                     const std::function<bool()>& give_up) {
+  HttpOptions options;
+  options.timeout_ms = kAwsEndpointTimeoutMs;
+  options.direct = url.starts_with("http://");  // a proxy would see the credentials
+  HttpRequest request;
+  request.method = method;
+  request.url = url;
+  if (!header.empty()) request.headers.push_back(header);
+  if (request.method == "PUT") request.body = "";
+  request.cancelled = give_up;
+  TRY_ASSIGN(HttpResponse response, aws_send(options, request));
+  if (response.status != 200)
+    return fail(Errc::kUnreachable, fmt::format("answered with HTTP {}", response.status));
+  return std::move(response.body);
+}
+
+Result<std::string> aws_ask_container(const AwsCredentialsEndpoint& endpoint,
+                                      const std::function<bool()>& give_up) {
+  std::string token = endpoint.token;
+  if (!endpoint.token_file.empty()) {
+    TRY_ASSIGN(token, aws_read_token(endpoint.token_file, "authorization token"));
+  }
+  return aws_ask_endpoint("GET", endpoint.url, token.empty() ? "" : "Authorization: " + token,
+                          give_up);
+}
+
+Result<std::string> aws_ask_instance(const std::string& url, const std::function<bool()>& give_up) {
+  TRY_ASSIGN(const std::string session,
+             aws_ask_endpoint("PUT", url + "/latest/api/token",
+                              "X-aws-ec2-metadata-token-ttl-seconds: 300", give_up));
+  const std::string header = "X-aws-ec2-metadata-token: " + session;
+  const std::string roles = url + "/latest/meta-data/iam/security-credentials/";
+  TRY_ASSIGN(const std::string role, aws_ask_endpoint("GET", roles, header, give_up));
+  return aws_ask_endpoint("GET", roles + role.substr(0, role.find_first_of("\r\n")), header,
+                          give_up);
+}
+
 Result<AwsCredentials> sts_assume_role(const AwsWebIdentity& identity,
                                        const std::function<bool()>& give_up) {
-  Result<std::string> file = read_file(posix_fs(), identity.token_file, std::size_t{1} << 20);
-  if (!file)
-    return fail(Errc::kUnreachable, "needs the web identity token: " + file.error().message());
-  const std::string token = file->substr(0, file->find_last_not_of(" \t\r\n") + 1);
-  if (token.empty())
-    return fail(Errc::kUnreachable, fmt::format("needs the web identity token, but '{}' is empty",
-                                                printable(identity.token_file)));
+  TRY_ASSIGN(const std::string token, aws_read_token(identity.token_file, "web identity token"));
   const std::string body = fmt::format(
       "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn={}&RoleSessionName={}"
       "&WebIdentityToken={}",
@@ -149,32 +211,23 @@ Result<AwsCredentials> sts_assume_role(const AwsWebIdentity& identity,
   request.url = identity.endpoint + '/';
   request.body = body;
   request.cancelled = give_up;
+  TRY_ASSIGN(const HttpResponse response, aws_send(options, request));
+  if (response.status == 200) {
+    const XmlElement root = parse_xml(response.body).value_or(XmlElement());
+    const XmlElement keys =
+        sts_child(sts_child(root, "AssumeRoleWithWebIdentityResult"), "Credentials");
+    return aws_returned_keys([&](const char* name) { return keys[name]; });
+  }
   const auto quote = [&](const std::string& text) {
     const bool secret = text.find(token) != text.npos || text.find(url_escape(token)) != text.npos;
     return secret ? std::string("(redacted)") : printable(text.substr(0, 300));
   };
-  for (int attempt = 1;; ++attempt) {
-    const Result<HttpResponse> response = HttpClient(options).send(request);
-    if (!response) {
-      if (response.error().code == Errc::kUnreachable && attempt < kStsAttempts) continue;
-      return fail(response.error().code, "is unreachable: " + response.error().message());
-    }
-    const XmlElement root = parse_xml(response->body).value_or(XmlElement());
-    if (response->status == 200) {
-      const XmlElement keys =
-          sts_child(sts_child(root, "AssumeRoleWithWebIdentityResult"), "Credentials");
-      return aws_returned_keys([&](const char* name) { return keys[name]; });
-    }
-    const XmlElement error = sts_child(root, "Error");
-    if ((response->status >= 500 || error["Code"] == "IDPCommunicationError") &&
-        attempt < kStsAttempts)
-      continue;
-    std::string text = fmt::format("refused the web identity token for role '{}': HTTP {}",
-                                   printable(identity.role_arn), response->status);
-    for (const char* name : {"Code", "Message"})
-      if (!error[name].empty()) text += ": " + quote(error[name]);
-    return fail(Errc::kUnreachable, text);
-  }
+  const XmlElement error = sts_error(response);
+  std::string text = fmt::format("refused the web identity token for role '{}': HTTP {}",
+                                 printable(identity.role_arn), response.status);
+  for (const char* name : {"Code", "Message"})
+    if (!error[name].empty()) text += ": " + quote(error[name]);
+  return fail(Errc::kUnreachable, text);
 }
 
 }  // namespace
@@ -183,6 +236,21 @@ Result<AwsCredentials> aws_process_credentials(const std::string& command,
                                                const std::function<bool()>& give_up) {
   return aws_credential_cache().get("process\n" + command, "credential_process", give_up,
                                     [&] { return aws_run_process(command, give_up); });
+}
+
+Result<AwsCredentials> aws_endpoint_credentials(const AwsCredentialsEndpoint& endpoint,
+                                                const std::function<bool()>& give_up) {
+  // A container's URL can be a secret.
+  const bool container = endpoint.kind == AwsCredentialsEndpoint::Kind::kContainer;
+  return aws_credential_cache().get(
+      "endpoint\n" + endpoint.url,
+      container ? "the container credentials endpoint" : "the instance metadata service", give_up,
+      [&]() -> Result<AwsCredentials> {
+        TRY_ASSIGN(const std::string json, container ? aws_ask_container(endpoint, give_up)
+                                                     : aws_ask_instance(endpoint.url, give_up));
+        auto members = json_members(json);
+        return aws_returned_keys([&](const char* name) { return members[name]; }, "Token");
+      });
 }
 
 Result<AwsCredentials> aws_web_identity_credentials(const AwsWebIdentity& identity,

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 
+#include "net/aws_endpoint.h"
 #include "net/aws_profile.h"
 
 namespace spool::net {
@@ -13,6 +14,10 @@ namespace spool::net {
 /// Runs a profile's credential_process.
 [[nodiscard]] Result<AwsCredentials> aws_process_credentials(const std::string& command,
                                                              const std::function<bool()>& give_up);
+
+/// Asks a container's agent, or an instance's metadata service (IMDSv2).
+[[nodiscard]] Result<AwsCredentials> aws_endpoint_credentials(
+    const AwsCredentialsEndpoint& endpoint, const std::function<bool()>& give_up);
 
 struct AwsWebIdentity {
   std::string token_file;  ///< read for each renewal

@@ -5,6 +5,7 @@
 #include <cctype>
 #include <charconv>
 #include <chrono>
+#include <cstdlib>
 #include <curl/curl.h>
 #include <dlfcn.h>
 #include <linux/sockios.h>
@@ -176,14 +177,22 @@ class CurlTransfer {
     set(CURLOPT_HEADERFUNCTION, &receive_header);
     set(CURLOPT_HEADERDATA, this);
     if (request_.sink) set(CURLOPT_BUFFERSIZE, 512L << 10);
-    if (!options_.proxy.empty()) set(CURLOPT_PROXY, options_.proxy.c_str());
+    if (options_.direct || !options_.proxy.empty()) set(CURLOPT_PROXY, options_.proxy.c_str());
   }
 
   void set_tls() {
     static const std::string host_cas = ca_file_for(reinterpret_cast<void*>(curl_.easy_init));
-    if (!host_cas.empty()) {
-      set(CURLOPT_CAINFO, host_cas.c_str());
-      set(CURLOPT_PROXY_CAINFO, host_cas.c_str());
+    // libcurl does not read OpenSSL's variables. OpenSSL ignores a file that it cannot read.
+    const char* file = std::getenv("SSL_CERT_FILE");  // NOLINT(concurrency-mt-unsafe): no setenv
+    if (file == nullptr || ::access(file, R_OK) != 0) file = host_cas.c_str();
+    if (*file != 0) {
+      set(CURLOPT_CAINFO, file);
+      set(CURLOPT_PROXY_CAINFO, file);
+    }
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no setenv
+    if (const char* const path = std::getenv("SSL_CERT_DIR"); path != nullptr && *path != 0) {
+      set(CURLOPT_CAPATH, path);
+      set(CURLOPT_PROXY_CAPATH, path);
     }
     if (!options_.ca_file.empty() || !options_.ca_pem.empty() || !options_.ca_directory.empty()) {
       set(CURLOPT_CAINFO, options_.ca_file.empty() ? nullptr : options_.ca_file.c_str());

@@ -20,9 +20,10 @@ struct HttpOptions {
   int connect_timeout_ms = 5'000;
   int timeout_ms = 10'000;  ///< for a whole request; 0 for no limit
   std::size_t response_bytes_max = std::size_t{16} << 20;
-  std::string proxy;  ///< empty: as http_proxy, https_proxy and no_proxy say
+  std::string proxy;    ///< empty: as http_proxy, https_proxy and no_proxy say
+  bool direct = false;  ///< uses no proxy, whatever the environment says
 
-  /// Any of these three replaces the system's trusted certificates.
+  /// Any of these three replaces the system's trusted certificates, SSL_CERT_FILE and SSL_CERT_DIR.
   std::string ca_file;
   std::string ca_pem;
   std::string ca_directory;
