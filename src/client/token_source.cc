@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <filesystem>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -25,8 +26,7 @@ constexpr std::int64_t kOpaqueTokenMs = 60'000;
 constexpr std::int64_t kTokenLifeMaxS = 86'400;
 constexpr std::size_t kTokenBytesMax = std::size_t{1} << 20;
 constexpr std::size_t kIssuerMessageMax = 300;
-constexpr int kIssuerAttempts = 3;
-constexpr std::int64_t kIssuerBackoffMs = 200;
+constexpr std::int64_t kTokenLockPollMs = 5;
 
 struct FetchedToken {
   std::string value;
@@ -39,6 +39,8 @@ struct CachedToken {
   std::int64_t fetched_ms = 0;
   std::int64_t lifetime_ms = 0;
   std::int64_t renew_ms = 0;
+  /// By the steady clock. All connections share it, so that their retries do not add up.
+  std::optional<std::int64_t> retries_end_ms = {};
 };
 
 struct TokenCache {
@@ -100,14 +102,20 @@ std::string issuer_complaint(const net::HttpResponse& response, const std::strin
   return out;
 }
 
-Result<std::string> ask_issuer(const TokenSource& source, const std::function<bool()>& give_up) {
+Result<std::string> ask_issuer(const TokenSource& source, std::int64_t retries_end_ms,
+                               const std::function<bool()>& give_up) {
   net::HttpOptions options;
   options.timeout_ms = static_cast<int>(source.timeout_ms);
   options.response_bytes_max = kTokenBytesMax;
-  options.ca_file = source.ca_file;
+  std::error_code ignored;
+  (std::filesystem::is_directory(source.ca_location, ignored) ? options.ca_directory
+                                                              : options.ca_file) =
+      source.ca_location;
+  options.ca_pem = source.ca_pem;
   if (give_up) options.cancelled = give_up;
-  const std::string form = "grant_type=client_credentials" +
-                           (source.scope.empty() ? "" : "&scope=" + net::url_escape(source.scope));
+  std::string form = "grant_type=client_credentials";
+  if (!source.scope.empty()) form += "&scope=" + net::url_escape(source.scope);
+  if (!source.audience.empty()) form += "&audience=" + net::url_escape(source.audience);
   const net::HttpRequest request{
       "POST",
       source.place,
@@ -116,15 +124,14 @@ Result<std::string> ask_issuer(const TokenSource& source, const std::function<bo
       source.client_id,
       source.client_secret};
   net::HttpClient http(options);
-  const std::int64_t end = steady_ms() + source.timeout_ms;
-  for (int attempt = 1;; ++attempt) {
+  for (std::int64_t backoff_ms = std::max<std::int64_t>(source.backoff_ms, 1);; backoff_ms *= 2) {
     auto response = http.send(request);
     if (response && response->status / 100 == 2) return std::move(response->body);
     const bool passing =
         response ? response->status >= 500 || response->status == 408 || response->status == 429
                  : response.error().code == Errc::kUnreachable;
-    if (passing && attempt < kIssuerAttempts && steady_ms() < end) {
-      TRY(remote::back_off(attempt * kIssuerBackoffMs, give_up));
+    if (const std::int64_t left = retries_end_ms - steady_ms(); passing && left > 0) {
+      TRY(remote::back_off(std::min(backoff_ms, left), give_up));
       continue;
     }
     if (!response)
@@ -144,7 +151,8 @@ std::string shown_url(std::string url) {
   return url;
 }
 
-Result<FetchedToken> fetch_token(const TokenSource& source, const std::function<bool()>& give_up) {
+Result<FetchedToken> fetch_token(const TokenSource& source, std::int64_t retries_end_ms,
+                                 const std::function<bool()>& give_up) {
   using Kind = TokenSource::Kind;
   if (source.kind == Kind::kMsk) {
     TRY_ASSIGN(auto made,
@@ -161,7 +169,7 @@ Result<FetchedToken> fetch_token(const TokenSource& source, const std::function<
     if (!text) text.error().context.insert(0, "is unreadable: ");
   } else {
     who = fmt::format("the issuer at {}", shown_url(source.place));
-    text = ask_issuer(source, give_up);
+    text = ask_issuer(source, retries_end_ms, give_up);
   }
   auto token = text ? read_token(std::move(*text)) : fail(text.error());
   if (token || token.error().code == Errc::kCancelled) return token;
@@ -173,7 +181,9 @@ Result<FetchedToken> fetch_token(const TokenSource& source, const std::function<
 
 Result<std::string> TokenSource::token(const std::function<bool()>& give_up,
                                        std::int64_t* age_ms) const {
-  const std::lock_guard guard(token_cache().mutex);
+  std::unique_lock lock(token_cache().mutex, std::defer_lock);
+  while (!lock.try_lock())
+    TRY(remote::back_off(kTokenLockPollMs, give_up));
   CachedToken& cached = token_cache().tokens[*this];
   const std::int64_t now = SystemClock().now().value();
   const auto current = [&] {
@@ -181,7 +191,10 @@ Result<std::string> TokenSource::token(const std::function<bool()>& give_up,
     return cached.value;
   };
   if (now >= cached.fetched_ms && now < cached.renew_ms) return current();
-  auto fetched = fetch_token(*this, give_up);
+  // A login does not wait for retries while the old token is still valid.
+  if (!cached.retries_end_ms && now >= cached.fetched_ms + cached.lifetime_ms)
+    cached.retries_end_ms = steady_ms() + retry_ms;
+  auto fetched = fetch_token(*this, cached.retries_end_ms.value_or(0), give_up);
   if (fetched) {
     // A login then has at least a third of the lifetime left.
     cached = {std::move(fetched->value), now, fetched->lifetime_ms,

@@ -21,7 +21,11 @@ struct TokenSource {
   std::string client_id;
   std::string client_secret;
   std::string scope;
-  std::string ca_file;
+  std::string audience;
+  std::string ca_location;  ///< a file or a directory
+  std::string ca_pem;
+  std::int64_t backoff_ms = 100;   ///< before the first retry; it then doubles
+  std::int64_t retry_ms = 10'000;  ///< how long a failing issuer is retried
 
   std::string aws_profile;
   std::string aws_region;

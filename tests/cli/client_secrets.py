@@ -59,6 +59,16 @@ def test_providers(root):
     c.accepts(*head, by_env, PW=awkward)
     cluster_tls.PASSWORD = PASSWORD
 
+    mounted = (*head, "config.providers=d", f"config.providers.d.class={PACKAGE}.DirectoryConfigProvider",
+               "config.providers.d.param.allowed.paths=" + root + "/mount")
+    os.mkdir(root + "/mount")
+    Path(root, "mount/pw").write_text(PASSWORD)
+    by_directory = f'{JAAS}username="{USER}" password="${{d:{root}/mount:pw}}";'
+    c.accepts(*mounted, by_directory)
+    c.rejects("allowed.paths", *mounted, by_directory.replace("/mount:pw", ":keys"))
+    c.rejects("the name of a file in it", *mounted, by_directory.replace(":pw", ":sub/pw"))
+    c.rejects("cannot open", *mounted, by_directory.replace(":pw", ":none"))
+
     c.rejects("line 7: property sasl.password: ${e:PW}: the environment variable is not set", *head, by_env)
     c.rejects("keys:nope}: the file has no such key", *head, by_file.replace(":pw", ":nope"))
     c.rejects("cannot open", *head, by_file.replace("/keys", "/none"))

@@ -27,6 +27,9 @@ SPOOL = os.environ["SPOOL"]
 SECRET = "s3cret-of-the-app"
 MODULE = "org.apache.kafka.common.security.oauthbearer"
 SASL = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
+MSK = ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=AWS_MSK_IAM\nsasl.oauthbearer.aws.region=eu-west-1\n"
+       "sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required;\n")
+NO_RETRIES = "sasl.login.retry.backoff.max.ms=0\n"
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 
 
@@ -47,6 +50,36 @@ class IssuerHandler(BaseHTTPRequestHandler):
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class AwsHandler(BaseHTTPRequestHandler):
+    """Stands in for a container's agent and for an instance's metadata service."""
+
+    def answer(self):
+        self.server.paths.append(self.path)
+        roles = "/latest/meta-data/iam/security-credentials/"
+        session = self.headers["X-aws-ec2-metadata-token"] == "s3cret-session"
+        keys = {"SecretAccessKey": SECRET, "Token": "temporary", "Expiration": "2100-01-01T00:00:00Z"}
+        status, body = 200, ""
+        if (self.command, self.path) == ("PUT", "/latest/api/token"):
+            body = "s3cret-session" if self.headers["X-aws-ec2-metadata-token-ttl-seconds"] else ""
+        elif self.path == roles and session:
+            body = "a-role"
+        elif self.path == roles + "a-role" and session:
+            body = json.dumps({"AccessKeyId": "INSTANCE", **keys})
+        elif self.path == "/s3cret-path" and self.headers["Authorization"] == "s3cret-of-the-pod":
+            body = json.dumps({"AccessKeyId": "CONTAINER", **keys})
+        else:
+            status = 401
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body.encode())
+
+    do_GET = do_PUT = answer  # noqa: N815
 
     def log_message(self, *_):
         pass
@@ -85,11 +118,26 @@ class OAuth(unittest.TestCase):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="spool-oauth.")))
         self.environ = {k: v for k, v in os.environ.items() if not k.startswith(("SPOOL_", "AWS_", "XDG_"))}
         self.environ.update(HOME=str(self.root), no_proxy="*")
-        self.issuer = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), IssuerHandler))
-        self.issuer.issued, self.issuer.seconds, self.issuer.failures = 0, 600, []
-        threading.Thread(target=self.issuer.serve_forever, args=(0.02,), daemon=True).start()
-        self.addCleanup(self.issuer.shutdown)
+        self.issuer = self.http_server(IssuerHandler)
         self.url = f"http://127.0.0.1:{self.issuer.server_port}/token"
+
+    def http_server(self, handler, pem=None):
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), handler))
+        if pem:
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            tls.load_cert_chain(pem + ".pem", pem + ".key")
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+        server.issued, server.seconds, server.failures, server.paths = 0, 600, [], []
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        return server
+
+    def msk_signer(self, gate, config=MSK):
+        """The access key ID and session token with which a login is signed."""
+        gate.fields = {}
+        self.spool(config, "topics", "list")
+        query = parse_qs(urlsplit(base64.urlsafe_b64decode(gate.fields["auth"].split()[1] + "==").decode()).query)
+        return query["X-Amz-Credential"][0].split("/")[0], query.get("X-Amz-Security-Token", [None])[0]
 
     def gate(self):
         proxy = FaultProxy()
@@ -133,7 +181,7 @@ class OAuth(unittest.TestCase):
             self.assertEqual(self.spool(config, "consume", topic, "-g", topic), "a\nb\n")
             self.spool(config, "replay", topic, "--verbatim", "--to-dir", "copy")
 
-    def test_other_spellings_and_an_issuer_with_its_own_ca(self):
+    def test_other_spellings(self):
         gate = self.gate()
         strimzi = (f'{SASL}sasl.jaas.config={MODULE}.OAuthBearerLoginModule required oauth.client.id="app" '
                    f'oauth.client.secret="{SECRET}" oauth.token.endpoint.uri="{self.url}";\n')
@@ -144,18 +192,88 @@ class OAuth(unittest.TestCase):
             self.spool(config, "topics", "list")
             self.assertEqual(gate.fields["auth"], f"Bearer token-number-{number}")
 
-        pem = certificate(str(self.root / "issuer"))
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(pem + ".pem", pem + ".key")
-        issuer = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), IssuerHandler))
-        issuer.socket = tls.wrap_socket(issuer.socket, server_side=True)
-        issuer.issued, issuer.seconds, issuer.failures = 10, 600, []
-        threading.Thread(target=issuer.serve_forever, args=(0.02,), daemon=True).start()
-        self.addCleanup(issuer.shutdown)
+        self.spool(strimzi.replace(";", ' oauth.audience="a b" oauth.sasl.extension.x="1,2";'), "topics", "list")
+        self.assertEqual((self.issuer.form["audience"], gate.fields["x"]), (["a b"], "1,2"))
+        (self.root / "a%20token").write_text("mounted\n")
+        self.spool(strimzi.replace(";", ' oauth.access.token.location="a%20token";'), "topics", "list")
+        self.assertEqual(gate.fields["auth"], "Bearer mounted")
+
+    def test_commas_in_extensions(self):
+        gate = self.gate()
+        self.spool(self.java().replace(";", r' extension_a="x,y=z\\\\" extension_b="c";'), "topics", "list")
+        self.assertEqual(gate.fields, {"auth": "Bearer token-number-1", "a": "x,y=z\\", "b": "c",
+                                       "logicalCluster": "lkc-1"})
+        self.spool(self.java(), "topics", "list", "-X", r"sasl.oauthbearer.extensions=a=x\,y, b=c\d")
+        self.assertEqual(gate.fields, {"auth": "Bearer token-number-2", "a": "x,y", "b": r"c\d"})
+
+    def test_an_issuer_with_its_own_ca(self):
+        self.gate()
+        (self.root / "cas").mkdir()
+        pem, other = certificate(str(self.root / "cas/issuer")), certificate(str(self.root / "other"))
+        for command in (["rehash", "cas"], ["pkcs12", "-export", "-nokeys", "-in", pem + ".pem", "-out", "ca.p12",
+                                            "-passout", "pass:s3cret"]):
+            subprocess.run(["openssl", *command], cwd=self.root, check=True, capture_output=True)
+        issuer = self.http_server(IssuerHandler, pem)
         config = self.java(url=f"https://127.0.0.1:{issuer.server_port}/token")
-        self.assertIn("certificate", self.spool(config, "topics", "list", status=7))
-        self.spool(f"{config}https.ca.location={pem}.pem\n", "topics", "list")
-        self.assertEqual(gate.fields["auth"], "Bearer token-number-11")
+        inline = Path(pem + ".pem").read_text().replace("\n", " ")
+
+        def jaas(options):
+            return config.replace(";", f" {options};")
+
+        trusting = (f"{config}https.ca.location={pem}.pem\n", f"{config}https.ca.location=cas\n",
+                    f"{config}https.ca.pem={inline}\n", jaas(f'ssl.truststore.certificates="{inline}"'),
+                    jaas('ssl.truststore.location="ca.p12" ssl.truststore.password="s3cret"'),
+                    jaas(f'oauth.ssl.truststore.location="{pem}.pem" oauth.ssl.truststore.type="PEM"'))
+        for text in trusting:
+            self.spool(text, "topics", "list")
+        self.spool(trusting[2], "consume", "t", "-g", "g", status=3)
+        self.assertEqual(issuer.issued, len(trusting) + 1)
+        for text, status, cause in (
+                (config, 7, "certificate"),
+                (jaas(f'ssl.truststore.location="{other}.pem"'), 7, "certificate"),
+                (jaas('ssl.truststore.location="ca.p12" ssl.truststore.password="s3cret2"'), 2, "password is wrong"),
+                (config + "https.ca.pem=x\n", 2, "no complete PEM"),
+                (trusting[2] + "https.ca.location=cas\n", 2, "cannot be combined")):
+            self.assertIn(cause, self.spool(text, "topics", "list", status=status))
+        for name, value in ("SSL_CERT_FILE", pem + ".pem"), ("SSL_CERT_DIR", "cas"):
+            self.environ[name] = value
+            self.spool(config, "topics", "list")
+            self.spool(f"{config}https.ca.location={other}.pem\n", "topics", "list", status=7)
+            del self.environ[name]
+
+    def test_a_failing_issuer_is_retried(self):
+        self.gate()
+        self.issuer.failures = [503] * 8
+        self.spool(self.java() + "sasl.login.retry.backoff.ms=1\nsasl.login.retry.backoff.max.ms=100000\n",
+                   "topics", "list")
+        self.assertEqual((self.issuer.failures, self.issuer.issued), ([], 1))
+
+    def test_msk_in_a_container_and_on_an_instance(self):
+        gate, aws, proxy = self.gate(), self.http_server(AwsHandler), self.http_server(AwsHandler)
+        url = f"http://127.0.0.1:{aws.server_port}/"
+        self.environ.update(no_proxy="", NO_PROXY="", http_proxy=f"http://127.0.0.1:{proxy.server_port}",
+                            AWS_EC2_METADATA_SERVICE_ENDPOINT=url)
+        self.assertEqual(self.msk_signer(gate), ("INSTANCE", "temporary"))
+        self.environ.update(AWS_CONTAINER_CREDENTIALS_FULL_URI=url + "s3cret-path",
+                            AWS_CONTAINER_AUTHORIZATION_TOKEN="s3cret-of-the-pod")
+        self.assertEqual(self.msk_signer(gate), ("CONTAINER", "temporary"))
+        self.assertEqual((len(aws.paths), proxy.paths), (4, []))
+        self.environ["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = "s3cret-expired"
+        self.assertIn("credentials endpoint answered with HTTP 401", self.spool(MSK, "topics", "list", status=7))
+        (self.root / "token").write_text("s3cret-of-the-pod\n")
+        self.environ["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = "token"
+        self.assertEqual(self.msk_signer(gate), ("CONTAINER", "temporary"))
+
+        aws.paths.clear()
+        self.environ["AWS_DEFAULT_PROFILE"] = "staging"
+        self.assertIn("profile 'staging'", self.spool(MSK, "topics", "list", status=7))
+        (self.root / ".aws").mkdir()
+        (self.root / ".aws/credentials").write_text("".join(
+            f"[{name}]\naws_access_key_id={name}\naws_secret_access_key=s\n" for name in ("default", "staging", "ops")))
+        self.assertEqual(self.msk_signer(gate), ("staging", None))
+        self.environ["AWS_PROFILE"] = "ops"
+        self.assertEqual(self.msk_signer(gate), ("ops", None))
+        self.assertEqual(aws.paths, [])
 
     def test_msk_with_a_profile_and_a_region(self):
         gate = self.gate()
@@ -220,7 +338,8 @@ class OAuth(unittest.TestCase):
         command = f"{SASL}sasl.oauthbearer.token.command="
         for config, status, cause in (
                 (self.java(secret="s3cret-mistyped"), 7, "refused client 'app' (HTTP 401): invalid_client"),
-                (self.java(url=f"http://127.0.0.1:{free_ports(1)[0]}/token"), 7, "cannot be reached"),
+                (self.java(url=f"http://127.0.0.1:{free_ports(1)[0]}/token") + NO_RETRIES, 7, "cannot be reached"),
+                (self.java() + "sasl.login.retry.backoff.ms=soon\n", 2, "retry.backoff.ms must be a number"),
                 (command + "sleep 600\nsasl.oauthbearer.token.command.timeout.ms=200\n", 7, "within 200 ms"),
                 (command + "echo s3cret; exit 3\n", 7, "exited with status 3"),
                 (command + "echo Please log in\n", 7, "other than one token"),
@@ -248,7 +367,7 @@ class OAuth(unittest.TestCase):
         for config in self.java(secret="mistyped"), f"{SASL}sasl.oauthbearer.token.command=echo forged\n":
             self.assertNotIn("cannot reach", forward(config, 7))
         self.issuer.failures = [408, 408, 408, 429, 503, 500]
-        self.assertIn("trying again", forward(self.java(), 0))
+        self.assertIn("trying again", forward(self.java() + NO_RETRIES, 0))
         self.assertEqual(self.spool(self.java(), "consume", "t"), "a\n")
 
     def test_a_token_command_ends_with_spool(self):

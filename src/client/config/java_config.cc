@@ -10,7 +10,6 @@
 #include "base/text_file.h"
 #include "client/config/oauth_config.h"
 #include "io/posix_fs.h"
-#include "net/keystore.h"
 
 namespace spool::remote {
 namespace {
@@ -64,6 +63,10 @@ std::string_view renamed(const auto& table, std::string_view name) {
 
 bool includes_text(std::string_view text, std::string_view part) {
   return text.find(part) != std::string_view::npos;
+}
+
+tl::unexpected<Error> unusable_store(const std::string& path, std::string_view why) {
+  return fail(Errc::kUsage, fmt::format("cannot use '{}': {}", path, why));
 }
 
 class Translator {
@@ -120,22 +123,18 @@ class Translator {
   }
 
   Result<void> load_store(const std::string& path, bool trust) {
-    TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), path, kKeystoreBytesMax));
-    const auto store =
-        net::read_keystore(bytes, get(trust ? "ssl.truststore.password" : "ssl.keystore.password"));
-    const auto unusable = [&](std::string_view why) {
-      return fail(Errc::kUsage, fmt::format("cannot use '{}': {}", path, why));
-    };
-    if (!store) return unusable(store.error().message());
-    if (trust && store->certificates.empty()) return unusable("it contains no certificate");
-    if (!trust && store->has_jks_key)
-      return unusable(
+    TRY_ASSIGN(
+        const net::Keystore store,
+        load_keystore(path, get(trust ? "ssl.truststore.password" : "ssl.keystore.password")));
+    if (!trust && store.has_jks_key)
+      return unusable_store(
+          path,
           "JKS private keys are not supported; convert the file with 'keytool -importkeystore "
           "-srckeystore FILE -destkeystore client.p12 -deststoretype PKCS12'");
-    if (!trust && (store->key.empty() || store->certificates.empty()))
-      return unusable("a keystore needs a private key and its certificate");
-    set(trust ? "ssl.ca.pem" : "ssl.certificate.pem", store->certificates);
-    if (!trust) set("ssl.key.pem", store->key);
+    if (!trust && store.key.empty())
+      return unusable_store(path, "a keystore needs a private key and its certificate");
+    set(trust ? "ssl.ca.pem" : "ssl.certificate.pem", store.certificates);
+    if (!trust) set("ssl.key.pem", store.key);
     return {};
   }
 
@@ -202,6 +201,14 @@ bool is_java_property(std::string_view name) {
   for (std::size_t dot = name.find('.'); dot < kJavaOnly.size(); dot = name.find('.', dot + 1))
     if (listed(name.substr(0, dot + 1))) return true;
   return listed(name) || renamed(kJavaNames, name) != name;
+}
+
+Result<net::Keystore> load_keystore(const std::string& path, const std::string& password) {
+  TRY_ASSIGN(const std::string bytes, read_file(posix_fs(), path, kKeystoreBytesMax));
+  auto store = net::read_keystore(bytes, password);
+  if (!store) return unusable_store(path, store.error().message());
+  if (store->certificates.empty()) return unusable_store(path, "it contains no certificate");
+  return store;
 }
 
 Result<Translation> translate_java_config(const Settings& given, std::string_view prefix) {

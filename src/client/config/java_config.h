@@ -2,6 +2,7 @@
 /// Translates the properties of Kafka's Java client into librdkafka's.
 
 #include "client/config/settings.h"
+#include "net/keystore.h"
 #include "store/partitioner.h"
 
 namespace spool::remote {
@@ -19,6 +20,10 @@ struct Translation {
 /// `prefix` is what the user wrote before each name, for messages.
 [[nodiscard]] Result<Translation> translate_java_config(const Settings& given,
                                                         std::string_view prefix = {});
+
+/// Reads a truststore or keystore file that has at least one certificate. Errc::kUsage.
+[[nodiscard]] Result<net::Keystore> load_keystore(const std::string& path,
+                                                  const std::string& password);
 
 /// The partitioner that the property selects; nullopt if it is unset or spool has no equivalent.
 [[nodiscard]] std::optional<PartitionerKind> configured_partitioner(const Settings& settings);

@@ -2,26 +2,31 @@
 
 #include <algorithm>
 #include <array>
-#include <sstream>
 
 #include <fmt/format.h>
 
+#include "base/keystore_formats.h"
 #include "base/properties.h"
 #include "base/text_file.h"
+#include "client/config/java_config.h"
 #include "net/http_client.h"
 
 namespace spool::remote {
 namespace {
 
 constexpr std::string_view kOauthPrefix = "sasl.oauthbearer.";
-constexpr std::int32_t kTokenCommandMs = 30'000;
+constexpr std::int64_t kTokenCommandMs = 30'000;
 
 /// Options of the login modules of Kafka, Strimzi and MSK, and the properties that they stand for.
-/// An empty one does not affect who logs in.
+/// An empty one is read elsewhere, or does not affect who logs in.
 constexpr auto kJaasOauthOptions = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"clientId", "client.id"},
     {"clientSecret", "client.secret"},
     {"scope", "scope"},
+    {"ssl.protocol", ""},
+    {"oauth.access.token.is.jwt", ""},
+    {"oauth.access.token.location", ""},
+    {"oauth.audience", "audience"},
     {"oauth.client.id", "client.id"},
     {"oauth.client.secret", "client.secret"},
     {"oauth.scope", "scope"},
@@ -35,8 +40,9 @@ constexpr auto kJaasOauthOptions = std::to_array<std::pair<std::string_view, std
 /// Behind kOauthPrefix, separated by spaces. A name that ends with a dot is a prefix. Those from
 /// `clock.` on concern the validation of tokens, which is the broker's.
 constexpr std::string_view kOauthNames =
-    " assertion. aws.profile aws.region client.credentials. client.id client.secret config"
-    " extensions grant.type header.urlencode jwt. metadata. method scope token.command"
+    " assertion. audience aws.profile aws.region client.credentials. client.id client.secret config"
+    " extensions grant.type header.urlencode jwt. metadata. method retry.backoff.max.ms"
+    " retry.backoff.ms scope token.command"
     " token.command.timeout.ms token.endpoint.url clock. expected. jwks. scope.claim.name sub. ";
 
 Result<void> check_oauth_names(const Settings& settings) {
@@ -68,19 +74,63 @@ void set_oauth_default(Settings& settings, std::string_view name, const std::str
     settings.set(fmt::format("{}{}", kOauthPrefix, name), value);
 }
 
-Result<void> translate_jaas_options(const JaasEntry& jaas, Settings& settings) {
-  constexpr std::string_view kExtension = "extension_";
+/// Takes the options for the issuer's truststore out of `jaas`. `prefix` is Strimzi's, or empty.
+Result<void> translate_truststore(JaasEntry& jaas, std::string_view prefix, Settings& settings) {
+  const auto take = [&](std::string_view name) {
+    const auto option = jaas.options.extract(fmt::format("{}ssl.truststore.{}", prefix, name));
+    return option.empty() ? std::string() : option.mapped();
+  };
+  take("type");  // recognized by content
+  const std::string path = take("location");
+  const std::string password = take("password");
+  std::string pem = take("certificates");
+  if (!property_of(settings, "https.ca.location").empty() ||
+      !property_of(settings, "https.ca.pem").empty())
+    return {};
+  if (pem.empty() && !path.empty()) {
+    const auto store = load_keystore(path, password);
+    if (!store)
+      return bad_property(
+          "sasl.jaas.config",
+          fmt::format("the option {}ssl.truststore.location of sasl.jaas.config: {}", prefix,
+                      store.error().message()));
+    pem = store->certificates;
+  }
+  if (!pem.empty()) settings.set("https.ca.pem", pem);
+  return {};
+}
+
+/// An item of sasl.oauthbearer.extensions, or nothing if `option` is not an extension.
+std::string jaas_extension(std::string_view option, const std::string& value) {
+  for (const std::string_view prefix : {"extension_", "oauth.sasl.extension."}) {
+    if (!option.starts_with(prefix)) continue;
+    std::string item;
+    for (const char c : fmt::format("{}={}", option.substr(prefix.size()), value)) {
+      if (c == ',' || c == '\\') item += '\\';
+      item += c;
+    }
+    return item + ',';
+  }
+  return {};
+}
+
+Result<void> translate_jaas_options(JaasEntry jaas, Settings& settings) {
+  for (const std::string_view prefix : {"", "oauth."})
+    TRY(translate_truststore(jaas, prefix, settings));
+  // In Strimzi, a token file takes precedence over the issuer.
+  if (const auto file = jaas.options.find("oauth.access.token.location");
+      file != jaas.options.end() && oauth_property(settings, "token.command").empty())
+    set_oauth_default(settings, "token.endpoint.url", "file:" + net::url_escape(file->second));
   std::string extensions;
   for (const auto& [option, value] : jaas.options) {
     const auto* const known =
         std::ranges::find(kJaasOauthOptions, option, [](const auto& o) { return o.first; });
-    if (option.starts_with(kExtension)) {
-      extensions += fmt::format("{}={},", option.substr(kExtension.size()), value);
+    if (const std::string item = jaas_extension(option, value); !item.empty()) {
+      extensions += item;
     } else if (known == kJaasOauthOptions.end()) {
-      const std::string_view advice =
-          option.starts_with("aws")    ? "use a profile with credential_process"
-          : option.starts_with("ssl.") ? "set https.ca.location"
-                                       : "use sasl.oauthbearer.token.command";
+      const std::string_view advice = option.starts_with("aws")
+                                          ? "use a profile with credential_process"
+                                          : "use sasl.oauthbearer.token.command";
       return bad_property(
           "sasl.jaas.config",
           fmt::format("the option {} of sasl.jaas.config is not supported: {}", option, advice));
@@ -92,11 +142,22 @@ Result<void> translate_jaas_options(const JaasEntry& jaas, Settings& settings) {
   return {};
 }
 
+/// Takes an item off a list in which, as in librdkafka, a backslash escapes a comma or itself.
+std::string take_extension(std::string_view& list) {
+  std::string item;
+  for (; !list.empty() && list[0] != ','; list.remove_prefix(1)) {
+    if (list.starts_with("\\,") || list.starts_with("\\\\")) list.remove_prefix(1);
+    item += list[0];
+  }
+  list.remove_prefix(std::min(list.find_first_not_of(", \t"), list.size()));
+  return item;
+}
+
 /// RFC 7628 has letters in a name, and printable ASCII in a value.
-Result<std::string> read_extensions(const std::string& list) {
+Result<std::string> read_extensions(std::string_view list) {
   std::string out;
-  std::istringstream items(list);
-  for (std::string item; std::getline(items >> std::ws, item, ',');) {
+  while (!list.empty()) {
+    const std::string item = take_extension(list);
     const std::size_t equals = item.find('=');
     const std::string name = lower(item.substr(0, equals));
     if (equals == std::string::npos || name.empty() || name == "auth" ||
@@ -121,6 +182,36 @@ bool names_other_grant(const Settings& settings) {
          });
 }
 
+bool uses_issuer(const Settings& settings) {
+  return lower(oauth_property(settings, "method")) == "oidc" && !names_other_grant(settings);
+}
+
+/// Leaves `out` as it is if the property is not set.
+Result<void> read_oauth_number(const Settings& settings, std::string_view name, std::int32_t least,
+                               std::int64_t& out) {
+  const std::string text = oauth_property(settings, name);
+  if (text.empty()) return {};
+  std::int32_t n = 0;
+  if (!number(text, n) || n < least) {
+    const std::string full = fmt::format("{}{}", kOauthPrefix, name);
+    return bad_property(full, fmt::format("{} must be a number of at least {}", full, least));
+  }
+  out = n;
+  return {};
+}
+
+Result<void> read_issuer_ca(const Settings& settings, client::TokenSource& source) {
+  const std::string location = property_of(settings, "https.ca.location");
+  const std::string pem = property_of(settings, "https.ca.pem");
+  if (location != "probe") source.ca_location = location;
+  if (pem.empty()) return {};
+  if (!location.empty())
+    return bad_property("https.ca.pem", "https.ca.pem cannot be combined with https.ca.location");
+  source.ca_pem = pem_blocks(pem, "CERTIFICATE");
+  if (!source.ca_pem.empty()) return {};
+  return bad_property("https.ca.pem", "the issuer's CA has no complete PEM CERTIFICATE");
+}
+
 Result<void> read_issuer(const Settings& settings, client::TokenSource& source) {
   source.place = oauth_property(settings, "token.endpoint.url");
   if (source.place.starts_with("file:")) {
@@ -131,8 +222,10 @@ Result<void> read_issuer(const Settings& settings, client::TokenSource& source) 
   source.client_id = oauth_property(settings, "client.id");
   source.client_secret = oauth_property(settings, "client.secret");
   source.scope = oauth_property(settings, "scope");
-  source.ca_file = property_of(settings, "https.ca.location");
-  if (source.ca_file == "probe") source.ca_file.clear();
+  source.audience = oauth_property(settings, "audience");
+  TRY(read_issuer_ca(settings, source));
+  TRY(read_oauth_number(settings, "retry.backoff.ms", 0, source.backoff_ms));
+  TRY(read_oauth_number(settings, "retry.backoff.max.ms", 0, source.retry_ms));
   if (!source.place.starts_with("https://") && !source.place.starts_with("http://"))
     return bad_property(
         "sasl.oauthbearer.token.endpoint.url",
@@ -184,6 +277,12 @@ Result<void> translate_oauth(Settings& settings) {
   if (!oauth_property(settings, "token.endpoint.url").empty() &&
       oauth_property(settings, "config").empty())
     set_oauth_default(settings, "method", "oidc");
+  if (uses_issuer(settings))
+    for (const std::string name : {"retry.backoff.ms", "retry.backoff.max.ms"}) {
+      const std::string java_name = "sasl.login." + name;
+      set_oauth_default(settings, name, property_of(settings, java_name));
+      std::erase_if(settings.properties, [&](const auto& p) { return p.first == java_name; });
+    }
   TRY_ASSIGN(const auto login, read_token_login(settings));
   if (login) return check_oauth_names(settings);
   if (names_other_grant(settings) || !oauth_property(settings, "config").empty()) return {};
@@ -205,18 +304,14 @@ Result<std::optional<client::TokenLogin>> read_token_login(const Settings& setti
           "sasl.oauthbearer.token.command cannot be combined with an OIDC or MSK login");
     source.kind = Kind::kCommand;
     source.place = command;
-    std::int32_t ms = kTokenCommandMs;
-    if (const std::string text = oauth_property(settings, "token.command.timeout.ms");
-        !text.empty() && (!number(text, ms) || ms < 1))
-      return bad_property("sasl.oauthbearer.token.command.timeout.ms",
-                          "sasl.oauthbearer.token.command.timeout.ms must be a positive number");
-    source.timeout_ms = ms;
+    source.timeout_ms = kTokenCommandMs;
+    TRY(read_oauth_number(settings, "token.command.timeout.ms", 1, source.timeout_ms));
   } else if (method == "aws_msk_iam") {
     source.kind = Kind::kMsk;
     source.place = settings.servers.substr(0, settings.servers.find_first_of(":,"));
     source.aws_profile = oauth_property(settings, "aws.profile");
     source.aws_region = oauth_property(settings, "aws.region");
-  } else if (method == "oidc" && !names_other_grant(settings)) {
+  } else if (uses_issuer(settings)) {
     TRY(read_issuer(settings, source));
   } else {
     return std::optional<client::TokenLogin>();

@@ -59,8 +59,7 @@ Result<std::string> provide_variable(const std::string& name, const std::string*
   return value;
 }
 
-Result<std::string> provide_file_key(const std::string& path, std::string_view key,
-                                     const std::string* allowed_paths) {
+Result<std::string> read_allowed_file(const std::string& path, const std::string* allowed_paths) {
   const auto contains_file = [&](const std::filesystem::path& allowed) {
     std::error_code ignored;  // the path is then empty
     const auto root = std::filesystem::canonical(allowed, ignored);
@@ -71,7 +70,19 @@ Result<std::string> provide_file_key(const std::string& path, std::string_view k
   if (allowed_paths != nullptr && !allowed_paths->empty() &&
       std::ranges::none_of(comma_separated(*allowed_paths), contains_file))
     return fail(Errc::kUsage, "the file is not under an absolute path in allowed.paths");
-  TRY_ASSIGN(const std::string text, read_config_once(path));
+  return read_config_once(path);
+}
+
+Result<std::string> provide_whole_file(const std::string& directory, std::string_view name,
+                                       const std::string* allowed_paths) {
+  if (directory.empty() || name.empty() || name.find('/') != std::string_view::npos)
+    return fail(Errc::kUsage, "expected a directory, and the name of a file in it");
+  return read_allowed_file(fmt::format("{}/{}", directory, name), allowed_paths);
+}
+
+Result<std::string> provide_file_key(const std::string& path, std::string_view key,
+                                     const std::string* allowed_paths) {
+  TRY_ASSIGN(const std::string text, read_allowed_file(path, allowed_paths));
   TRY_ASSIGN(const auto lines, parse_properties(text, path));
   const auto last = std::find_if(lines.rbegin(), lines.rend(), [&](const PropertyLine& p) {
     return !key.empty() && p.name == key;
@@ -86,11 +97,14 @@ Result<std::string> provide(const Settings& settings, std::string_view alias,
                             std::string_view reference) {
   const std::string prefix = fmt::format("{}.{}.", kProviders, alias);
   const std::string* const type = settings.find(prefix + "class");
-  const bool env = type != nullptr && type->ends_with(".EnvVarConfigProvider");
-  if (!env && (type == nullptr || !type->ends_with(".FileConfigProvider")))
-    return fail(Errc::kUsage, fmt::format("{}class must be org.apache.kafka.common.config.provider."
-                                          "EnvVarConfigProvider or FileConfigProvider",
-                                          prefix));
+  const auto is = [&](std::string_view name) { return type != nullptr && type->ends_with(name); };
+  const bool env = is(".EnvVarConfigProvider");
+  const bool directory = is(".DirectoryConfigProvider");
+  if (!env && !directory && !is(".FileConfigProvider"))
+    return fail(Errc::kUsage,
+                fmt::format("{}class must be org.apache.kafka.common.config.provider."
+                            "EnvVarConfigProvider, FileConfigProvider or DirectoryConfigProvider",
+                            prefix));
   const std::string limit = prefix + (env ? "param.allowlist.pattern" : "param.allowed.paths");
   for (const auto& [name, value] : settings.properties)
     if (name.starts_with(prefix + "param.") && name != limit)
@@ -98,8 +112,9 @@ Result<std::string> provide(const Settings& settings, std::string_view alias,
   if (env == (reference.find(':') != std::string_view::npos))
     return fail(Errc::kUsage, fmt::format("expected ${{{}:{}}}", alias, env ? "NAME" : "PATH:KEY"));
   const std::string first(take_field(reference, ':'));
-  return env ? provide_variable(first, settings.find(limit))
-             : provide_file_key(first, reference, settings.find(limit));
+  if (env) return provide_variable(first, settings.find(limit));
+  return (directory ? provide_whole_file : provide_file_key)(first, reference,
+                                                             settings.find(limit));
 }
 
 /// As in Kafka, other text is kept, and a replacement is not expanded again.
