@@ -15,6 +15,8 @@ namespace {
 
 /// A call that is not done in that time is to be called again, and goes on.
 constexpr int kTransactionTickMs = 200;
+constexpr int kOffsetsFirstTryMs = 4000;
+constexpr int kOffsetsLongestTryMs = 16'000;
 constexpr std::int64_t kShownMs = 5000;
 
 }  // namespace
@@ -73,7 +75,10 @@ Result<void> Transactions::add_offsets(GroupReader& reader,
       who(rd.consumer_group_metadata(reader.client().handle()), rd.consumer_group_metadata_destroy);
   if (!who) return fail(Errc::kIo, "cannot get the consumer group metadata from librdkafka");
   const Partitions list = make_list(rd, offsets);
-  return until_done("cannot commit the group's offsets", [&](int timeout_ms) {
+  // Unlike the other calls, this one starts over, so a distant cluster needs a longer try.
+  int timeout_ms = kOffsetsFirstTryMs / 2;
+  return until_done("cannot commit the group's offsets", [&](int /*tick_ms*/) {
+    timeout_ms = std::min(2 * timeout_ms, kOffsetsLongestTryMs);
     return rd.send_offsets_to_transaction(producer_.client().handle(), list.get(), who.get(),
                                           timeout_ms);
   });
