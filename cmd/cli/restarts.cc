@@ -41,6 +41,14 @@ bool Restarts::absorb(const Error& error) {
   return true;
 }
 
+bool Restarts::absorb_refusal(Producer& producer, const Error& error) {
+  const auto record = producer.refused();
+  if (!record || producer.resume_file() == nullptr) return false;
+  refusals.try_emplace({record->source, record->offset}, error);
+  again();
+  return true;
+}
+
 int Restarts::run(const std::function<int()>& attempt, const std::function<void()>& waiting) {
   for (;;) {
     next_ = Next::kExit;
@@ -79,15 +87,17 @@ void Restarts::say_once(const std::string& message) {
 
 Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind kind) {
   const auto path = args.value("resume");
-  for (const std::string_view name : {"resend-doubtful", "skip-doubtful"})
+  for (const std::string_view name : {"resend-doubtful", "skip-doubtful", "at-least-once"})
     if (args.has(name) && !path)
       return fail(Errc::kUsage, fmt::format("--{} requires --resume", name));
   if (!path) return std::nullopt;
   if (path->empty()) return fail(Errc::kUsage, "--resume requires a file name, not ''");
   return std::optional(ResumeOptions{.path = *path,
                                      .kind = kind,
+                                     .is_users = true,
                                      .resend_doubtful = args.has("resend-doubtful"),
-                                     .skip_doubtful = args.has("skip-doubtful")});
+                                     .skip_doubtful = args.has("skip-doubtful"),
+                                     .at_least_once = args.has("at-least-once")});
 }
 
 }  // namespace spool

@@ -7,12 +7,13 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <string>
 
-#include "backend/resume_file.h"
+#include "backend/producer.h"
 #include "cli/endpoint.h"
 
 namespace spool {
@@ -38,6 +39,11 @@ class Restarts {
   // For an attempt.
   /// Whether another attempt will deal with the error, which is then not to be reported.
   [[nodiscard]] bool absorb(const Error& error);
+  /// A transaction cannot be committed with a record that a broker has refused, so the next attempt
+  /// must stop before that one or leave it out. False if the error has another cause.
+  [[nodiscard]] bool absorb_refusal(Producer& producer, const Error& error);
+  /// By source and offset. An attempt erases those that a checkpoint has passed.
+  std::map<std::pair<std::int32_t, Offset>, Error> refusals;
   /// Asks for another attempt, without a pause.
   void again() { next_ = std::max(next_, Next::kAgain); }
   [[nodiscard]] bool wanted() const { return next_ != Next::kExit; }

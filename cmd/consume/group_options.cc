@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/endpoint.h"
 #include "cli/values.h"
 #include "group/offset_records.h"
 #include "produce/produce_options.h"
@@ -99,7 +100,9 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
   out.dead_letter = args.value("dead-letter");
   if (!out.dead_letter) return {};
   const std::string& topic = *out.dead_letter;
-  if (!out.exec || !out.name) return fail(Errc::kUsage, "--dead-letter requires -g and --exec");
+  if ((!out.exec || !out.name) && !args.has("to-topic") && !args.has("to-dir") &&
+      !names_target_cluster(args))
+    return fail(Errc::kUsage, "--dead-letter requires -g and --exec, or the target of a replay");
   TRY(exclusive(args, {"dead-letter", "offsets-file"}));
   TRY(check_topic_name(topic));
   if (topic == out.to) return fail(Errc::kUsage, "--dead-letter and --to need different topics");

@@ -62,6 +62,9 @@ class KeyTable {
 Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers, const Printer& printer,
                               bool raw_keys) {
   KeyTable table;
+  for (PartitionReader* reader : readers)
+    reader->fetcher->expect(reader->start, std::min(reader->until, reader->fetcher->last_stable),
+                            Access::kScan);
   for (std::int32_t number = 0; PartitionReader * reader : readers) {
     const Offset end = std::exchange(reader->end, reader->fetcher->last_stable);
     TRY(reader->open(reader->start, Access::kMerged, 1));

@@ -442,14 +442,14 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
   }
   TRY(committer_.commit_now(Extent::kPrinted));  // the other members wait for this one, too
   TRY_ASSIGN(const auto offsets, committed(others, false));
-  for (ConsumedPartition* p : others) {
-    if (offsets.contains(p->at()) && offsets.at(p->at()) >= p->limit()) continue;
-    // Nothing is committed for a partition that has nothing to read, except by --reset.
-    if (group_.reset != ResetPolicy::kEarliest && !consumer_.fully_assigned()) return false;
-    TRY(consumer_.load_offsets({p->fetcher.get()}, {false, true}));
-    if (p->fetcher->log_start < p->limit()) return false;
-  }
-  return true;
+  std::vector<ConsumedPartition*> unread;
+  for (ConsumedPartition* p : others)
+    if (!offsets.contains(p->at()) || offsets.at(p->at()) < p->limit()) unread.push_back(p);
+  if (unread.empty()) return true;
+  // Nothing is committed for a partition that has nothing to read, except by --reset.
+  if (group_.reset != ResetPolicy::kEarliest && !consumer_.fully_assigned()) return false;
+  TRY(consumer_.load_offsets(fetchers_of(unread), {false, true}));
+  return std::ranges::all_of(unread, [](auto* p) { return p->fetcher->log_start >= p->limit(); });
 }
 
 void Subscription::prepare_wait(WaitSet& wait) {

@@ -14,6 +14,9 @@ namespace {
 using Save = Producer::Save;
 
 constexpr std::int64_t kCheckpointMs = 500;
+/// A cluster shows records only once they are committed, so a follower that has caught up commits
+/// this soon after the last time.
+constexpr std::int64_t kCaughtUpCheckpointMs = 50;
 /// Between looks: at least, while a record waits for a timeout, and at most with inotify.
 constexpr std::int64_t kLookRestMs = 10;
 constexpr std::int64_t kLookTimedMs = 200;
@@ -98,7 +101,8 @@ Result<void> FileLoader::checkpoint(Save save) {
     TRY(producer_.checkpoint(save));
     if (file.state.done.count > before) taker_.note_working();
   }
-  checkpoint_ms_ = steady_ms() + kCheckpointMs;
+  checkpointed_ms_ = steady_ms();
+  checkpoint_ms_ = checkpointed_ms_ + kCheckpointMs;
   return {};
 }
 
@@ -329,6 +333,8 @@ Result<void> FileLoader::load() {
     if (!next && (next.error().code != Errc::kDeleted || producer_.failed()))
       return fail(next.error());
     if (next == Next::kStop) return {};
+    if (next == Next::kOn && options_.follow && producer_.directory() == nullptr)
+      checkpoint_ms_ = checkpointed_ms_ + kCaughtUpCheckpointMs;
     TRY(checkpoint_if_due());
     if (next != Next::kOn) {
       if (!taker_.pause(steady_ms() + 1, -1)) return {};

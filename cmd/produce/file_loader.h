@@ -105,6 +105,7 @@ class FileLoader {
   bool unsaved_start_ = false;  ///< a checkpoint must precede the next record
   bool timed_ = false;  ///< a record will be complete after a while, without any change to a file
   bool last_pass_ = false;
+  std::int64_t checkpointed_ms_ = 0;
   std::int64_t checkpoint_ms_ = 0;
   std::int64_t look_ms_ = 0;  ///< how long the last look took
   std::int64_t bytes_done_ = 0;

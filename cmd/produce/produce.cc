@@ -32,6 +32,8 @@ namespace {
 
 constexpr int kFeedPause = 16;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
+/// The producer is asked whether a checkpoint is due once in so much input.
+constexpr std::size_t kDueCheckBytes = std::size_t{8} << 10;
 constexpr TopicProducer::Hints kProduceHints{
     " (-K DELIM or -k KEY gives keys)",
     ", as --partitions N does for a new topic; --partitioner repartitions the records"};
@@ -91,7 +93,8 @@ class ProduceLoop final : private TextTaker {
   }
   /// Whether the next records need no parsing or validation beyond finding the delimiter.
   [[nodiscard]] bool at_plain_lines() const {
-    return options_.plain_lines() && !topic_->needs_key() && framer_.at_record();
+    return options_.plain_lines() && !topic_->needs_key() && framer_.at_record() &&
+           run_.restarts.refusals.empty();
   }
   [[nodiscard]] std::size_t line_bytes_max() const {
     return std::min(options_.framing.record_bytes_max, topic_->record_bytes_max());
@@ -346,6 +349,13 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   const auto partition = topic_->assign(record, parsed.partition, kProduceHints);
   if (!partition) return reject(partition.error().code, partition.error().context);
   if (parsed.timestamp || framer_.json() != nullptr) warn_about(parsed);
+  if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
+    if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
+      TRY(reject(refusal->second.code, refusal->second.context));
+      numbers_->advance(1);
+      return Flow::kOn;
+    }
+  record.origin.offset = Offset(taken_);
   note_taken(1);
   const bool sent =
       numbers_ ? numbers_->send(*partition, record) : topic_->send(*partition, record);
@@ -355,16 +365,19 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
 /// Sends lines a batch at a time. The framer handles whatever this leaves in the buffer.
 ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& taken) {
   for (;;) {
-    const auto send_by = [&](auto& sender) {
+    const auto send_by = [&](auto& sender, auto... origin) {
       return sender.send_delimited(options_.timestamp, text.substr(taken.used),
-                                   options_.framing.delimiter.front(), line_bytes_max());
+                                   options_.framing.delimiter.front(), line_bytes_max(), origin...);
     };
-    const auto sent = numbers_ ? send_by(*numbers_) : send_by(*topic_);
+    const auto sent =
+        numbers_ ? send_by(*numbers_) : send_by(*topic_, RecordOrigin{-1, Offset(taken_)});
     if (!sent) return Flow::kStop;
     if (sent->records == 0) return Flow::kOn;
     note_taken(sent->records);
     framer_.count_lines(sent->records);
-    taken = {taken.used + sent->bytes, taken.used + sent->bytes, false, framer_.mark()};
+    taken = {taken.used + sent->bytes, taken.used + sent->bytes,
+             numbers_ && producer_.checkpoint_due(false), framer_.mark()};
+    if (taken.partial) return Flow::kOn;
   }
 }
 
@@ -391,6 +404,7 @@ bool ProduceLoop::feed() {
 Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool eof, Taken& taken) {
   now_ = clock_.now();
   if (at_plain_lines() && take_plain_lines(text, taken) == Flow::kStop) return Flow::kStop;
+  if (taken.partial) return Flow::kOn;
   ParsedRecord record;
   for (;;) {
     TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, record));
@@ -402,7 +416,9 @@ Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool 
     taken.used += step.consumed;
     if (step.consumed > 0 && framer_.at_record())
       taken = {taken.used, taken.used, false, framer_.mark()};
-    taken.partial = options_.rate && options_.resume && step.got == Framer::Got::kRecord;
+    taken.partial = numbers_ && step.got == Framer::Got::kRecord &&
+                    (options_.rate || (taken.used % kDueCheckBytes < step.consumed &&
+                                       producer_.checkpoint_due(false)));
     if (flow == Flow::kStop || taken.partial || step.got == Framer::Got::kNeedMore) return flow;
   }
 }
@@ -572,9 +588,12 @@ void ProduceLoop::say_lost_output() {
 bool ProduceLoop::check(const Result<void>& done) {
   if (done) return true;
   progress_.clear();
-  const Error& error = done.error();
-  if ((options_.resume || (options_.follow && taken_ == 0)) && run_.restarts.absorb(error))
+  Error error = done.error();
+  if (run_.restarts.absorb_refusal(producer_, error) ||
+      ((options_.resume || (options_.follow && taken_ == 0)) && run_.restarts.absorb(error)))
     return false;
+  if (const auto record = producer_.refused(); record && !error.subject.empty())
+    error.context = fmt::format("record {}: {}", record->offset.value() + 1, error.context);
   if (pending_signal() != 0 && error.code == Errc::kCancelled) {
     interrupted_ = true;
     // Mention an interrupted operation only if it names what did not answer.
@@ -664,6 +683,9 @@ int ProduceLoop::run() {
     }
     if (ResumeFile* const file = producer_.resume_file()) {
       numbers_.emplace(*file, *topic_);
+      std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
+        return refusal.first.second < file->source(refusal.first.first).next;
+      });
       if (!run_.stored_before) run_.stored_before = file->state.done.count;
       taken_earlier_ = file->state.done.count - *run_.stored_before;
     }
@@ -694,6 +716,10 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (options->topic)
     if (const auto legal = check_topic_name(*options->topic); !legal)
       return usage_error("produce", legal.error());
+  if (args.has("at-least-once") && !endpoint.cluster)
+    return usage_error(
+        "produce",
+        {Errc::kUsage, 0, "--at-least-once is for clusters: a directory needs no transactions"});
   options->producer.default_partitioner = endpoint.partitioner;
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->framing);

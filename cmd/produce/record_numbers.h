@@ -24,6 +24,10 @@ class RecordNumbers {
   /// Those records will never be sent again.
   void abandon(std::int32_t file);
 
+  /// The source and the number of the next record.
+  [[nodiscard]] std::pair<std::int32_t, Offset> upcoming() { return {selected_, next()}; }
+  void advance(std::int64_t records);
+
   // As those of TopicProducer.
   [[nodiscard]] bool send(PartitionId partition, ProducerRecord& record);
   [[nodiscard]] std::optional<BatchBuilder::Taken> send_delimited(
@@ -34,7 +38,6 @@ class RecordNumbers {
   [[nodiscard]] Offset& next() { return file_.source(selected_).next; }
   [[nodiscard]] Offset stored_end(std::int32_t source) const;
   void seed();
-  void advance(std::int64_t records);
 
   ResumeFile& file_;
   TopicProducer& topic_;

@@ -25,8 +25,9 @@ constexpr std::int64_t kOffsetsPerSave = kSequenceReach / 2;
 constexpr std::int64_t kLingerNs = 2 * kNanosPerMs;
 /// The last part of a wait is slept, and not polled: that is more exact.
 constexpr std::int64_t kSleepNs = 20 * kNanosPerMs;
-/// At full speed the clock is looked at once in so many records.
+/// At full speed the clock is looked at once in so many records. A large one counts as several.
 constexpr std::int64_t kRecordsPerLook = 256;
+constexpr std::int64_t kBytesPerCount = 128;
 
 }  // namespace
 
@@ -35,6 +36,7 @@ Result<void> Replayer::work() {
   left_ = options_.read.count;
   if (file_ != nullptr && !options_.verbatim) track_ranges();
   if (target_ != nullptr) TRY(add_targets());
+  if (options_.read.group.dead_letter) TRY(open_dead_letters());
   if (!options_.groups.empty()) {
     const auto selects = [this](const PartitionReader& reader) -> Result<bool> {
       TRY_ASSIGN(const RecordView* const selected, decoder_.select(reader));
@@ -73,6 +75,7 @@ void Replayer::show_progress() {
 
 /// What is to be done from time to time.
 Result<void> Replayer::look_after(std::int64_t now) {
+  looks_ %= kRecordsPerLook;
   show_progress();
   if (target_ == nullptr || !changed_) return {};
   return target_->checkpoint_due(now >= next_sync_ns_) ? checkpoint() : Result<void>();
@@ -114,13 +117,14 @@ Result<bool> Replayer::push_out() {
   return true;
 }
 
-Result<Replayer::Flow> Replayer::wait_until_due(TimestampMs timestamp) {
+Result<Replayer::Flow> Replayer::wait_until_due(const RecordView& record) {
   if (!pacer_.paces()) {
-    if ((++looks_ & (kRecordsPerLook - 1)) == 0) TRY(look_after(Pacer::now_ns()));
+    looks_ += 1 + (record.value ? std::ssize(*record.value) / kBytesPerCount : 0);
+    if (looks_ >= kRecordsPerLook) TRY(look_after(Pacer::now_ns()));
     return Flow::kOn;
   }
   const std::int64_t now = Pacer::now_ns();
-  const std::int64_t due = pacer_.due_ns(timestamp, now);
+  const std::int64_t due = pacer_.due_ns(record.timestamp, now);
   if (due > now) return wait(due);
   if (open_since_ns_ != 0 && now - open_since_ns_ > kLingerNs) {
     TRY_ASSIGN(const bool good, push_out());
@@ -169,10 +173,15 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
       return false;
     return options_.read.unbuffered ? output_.flush() : output_.flush_if_full();
   }
-  if (source.needs_key && !record.key)
-    return fail(Errc::kInvalid,
-                fmt::format("{}, offset {}: {}", source.name(), record.offset.value(),
-                            missing_key(target_name(source.at().topic)).context));
+  const auto refuse = [&](Error why) -> Result<bool> {
+    TRY(set_aside(source, record, std::move(why)));
+    return true;
+  };
+  if (auto& refusals = run_.restarts.refusals; !refusals.empty())
+    if (const auto refusal = refusals.find({source.number, record.offset});
+        refusal != refusals.end())
+      return refuse(refusal->second);
+  if (source.needs_key && !record.key) return refuse(missing_key(target_name(source.at().topic)));
   const ProducerRecord out{options_.timestamps_now ? clock_.now() : record.timestamp,
                            record.key,
                            record.value,
@@ -180,13 +189,12 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
                                                    : std::span<const HeaderView>(*record.headers),
                            {source.number, record.offset, source.batch().codec()}};
   const std::size_t bytes = out.bytes();
-  if (bytes > source.target->record_bytes_max())
-    return fail(Errc::kTooLarge,
-                fmt::format("{}, offset {}: a record of {} bytes exceeds max.message.bytes of "
-                            "topic '{}' on the target; raise that config, or trim the source "
-                            "partition to offset {}, which deletes this record and all before it",
-                            source.name(), record.offset.value(), bytes, source.target->name(),
-                            record.offset.value() + 1));
+  if (!source.target->fits(out))
+    return refuse(
+        {Errc::kTooLarge, 0,
+         fmt::format("a record of {} bytes exceeds max.message.bytes of topic '{}' on the "
+                     "target; raise that config",
+                     bytes, source.target->name())});
   if (file_ != nullptr && record.offset - file_->source(source.number).next >= kOffsetsPerSave) {
     source.done = record.offset;  // nothing lies between
     TRY(checkpoint(Producer::Save::kNow));
@@ -208,7 +216,7 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
       source.target->stored_ahead(source.number, partition) >= record.offset) {
     TRY(emit(source, record, partition));  // it is only compared
   } else if (selected != nullptr) {
-    TRY_ASSIGN(const Flow flow, wait_until_due(record.timestamp));
+    TRY_ASSIGN(const Flow flow, wait_until_due(record));
     if (flow == Flow::kStop) return flow;
     ++run_.records;
     if (left_) --*left_;
@@ -218,7 +226,7 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
       last_record_ns_ = Pacer::now_ns();
       if (open_since_ns_ == 0) open_since_ns_ = last_record_ns_;
     }
-  } else if ((++looks_ & (kRecordsPerLook - 1)) == 0) {
+  } else if (++looks_ >= kRecordsPerLook) {
     TRY(look_after(Pacer::now_ns()));
   }
   // A log loses whole batches, so one record of each is witness enough.
@@ -256,9 +264,10 @@ Result<void> Replayer::replay() {
   const bool merged = needs_merge();
   TimeMerge merge(readers);
   turn_ = sources_.begin();
-  if (follow)
-    for (ReplaySource& s : sources_)
-      TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
+  for (ReplaySource& s : sources_) {
+    if (follow) TRY(s.open(s.start, Access::kInterleaved, sources_.size()));
+    if (!follow && !merged) s.expect(Access::kScan);
+  }
   while (!full()) {
     if (pending_signal() != 0) return {};
     TRY_ASSIGN(PartitionReader* const reader, follow   ? next_in_turn()
@@ -367,23 +376,6 @@ Result<void> Replayer::store_rest() {
       fmt::format("{}; {} of {} records were acknowledged", error.message(), acknowledged, sent));
 }
 
-/// A broker rejects a batch or a transaction, and does not say for which record.
-Error Replayer::with_first_unstored(Error error) const {
-  const ReplaySource* first = nullptr;
-  for (const ReplaySource& s : sources_) {
-    if (s.first_unsaved == kNoLimit) continue;
-    const PartitionId partition = s.at().partition;
-    const std::string place = fmt::format("{}-{}", target_name(s.at().topic), partition.value());
-    if (first == nullptr || error.subject == place) first = &s;
-  }
-  if (first == nullptr || !options_.read.follow || recovery_of(error.code) != Recovery::kStop ||
-      error.code == Errc::kConflict)
-    return error;
-  error.context = fmt::format("{}, offset {}: cannot forward: {}", first->name(),
-                              first->first_unsaved.value(), error.context);
-  return error;
-}
-
 Replayer::Outcome Replayer::run() {
   auto done = work();
   Outcome out;
@@ -401,6 +393,7 @@ Replayer::Outcome Replayer::run() {
   if (done && groups_ && pending_signal() == 0 && checkpoint(Producer::Save::kNow))
     done = move_groups();
   const auto stored = store_rest();
+  if (!stored && run_.restarts.absorb_refusal(*target_, stored.error())) return out;
   if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
   if (!options_.read.follow)
     for (const auto& [topic, error] : refused_)

@@ -67,7 +67,7 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
 Result<void> check_verbatim(const Args& args) {
   for (const std::string_view name :
        {"speed", "timestamps", "partitions", "origin-headers", "count", "key", "header", "grep",
-        "where", "isolation-level", "skip-undecodable"})
+        "where", "isolation-level", "skip-undecodable", "dead-letter"})
     if (args.has(name) && !(name == "speed" && args.value(name) == "max"))
       return fail(
           Errc::kUsage,
@@ -140,6 +140,9 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   TRY(check_target(args, out));
   TRY(read_groups(args, out));
   out.filter = filter_of(args);
+  TRY(exclusive(args, {"dead-letter", "groups"}));
+  if (out.read.group.dead_letter && out.read.group.dead_letter == out.to_topic)
+    return fail(Errc::kUsage, "--dead-letter and --to-topic need different topics");
   if (out.verbatim) {
     TRY(check_verbatim(args));
     if (out.to_cluster)

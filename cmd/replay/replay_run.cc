@@ -56,7 +56,8 @@ Result<void> check_verbatim_from_cluster(const ReplayOptions& options) {
   return {};
 }
 
-/// Without --resume, -f and --groups need a checkpoint all the same, until the process ends.
+/// Without --resume, -f, --groups and --dead-letter need a checkpoint all the same, until the
+/// process ends.
 class TemporaryState {
  public:
   TemporaryState() = default;
@@ -130,7 +131,10 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     options_.read.group.to = options_.to_topic;  // so that --include leaves it out
   }
   const bool follow = options_.read.follow;
-  if (!options_.resume && !options_.verbatim && (follow || !options_.groups.empty())) {
+  if (args.has("at-least-once") && !(to_ ? to_->cluster : from_.cluster))
+    return fail(Errc::kUsage, "--at-least-once is for clusters: a directory needs no transactions");
+  if (!options_.resume && !options_.verbatim &&
+      (follow || !options_.groups.empty() || options_.read.group.dead_letter)) {
     TRY_ASSIGN(options_.resume.emplace(ResumeOptions{}).path, temporary_.create());
     if (follow)
       run_.restarts.say_once("without --resume, the next run cannot continue where this one stops");
@@ -147,7 +151,8 @@ Result<void> ReplayCommand::prepare(const Args& args) {
 
 Result<void> ReplayCommand::open(Source& source) {
   const bool in_place = options_.to_topic && !to_ && !options_.backlog;
-  TRY_ASSIGN(source.backend, from_.open(in_place ? Intent::kWrite : Intent::kRead));
+  const bool writes = in_place || (options_.read.group.dead_letter && !options_.backlog);
+  TRY_ASSIGN(source.backend, from_.open(writes ? Intent::kWrite : Intent::kRead));
   ConsumerOptions reading = consumer_options(options_.read, from_.common, printer_, run_.damages);
   reading.stored = options_.verbatim;
   reading.resumable = options_.resume || options_.read.follow;
@@ -218,6 +223,14 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   }
   auto outcome = Replayer(ends, run_, options_, from_.common, printer_, std::move(serdes)).run();
   if (ends.outdated) run_.restarts.again();
+  if (outcome.errors.size() != 1 || !options_.resume) return outcome;
+  // Only --resume promises anything that needs transactions.
+  if (outcome.errors.front().subject == kNoTransactions && !options_.resume->is_users &&
+      !std::exchange(options_.resume->at_least_once, true)) {
+    run_.restarts.say_once("the target gives no transactions, so an outage may duplicate records");
+    run_.restarts.again();
+    outcome.errors.clear();
+  }
   return outcome;
 }
 

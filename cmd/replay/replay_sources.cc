@@ -75,7 +75,8 @@ Result<void> Replayer::add_sources() {
                   fmt::format("cannot forward {} from offset {}: it ends at {}", s->name(),
                               s->start.value(), s->fetcher->high_watermark.value()));
   }
-  for (ReplaySource& s : sources_) {
+  for (std::int32_t number = 0; ReplaySource & s : sources_) {
+    if (ends_.writer == nullptr) s.number = number++;
     if (const auto first = run_.first_ranges.find(s.at()); first != run_.first_ranges.end())
       s.until = std::min(s.until, first->second.end);
     if (file_ != nullptr) {

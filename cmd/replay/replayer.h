@@ -1,7 +1,8 @@
 #pragma once
 /// The work of `spool replay`: replay_sources.cc finds what is replayed and where to, replay.cc
-/// does it, and replay_follow.cc waits for more. A Replayer has a fixed set of partitions and fails
-/// in an outage; replay_run.cc may then start another, which resumes.
+/// does it, replay_refused.cc deals with records that the target does not take, and
+/// replay_follow.cc waits for more. A Replayer has a fixed set of partitions and fails in an
+/// outage; replay_run.cc may then start another, which resumes.
 
 #include <array>
 #include <cstdint>
@@ -43,7 +44,7 @@ struct ReplaySource : PartitionReader {
   TopicProducer* target = nullptr;
   bool needs_key = false;               ///< the target takes no record without one
   const PartitionRule* rule = nullptr;  ///< chooses the target's partition
-  std::int32_t number = -1;             ///< in the resume file
+  std::int32_t number = -1;             ///< in the resume file, or for a cluster's refusals
   std::optional<Witness> last;          ///< a record of the last batch that was read
   Offset done;                          ///< everything below is replayed
   Offset synced;                        ///< everything below is durable in the source
@@ -165,10 +166,12 @@ class Replayer {
   [[nodiscard]] Result<void> load_source_ends();
   [[nodiscard]] Result<void> checkpoint(Producer::Save save = Producer::Save::kBeside);
   [[nodiscard]] Result<Flow> handle(ReplaySource& source);
-  [[nodiscard]] Result<Flow> wait_until_due(TimestampMs timestamp);
+  [[nodiscard]] Result<Flow> wait_until_due(const RecordView& record);
   [[nodiscard]] Result<Flow> wait(std::int64_t due);
   [[nodiscard]] Result<bool> emit(ReplaySource& source, const RecordView& record,
                                   PartitionId partition);
+  [[nodiscard]] Result<void> open_dead_letters();
+  [[nodiscard]] Result<void> set_aside(ReplaySource& source, const RecordView& record, Error why);
   [[nodiscard]] Result<bool> push_out();
   [[nodiscard]] Result<void> look_after(std::int64_t now);
   [[nodiscard]] Result<Admin*> target_admin();
@@ -195,6 +198,7 @@ class Replayer {
   std::map<std::string, PartitionRule> rules_;  ///< by target topic; addresses stay
   std::list<ReplaySource> sources_;             ///< the same
   std::unique_ptr<Admin> admin_;                ///< of the target
+  std::unique_ptr<Producer> dead_letters_;      ///< at the source
   std::unique_ptr<GroupMover> groups_;
   GroupMover::Notes notes_;               ///< of the resume file, but for the ranges of `sources_`
   std::map<std::string, Error> refused_;  ///< topics that a verbatim copy leaves out

@@ -79,6 +79,11 @@ class Fetcher {
   /// Whether next() may have something new. The backend sets it and the caller clears it.
   bool ready = true;
 
+  /// A hint that seek() follows with these arguments, to read below `until`. Where fetching takes
+  /// round trips, the partitions that are expected or open share them.
+  virtual void expect(Offset /*from*/, Offset /*until*/, Access /*access*/) {}
+  /// The same for scan_newest().
+  virtual void expect_scan(std::int64_t /*count*/) {}
   /// Starts reading at `from`. About `peers` partitions share the read-ahead memory.
   [[nodiscard]] virtual Result<void> seek(Offset from, Access access, std::size_t peers) = 0;
   /// Releases files, memory and fetches until the next seek().

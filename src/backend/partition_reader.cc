@@ -14,6 +14,7 @@ Result<void> PartitionReader::open(Offset from, Access access, std::size_t peers
     finish();
     return {};
   }
+  fetcher->expect(from, limit(), access);
   TRY(fetcher->seek(from, access, peers));
   open_ = fetcher->ready = true;
   return {};

@@ -28,6 +28,10 @@ class PartitionReader {
   [[nodiscard]] std::string name() const { return fetcher->name(); }
   [[nodiscard]] Offset limit() const { return std::min(end, until); }
 
+  /// As Fetcher::expect(), for an open() at `start`.
+  void expect(Access access) {
+    if (!open_ && start < limit()) fetcher->expect(start, limit(), access);
+  }
   [[nodiscard]] Result<void> open(Offset from, Access access, std::size_t peers);
   void close();
   [[nodiscard]] bool is_open() const { return open_; }

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/record_limit.h"
 #include "base/clock.h"
 #include "base/human_time.h"
 #include "store/internal_topics.h"
@@ -65,10 +66,20 @@ void TopicProducer::warn_if_expired(TimestampMs timestamp) {
                   human_seconds(*std::exchange(retention_ms_, std::nullopt) / 1000)));
 }
 
+bool TopicProducer::fits_compressed(const ProducerRecord& record) const {
+  const Codec codec = codec_for(record);
+  if (codec == Codec::kNone || record.bytes() > kRecordBytesMax) return false;
+  BatchBuilder alone;
+  alone.add(record.timestamp, record.key, record.value, record.headers);
+  Compressor compressor(codec, options_.codec == codec ? options_.level : std::nullopt);
+  const auto batch = alone.seal(codec, &compressor);
+  return batch && batch->size() <= record_bytes_max_ + kRecordOverhead;
+}
+
 Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
                                           std::optional<PartitionId> named, const Hints& hints) {
   if (!record.key && needs_key_) return fail(missing_key(info_.name, hints.key));
-  if (record.bytes() > record_bytes_max_)
+  if (!fits(record))
     return fail(Errc::kTooLarge,
                 fmt::format("{} bytes exceed the topic's max.message.bytes={}", record.bytes(),
                             info_.config.max_message_bytes().value_or(0)));

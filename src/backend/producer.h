@@ -146,8 +146,12 @@ class TopicProducer {
   [[nodiscard]] const TopicInfo& info() const { return info_; }
   [[nodiscard]] const TopicConfig& config() const { return info_.config; }
   [[nodiscard]] bool needs_key() const { return needs_key_; }
-  /// The limit on ProducerRecord::bytes() that follows from max.message.bytes, or SIZE_MAX.
+  /// Up to this ProducerRecord::bytes(), max.message.bytes takes any record; or SIZE_MAX.
   [[nodiscard]] std::size_t record_bytes_max() const { return record_bytes_max_; }
+  /// The limit applies after compression, so a larger record may fit too.
+  [[nodiscard]] bool fits(const ProducerRecord& record) const {
+    return record.bytes() <= record_bytes_max_ || fits_compressed(record);
+  }
 
   /// What a command adds to the errors of assign(), to name its own options.
   struct Hints {
@@ -206,6 +210,11 @@ class TopicProducer {
   const ProducerOptions& options_;
 
  private:
+  /// What the record would be compressed with, as far as that lets it pass max.message.bytes.
+  [[nodiscard]] virtual Codec codec_for(const ProducerRecord& /*record*/) const {
+    return Codec::kNone;
+  }
+  [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
   [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;
   [[nodiscard]] virtual std::optional<BatchBuilder::Taken> write_delimited(
       std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
@@ -271,6 +280,8 @@ class Producer {
   /// the first error. Errc::kTimeout after a signal means that a thread is stuck in a system call,
   /// and the process must exit without running destructors.
   [[nodiscard]] virtual Result<void> finish() = 0;
+  /// The record that finish() or checkpoint() has failed for, if a broker has refused one.
+  [[nodiscard]] virtual std::optional<RecordOrigin> refused() { return std::nullopt; }
   /// If the outcome of a failed finish() or commit is unknown, a message that says so; else empty.
   [[nodiscard]] virtual std::string_view doubt() const = 0;
 

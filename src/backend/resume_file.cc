@@ -95,9 +95,17 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
                                              to_cluster ? "a directory, not a cluster"
                                                         : "a cluster, not a directory"));
   state.kind = kind;
+  const std::string& prefix = out->options.transactional_prefix;
   if (to_cluster && !saved)
     state.transactional_id =
-        (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") + Uuid::random().text();
+        prefix + (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") + Uuid::random().text();
+  if (to_cluster && !state.transactional_id.starts_with(prefix))
+    out->notice(
+        fmt::format("warning: transactional.id does not apply, because '{}' has the id '{}'",
+                    out->options.path, state.transactional_id));
+  if (!saved && !out->created_ && out->options.is_users)
+    out->notice(
+        fmt::format("'{}' is empty, so this run starts from the beginning", out->options.path));
   if (!to_cluster && state.next_producer_id == 0) state.next_producer_id = first_source_id();
   out->next = state.done;
   return out;
@@ -182,7 +190,7 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
                                               std::string_view if_skipped) {
   const bool resend = options.resend_doubtful && !if_resent.empty();
   if (resend || (options.skip_doubtful && !if_skipped.empty())) {
-    notice_(fmt::format("warning: {}; going on to {}", doubt, resend ? if_resent : if_skipped));
+    notice_(fmt::format("warning: {}; spool will {}", doubt, resend ? if_resent : if_skipped));
     return resend ? Answer::kResend : Answer::kSkip;
   }
   std::string ways;
@@ -190,14 +198,15 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
   if (!if_skipped.empty())
     ways += fmt::format("{}--skip-doubtful to {}", ways.empty() ? "" : ", or with ", if_skipped);
   // Each option may settle another doubt, and nothing is saved until all are settled.
-  if (options.resend_doubtful || options.skip_doubtful) ways += ", in addition to the option given";
+  if (options.resend_doubtful || options.skip_doubtful) ways += " (give both options)";
   return fail(Errc::kConflict, fmt::format("cannot resume from '{}': {}; run once with {}",
                                            options.path, doubt, ways));
 }
 
 Result<void> ResumeFile::accept_loss(const TopicPartition& at, Offset end, const std::string& how) {
   TRY(decide(fmt::format("the target has lost records: {}-{} reached offset {} at the last "
-                         "checkpoint, but {}",
+                         "checkpoint, but {} (a copy of the file from before the loss would store "
+                         "them again)",
                          at.topic, at.partition.value(), end.value(), how),
              "", "continue without the lost records"));
   shortened.insert(at);

@@ -23,9 +23,15 @@ struct ResumeOptions {
   /// For --include: a target that the file lacks is added, and a source that was deleted and
   /// created again starts over.
   bool accepts_new_topics = false;
+  bool is_users = false;  ///< not a temporary file
   bool resend_doubtful = false;
   bool skip_doubtful = false;
+  bool at_least_once = false;             ///< on a cluster: without transactions
+  std::string transactional_prefix = {};  ///< of a new file's id
 };
+
+/// The Error::subject of a cluster's refusal to give this user transactions.
+inline constexpr std::string_view kNoTransactions = "no transactions";
 
 /// Which partition of the target a record goes to: always the same one for the same record.
 struct PartitionRule {

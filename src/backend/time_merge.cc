@@ -80,6 +80,8 @@ Result<void> TimeMerge::advance(PartitionReader& reader) {
 }
 
 Result<PartitionReader*> TimeMerge::next() {
+  for (PartitionReader* reader : unopened_)
+    reader->expect(Access::kMerged);
   for (PartitionReader* reader : std::exchange(unopened_, {})) {
     TRY(reader->open(reader->start, Access::kMerged, open_max_));
     TRY(advance(*reader));
@@ -105,7 +107,12 @@ Result<std::optional<RecordTime>> start_at_newest(const std::vector<PartitionRea
     offsets += reader->start - reader->fetcher->log_start;
   }
   if (count == 0) return oldest;
+  const auto expect = [&] {
+    for (PartitionReader* reader : readers)
+      reader->fetcher->expect_scan(count);
+  };
   const auto scan = [&](RecordTimes& times) -> Result<void> {
+    expect();
     for (PartitionReader* reader : readers)
       TRY(reader->fetcher->scan_newest(count, times));
     return {};
@@ -118,6 +125,7 @@ Result<std::optional<RecordTime>> start_at_newest(const std::vector<PartitionRea
       again = again || wider;
     }
   }
+  if (oldest) expect();
   for (PartitionReader* reader : readers) {
     if (oldest) {
       StartFinder finder(*reader, *oldest);

@@ -24,6 +24,10 @@ namespace spool::client {
 namespace {
 
 constexpr std::int64_t kSliceMs = 100;
+constexpr std::int64_t kSilenceMs = 1000;
+/// Gateways forget a connection after a few idle minutes, and the kernel's default is two hours.
+constexpr int kKeepAliveIdleSeconds = 60;
+constexpr int kKeepAliveProbeSeconds = 10;
 constexpr std::int64_t kRenewalGraceMs = 2000;
 /// A login waits behind the earlier requests, such as a long fetch.
 constexpr std::int64_t kRenewalWaitMs = 60'000;
@@ -57,10 +61,14 @@ Result<sockaddr_un> local_address(const std::string& path, int& folder) {
 
 Result<std::unique_ptr<Connection>> Connection::open(const net::Address& address, Options options) {
   std::unique_ptr<Connection> out(new Connection(address, std::move(options)));
+  std::int64_t& timeout_ms = out->options_.timeout_ms;
+  const std::int64_t later_ms =
+      std::exchange(timeout_ms, out->options_.setup_ms.value_or(timeout_ms));
   TRY(out->connect());
   if (out->options_.tls) TRY(out->begin_tls());
   TRY(out->ask_versions());
   if (out->options_.login) TRY(out->begin_session());
+  timeout_ms = later_ms;
   return out;
 }
 
@@ -105,13 +113,23 @@ Result<void> Connection::log_in_again(Buffer& earlier) {
 
 /// Logs in again between two requests, unnoticed by the caller.
 Result<void> Connection::log_in_between() {
-  lent_ = std::exchange(in_, {});
-  in_.append(lent_.bytes().subspan(std::exchange(in_used_, 0)));
+  lent_ = take_response_buffer();
   Buffer earlier;
   TRY(log_in_again(earlier));
   earlier.append(in_.bytes());
   in_ = std::move(earlier);
   return {};
+}
+
+Buffer Connection::take_response_buffer() {
+  Buffer out = std::exchange(in_, {});
+  in_.append(out.bytes().subspan(std::exchange(in_used_, 0)));
+  return out;
+}
+
+bool Connection::readable() const {
+  pollfd p{fd_, POLLIN, 0};
+  return fd_ < 0 || in_.size() > in_used_ || ::poll(&p, 1, 0) > 0;
 }
 
 net::Address Connection::actual_address() const {
@@ -154,6 +172,15 @@ tl::unexpected<Error> Connection::bad_tls(const Error& why) {
 }
 
 Result<void> Connection::wait(short events) {
+  return wait_until([&](std::int64_t ms) {
+    pollfd p{fd_, events, 0};
+    return ::poll(&p, 1, static_cast<int>(ms)) > 0;
+  });
+}
+
+/// `ready` waits for at most the time that it is given.
+Result<void> Connection::wait_until(const std::function<bool(std::int64_t ms)>& ready) {
+  std::int64_t silent_at = steady_ms() + kSilenceMs;
   const std::int64_t end =
       steady_ms() + std::max(options_.timeout_ms, earlier_ != nullptr ? kRenewalWaitMs : 0);
   for (;;) {
@@ -163,9 +190,11 @@ Result<void> Connection::wait(short events) {
                         Cause::kOther, server});
     }
     const std::int64_t left = end - steady_ms();
+    if (ready(std::clamp<std::int64_t>(left, 0, kSliceMs))) return {};
     if (left <= 0) return lost(ETIMEDOUT);
-    pollfd p{fd_, events, 0};
-    if (::poll(&p, 1, static_cast<int>(std::min(left, kSliceMs))) > 0) return {};
+    if (!options_.superseded || steady_ms() < silent_at) continue;
+    if (options_.superseded(address_)) return lost(ETIMEDOUT);
+    silent_at = steady_ms() + kSilenceMs;
   }
 }
 
@@ -210,9 +239,15 @@ Result<void> Connection::connect() {
     if (done || done.error().code == Errc::kCancelled) break;
   }
   ::freeaddrinfo(found);
-  const int yes = 1;
-  if (done) ::setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-  return done;
+  TRY(done);
+  const auto set = [&](int level, int name, int value) {
+    ::setsockopt(fd_, level, name, &value, sizeof value);
+  };
+  set(IPPROTO_TCP, TCP_NODELAY, 1);
+  set(SOL_SOCKET, SO_KEEPALIVE, options_.keep_alive ? 1 : 0);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, kKeepAliveIdleSeconds);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveProbeSeconds);
+  return {};
 }
 
 Result<void> Connection::begin_tls() {
@@ -304,7 +339,11 @@ Result<void> Connection::write_secret() {
 /// Waits for at least a byte.
 Result<void> Connection::read_some(Buffer& to, std::size_t wanted) {
   if (stream_) {
-    const auto done = stream_->read(to, options_.timeout_ms);
+    Result<void> done;
+    TRY(wait_until([&](std::int64_t ms) {
+      done = stream_->read(to, ms);
+      return done || done.error().sys_errno != ETIMEDOUT;
+    }));
     return done ? done : lost(done.error().sys_errno);
   }
   to.make_room(std::max(kReadBytes, wanted));

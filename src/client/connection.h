@@ -46,16 +46,21 @@ struct Route {
 /// is known then of requests without a reply, and the connection is of no use any more.
 class Connection {
  public:
+  /// Asked after each second without a byte from this server: true gives the connection up.
+  using Superseded = std::function<bool(const net::Address&)>;
   struct Options {
     std::string client_id = "spool";
     std::int64_t timeout_ms = 30'000;  ///< without a byte from the other side; also to connect
     /// Asked whenever a signal interrupts a wait, and ten times a second: true ends it with
     /// Errc::kCancelled. May be empty.
     std::function<bool()> give_up = {};
-    std::shared_ptr<net::TlsClient> tls = {};  ///< empty: the bytes go as they are
-    std::optional<Login> login = {};           ///< one by a token is repeated before it expires
-    std::vector<Route> routes = {};            ///< the first that matches counts
-    Transport* transport = nullptr;            ///< instead of a socket
+    std::shared_ptr<net::TlsClient> tls = {};   ///< empty: the bytes go as they are
+    std::optional<Login> login = {};            ///< one by a token is repeated before it expires
+    std::vector<Route> routes = {};             ///< the first that matches counts
+    Transport* transport = nullptr;             ///< instead of a socket
+    Superseded superseded = {};                 ///< may be empty
+    std::optional<std::int64_t> setup_ms = {};  ///< replaces timeout_ms in open()
+    bool keep_alive = true;
   };
 
   /// On return the server has said what it speaks, and has let us in.
@@ -94,6 +99,11 @@ class Connection {
     TRY_ASSIGN(const Bytes body, receive_frame(version));
     return wire::read<Response>(body, version);
   }
+  /// The memory that the last response borrows.
+  [[nodiscard]] Buffer take_response_buffer();
+  /// Whether receive() would find the start of a reply, or an error.
+  [[nodiscard]] bool readable() const;
+  void set_superseded(Superseded superseded) { options_.superseded = std::move(superseded); }
   /// For a produce request with acks=0.
   void expect_no_reply() { waiting_.pop_back(); }
 
@@ -135,11 +145,12 @@ class Connection {
   [[nodiscard]] Result<void> read_secret();
   [[nodiscard]] Result<void> read_upto(std::size_t size);
   [[nodiscard]] Result<void> wait(short events);
+  [[nodiscard]] Result<void> wait_until(const std::function<bool(std::int64_t ms)>& ready);
   [[nodiscard]] tl::unexpected<Error> lost(int sys_errno);
   [[nodiscard]] tl::unexpected<Error> bad_tls(const Error& why);
 
   const net::Address address_;
-  const Options options_;
+  Options options_;
   int fd_ = -1;
   std::unique_ptr<Stream> stream_;  ///< instead of fd_
   std::unique_ptr<net::TlsSession> tls_;

@@ -12,7 +12,7 @@ struct Address;
 
 namespace spool::client {
 
-/// The bytes of one connection. After an error it is closed, and nothing more is called.
+/// The bytes of one connection. After an error other than ETIMEDOUT nothing more is called.
 class Stream {
  public:
   virtual ~Stream() = default;

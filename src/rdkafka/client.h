@@ -68,6 +68,8 @@ class Client {
   /// Makes sure that a server was reached; cheap when one was. Errc::kUnreachable with the reason
   /// when none is, or Errc::kLoginRefused.
   [[nodiscard]] Result<void> reach();
+  /// Another client has reached the cluster, so brokers that are down are an outage.
+  void note_reached() { reached_ = true; }
   /// Errc::kUnreachable if the cluster answers, but no broker at the address that it advertises.
   [[nodiscard]] Result<void> reach_advertised();
   /// Empty, or -1, where the cluster does not say.

@@ -65,7 +65,7 @@ expect_status 5
 expect_err_has 'line 2' 'no key delimiter'
 expect_eq 1 "$(on consume strict | wc -l)"
 head -c 1200000 /dev/zero | tr '\0' x >long
-run on produce strict <long
+run on produce strict -z none <long
 expect_status 5
 expect_err_has 'line 1' max.message.bytes
 

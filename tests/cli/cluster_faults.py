@@ -96,7 +96,9 @@ def test_produce_needs_no_right_to_describe_configs(root):
     describe_configs, topic_resource, topic_authorization_failed = 32, 2, 29
 
     def deny(request):
-        assert request.version < 4, "flexible versions have another layout"
+        if request.version >= 4:
+            return request.correlation + struct.pack(
+                ">bibhbbb1sbbb", 0, 0, 2, topic_authorization_failed, 0, topic_resource, 2, b"t", 1, 0, 0)
         return request.correlation + struct.pack(
             ">iihhbh1si", 0, 1, topic_authorization_failed, -1, topic_resource, 1, b"t", 0)
 

@@ -83,7 +83,7 @@ spool consume -d back many | cmp - "$(seq 1 200000 >lines && echo lines)"
 spool topics create -b "$b" small -c max.message.bytes=300
 {
 	echo short
-	head -c 400 /dev/zero | tr '\0' x
+	head -c 600 /dev/urandom | base64 -w 0
 	echo
 } | spool produce -d "$D" long
 run spool replay -d "$D" long --to-bootstrap-server "$b" --to-topic small --speed max

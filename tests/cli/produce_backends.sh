@@ -36,7 +36,9 @@ for where in "--dir=$D" "--bootstrap-server=$b"; do
 	expect_ok
 	expect_eq "$(seq 201)" "$(spool consume "$where" small)"
 	spool consume "$where" large -F %v | cmp - long
-	run spool produce "$where" small long
+	spool produce "$where" small -z zstd long # the limit applies after compression
+	spool consume "$where" small -n 1 -F %v | cmp - long
+	run spool produce "$where" small -z none long
 	expect_status 5
 	expect_err_has "1200000 bytes exceed the topic's max.message.bytes=1000"
 

@@ -183,7 +183,7 @@ printf 'a:1\nb:2\n' | spool produce mixed -K:
 echo 3 | spool produce mixed
 run spool replay mixed --to-topic keyed --speed max
 expect_status 5
-expect_err "spool: mixed-0, offset 2: the record has no key, but topic 'keyed' is compacted and requires one\n"
+expect_err_has "spool: mixed-0, offset 2: the record has no key, but topic 'keyed' is compacted" --dead-letter
 run spool consume keyed
 expect_out '1\n2\n'
 
@@ -202,7 +202,8 @@ cmp mine before || fail 'the file of another replay changed'
 # An empty one is as good as none.
 : >fresh
 run spool replay t --to-topic z --resume fresh --speed max
-expect_ok
+expect_status 0
+expect_err_has "'fresh' is empty"
 run spool replay t --to-topic z --resume fresh --speed max
 expect_ok
 expect_eq 5 "$(records z)" records

@@ -176,7 +176,8 @@ expect_status 3
 spool topics create big -b "$b" -c max.message.bytes=1000
 {
 	echo small
-	printf '%02000d\n' 0
+	head -c 1500 /dev/urandom | base64 -w 0
+	echo
 } | spool produce big -d "$D"
 run spool replay big -d "$D" -f --resume big.state --to-bootstrap-server "$b"
 expect_status 5

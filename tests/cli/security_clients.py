@@ -92,7 +92,7 @@ def forward_with_own_login(broker):
     expect(forward("atomic", "secret", "out"), 0, "")
     expect(forward("atomic", "wrong", "out"), 7, "SASL authentication")
     expect(forward("atomic", "secret", "seen"), 1, "t-0, offset 0: cannot forward: seen-0: ")
-    expect(forward("writer", "secret", "out"), 1, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
+    expect(forward("writer", "secret", "out"), 0, "")  # without --resume it needs no transactions
 
 
 def refuse_later_logins():

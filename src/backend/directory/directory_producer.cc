@@ -18,6 +18,9 @@ class DirectoryTopicProducer final : public TopicProducer {
                          Batcher::Topic& batches)
       : TopicProducer(info, options), batcher_(batcher), batches_(batches) {}
 
+  Codec codec_for(const ProducerRecord& /*record*/) const override {
+    return options_.codec.value_or(info_.config.compression_type().value_or(Codec::kNone));
+  }
   bool write(PartitionId partition, const ProducerRecord& r) override {
     const bool added = batcher_.add(batches_, partition, r.timestamp, r.key, r.value, r.headers);
     if (batcher_.take_batch_done()) rotate();

@@ -58,6 +58,9 @@ class ReplayWriter::Topic final : public TopicProducer {
   std::map<PartitionId, Slot> slots;
 
  private:
+  Codec codec_for(const ProducerRecord& record) const override {
+    return codec.value_or(record.origin.codec);
+  }
   bool write(PartitionId partition, const ProducerRecord& record) override {
     ++sent_;
     return owner_.status_ && owner_.note(add(partition, record));

@@ -209,8 +209,8 @@ class KafkaAdmin final : public Admin {
 
   Result<void> abort_transaction(const OpenTransaction& transaction) override {
     backend_.set_native_required(std::nullopt);
-    TRY_ASSIGN(const auto native, backend_.native_topic(transaction.at.topic));
-    return remote::end_transaction(*native, transaction);
+    TRY_ASSIGN(auto native, backend_.native_topic(transaction.at.topic));
+    return remote::end_transaction(native, transaction);
   }
 
   Result<std::vector<std::string>> list_groups(bool) override {
@@ -338,8 +338,8 @@ class KafkaAdmin final : public Admin {
       std::optional<std::int64_t> timeout_ms = {}) {
     TRY(backend_.require_native("listing and aborting transactions"));
     backend_.set_native_required(timeout_ms);
-    TRY_ASSIGN(const auto native, backend_.native_topic(topic.name));
-    return remote::open_transactions(*native, partitions);
+    TRY_ASSIGN(auto native, backend_.native_topic(topic.name));
+    return remote::open_transactions(native, partitions);
   }
 
   /// DescribeProducers needs the right to read, so it is sent only where a transaction is open.

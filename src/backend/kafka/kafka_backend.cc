@@ -10,8 +10,6 @@ namespace {
 
 constexpr std::int64_t kNativePatienceMs = 2000;
 constexpr std::int64_t kNativeRetryMs = 30'000;
-/// Each has its own connections.
-constexpr std::size_t kNativeTopicsMax = 8;
 
 }  // namespace
 
@@ -75,10 +73,9 @@ void KafkaBackend::set_native_required(std::optional<std::int64_t> timeout_ms) {
   native_deadline_ms_ = timeout_ms ? steady_ms() + *timeout_ms : INT64_MAX;
 }
 
-Result<std::shared_ptr<remote::RawTopic>> KafkaBackend::native_topic(const std::string& name) {
-  if (native_topics_.contains(name)) return native_topics_.at(name);
+Result<std::shared_ptr<remote::Session>> KafkaBackend::session() {
+  if (session_) return session_;
   TRY(require_native("reading stored batches"));
-  if (native_topics_.size() >= kNativeTopicsMax) native_topics_.clear();
   remote::Client::Options options = options_;
   options.tell = [this](const std::string& text) {
     if (native_required_ && options_.tell) options_.tell(text);
@@ -89,34 +86,63 @@ Result<std::shared_ptr<remote::RawTopic>> KafkaBackend::native_topic(const std::
   options.give_up = [this] {
     return (options_.give_up && options_.give_up()) || steady_ms() > native_deadline_ms_;
   };
-  TRY_ASSIGN(auto topic, remote::RawTopic::open(options, name));
-  return native_topics_[name] = std::move(topic);
+  TRY_ASSIGN(session_, remote::Session::open(options));
+  return session_;
+}
+
+Result<remote::RawTopic> KafkaBackend::native_topic(const std::string& name) {
+  TRY(session());
+  if (!session_->has_topic(name)) TRY(session_->find_topic(name));
+  return remote::RawTopic(session_, name);
+}
+
+std::optional<Result<TopicInfo>> KafkaBackend::native_metadata(const std::string& name) {
+  if (!capabilities_.fast_paths || steady_ms() < native_retry_ms_) return std::nullopt;
+  set_native_optional();
+  if (session()) {
+    const auto topic = session_->find_topic(name);
+    if (topic) return topic_info(name, **topic);
+    if (topic.error().code == Errc::kNotFound) return fail(topic.error());
+  }
+  native_retry_ms_ = steady_ms() + kNativeRetryMs;
+  return std::nullopt;
 }
 
 Result<std::map<TopicPartition, Offset>> KafkaBackend::list_offsets(
     const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable) {
-  std::map<std::string, remote::OffsetsWanted> by_topic;
-  for (const TopicPartition& at : partitions)
-    by_topic[at.topic].emplace_back(at, when);
-  remote::OffsetsFound out;
-  for (const auto& [name, wanted] : by_topic) {
-    // Only the native client can tell a transaction marker from a record of that time.
-    if (capabilities_.native() && (when >= 0 || steady_ms() >= native_retry_ms_)) {
-      const auto alive = [this] { set_native_optional(); };
-      alive();
-      if (const auto topic = native_topic(name))
-        if (auto found = remote::list_record_offsets(**topic, wanted, stable, alive)) {
-          out.merge(*found);
-          continue;
-        }
-      forget_topic(name);
-      native_retry_ms_ = steady_ms() + kNativeRetryMs;
+  remote::OffsetsWanted wanted;
+  for (const TopicPartition& at : std::set(partitions.begin(), partitions.end()))
+    wanted.emplace_back(at, when);
+  if (wanted.empty()) return remote::OffsetsFound();
+  // Only the native client can tell a transaction marker from a record of that time.
+  if (capabilities_.native() && (when >= 0 || steady_ms() >= native_retry_ms_)) {
+    const auto alive = [this] { set_native_optional(); };
+    alive();
+    if (session()) {
+      std::vector<std::string> unknown;
+      for (const auto& [at, time] : wanted)
+        if (!session_->has_topic(at.topic) && (unknown.empty() || unknown.back() != at.topic))
+          unknown.push_back(at.topic);
+      if (!unknown.empty()) session_->find_topics(unknown);
+      if (auto found = remote::list_record_offsets(session_, wanted, stable, alive)) return found;
+      for (const TopicPartition& at : partitions)
+        forget_topic(at.topic);
     }
-    TRY_ASSIGN(remote::Client* const asking, client(stable));
-    TRY(asking->reach());
-    TRY(asking->reach_advertised());
-    TRY_ASSIGN(auto found, asking->list_offsets(wanted));
-    out.merge(found);
+    native_retry_ms_ = steady_ms() + kNativeRetryMs;
+  }
+  TRY_ASSIGN(remote::Client* const asking, client(stable));
+  TRY(asking->reach());
+  TRY(asking->reach_advertised());
+  return asking->list_offsets(wanted);
+}
+
+TopicInfo topic_info(const std::string& name, const remote::Session::Topic& topic) {
+  TopicInfo out;
+  out.name = name;
+  out.id = topic.id;
+  for (const auto& [partition, leader] : topic.leaders) {
+    out.partitions.push_back(partition);
+    out.replicas[partition].leader = leader;
   }
   return out;
 }

@@ -63,9 +63,15 @@ class KafkaBackend final : public Backend {
 
   /// librdkafka for metadata and admin requests, opened on first use. It never creates topics.
   [[nodiscard]] Result<remote::Client*> client(bool read_committed = false);
-  /// The native client's connections for a topic. Call a set_native_*() before each use.
-  [[nodiscard]] Result<std::shared_ptr<remote::RawTopic>> native_topic(const std::string& name);
-  void forget_topic(const std::string& name) { native_topics_.erase(name); }
+  /// The native client, opened on first use. Call a set_native_*() before each use.
+  [[nodiscard]] Result<std::shared_ptr<remote::Session>> session();
+  /// Asks for the topic's metadata only the first time.
+  [[nodiscard]] Result<remote::RawTopic> native_topic(const std::string& name);
+  /// Its metadata as it is now. nullopt if librdkafka is to be asked instead.
+  [[nodiscard]] std::optional<Result<TopicInfo>> native_metadata(const std::string& name);
+  void forget_topic(const std::string& name) {
+    if (session_) session_->forget(name);
+  }
   /// Native requests are cancelled soon and silently, for librdkafka to take over.
   void set_native_optional();
   /// Native requests are retried until a signal, or until `timeout_ms` from now.
@@ -83,14 +89,16 @@ class KafkaBackend final : public Backend {
   const std::optional<std::int64_t> idle_timeout_ms_;
   Capabilities capabilities_;
   std::array<std::unique_ptr<remote::Client>, 2> clients_;  ///< by read_committed
-  std::map<std::string, std::shared_ptr<remote::RawTopic>> native_topics_;
+  std::shared_ptr<remote::Session> session_;
   std::set<std::string> warned_;
   std::int64_t native_deadline_ms_ = 0;
-  std::int64_t native_retry_ms_ = 0;  ///< after a failure, offsets come from librdkafka until then
+  std::int64_t native_retry_ms_ = 0;  ///< after a failure, librdkafka is asked until then
   bool native_required_ = false;
 };
 
 /// A topic as the cluster's metadata has it; its id and configs are unknown.
 [[nodiscard]] TopicInfo topic_info(const remote::TopicMeta& topic);
+/// Its configs are unknown, and of its replicas all but the leaders.
+[[nodiscard]] TopicInfo topic_info(const std::string& name, const remote::Session::Topic& topic);
 
 }  // namespace spool

@@ -120,6 +120,8 @@ class KafkaConsumer final : public Consumer {
   }
   Result<std::vector<TopicInfo>> metadata_of(const std::optional<std::string>& name);
   Result<TopicInfo> metadata(const std::string& name) {
+    next_metadata_ms_ = steady_ms() + kNewPartitionsMs;
+    if (auto found = backend_.native_metadata(name)) return std::move(*found);
     TRY_ASSIGN(auto topics, metadata_of(name));
     return std::move(topics.front());
   }
@@ -150,35 +152,22 @@ Result<std::vector<TopicInfo>> KafkaConsumer::metadata_of(const std::optional<st
 }
 
 Result<TopicInfo> KafkaConsumer::find_topic(const std::string& name) {
-  // The native client remembers a topic's partitions, and would not show new ones.
-  if (options.follow && topics_.contains(name)) return metadata(name);
-  // A short read is over before librdkafka would have started.
-  if (options.stored || (backend_.capabilities().fast_paths && !options.follow)) {
-    backend_.set_native_optional();
-    if (options.stored) backend_.set_native_required(options.timeout_ms);
-    const auto topic = backend_.native_topic(name);
-    if (topic) {
-      TopicInfo out;
-      out.name = name;
-      out.id = (*topic)->id();
-      out.partitions = (*topic)->partitions();
-      return out;
-    }
-    const Errc code = topic.error().code;
-    if (options.stored && code == Errc::kCancelled && !backend_.options().give_up())
-      return fail(Errc::kTimeout,
-                  fmt::format("the cluster did not respond for {} ms", *options.timeout_ms));
-    if (options.stored || code == Errc::kNotFound) return fail(topic.error());
-  }
-  return metadata(name);
+  if (!options.stored || (options.follow && topics_.contains(name))) return metadata(name);
+  backend_.set_native_required(options.timeout_ms);
+  const auto topic = backend_.native_topic(name);
+  if (topic) return topic_info(name, topic->session().topic(name));
+  if (topic.error().code == Errc::kCancelled && !backend_.options().give_up())
+    return fail(Errc::kTimeout,
+                fmt::format("the cluster did not respond for {} ms", *options.timeout_ms));
+  return fail(topic.error());
 }
 
 Result<void> KafkaConsumer::load_config(TopicInfo& topic) {
   const auto overrides = [&]() -> Result<remote::Properties> {
     if (options.stored) {
       backend_.set_native_required(options.timeout_ms);
-      TRY_ASSIGN(const auto native, backend_.native_topic(topic.name));
-      return native->configs();
+      TRY_ASSIGN(auto native, backend_.native_topic(topic.name));
+      return native.configs();
     }
     TRY_ASSIGN(remote::Client* const client, backend_.client());
     TRY_ASSIGN(const auto all, remote::Admin(*client).topic_configs(topic.name));
@@ -202,10 +191,8 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
   resubscribe_ = true;
   // librdkafka delays the join until it has the topic's metadata.
   if (group_ && !replace_group_) (void)group_->client().metadata(topic.name);
-  if (!topics_.insert_or_assign(topic.name, partitions).second) {
-    backend_.forget_topic(topic.name);  // it has more partitions now
-    return std::nullopt;
-  }
+  if (!topics_.insert_or_assign(topic.name, partitions).second)
+    return std::nullopt;  // it has grown
   const auto id = reads_.watch.add(topic.name, topic.id);
   const std::string risk =
       "cannot detect that a topic is deleted and created again, which may skip records";

@@ -30,10 +30,19 @@ constexpr std::int64_t kProbeMs = 5000;
 /// How far -n searches back in a partition for records that are out of timestamp order.
 constexpr std::int64_t kWidenMax = 100'000;
 constexpr std::size_t kScanPeers = 16;
+/// The first step back takes at most so many more offsets than records, for transaction markers.
+constexpr std::int64_t kScanSlackMax = 1000;
+constexpr std::size_t kScannedTimesMax = 512;
 // fetch.wait.max.ms. A partition's first fetch waits for the broker's answer to the one before.
 constexpr int kFollowWaitMs = 500;
 constexpr int kBoundedWaitMs = 20;
 constexpr int kScanWaitMs = 1;
+
+/// A new librdkafka instance would get the same answer, and wait in silence for metadata.
+bool is_final(const Error& error) {
+  return error.code == Errc::kDenied || error.code == Errc::kLoginRefused ||
+         error.code == Errc::kDeleted;
+}
 
 }  // namespace
 
@@ -52,6 +61,7 @@ Result<remote::Reader*> KafkaReads::open(std::unique_ptr<remote::Reader>& reader
                     [](const auto& p) { return p.first == "group.id"; });
     TRY_ASSIGN(reader, remote::Reader::open(std::move(how)));
     view_.emplace(reader->client().rd());
+    if (in_turns_) reader->client().note_reached();
   }
   return reader.get();
 }
@@ -66,7 +76,7 @@ void KafkaReads::forget(const std::string& topic) {
   std::erase_if(known_topics_, [&](const auto& known) { return known.first == topic; });
   if (!shared_ || !caches_topic_ids(shared_->client())) return;
   for (const auto& [number, f] : open_) {
-    f->stop_fetching();
+    if (f->reader_ != nullptr) f->stop_fetching();
     f->ready = true;
   }
   throttled_.reset();
@@ -132,28 +142,21 @@ bool KafkaReads::make_room() {
   return room;
 }
 
-/// The native client has no long poll over several partitions, so it follows by asking for ends.
-Result<void> KafkaReads::poll_native_ends() {
-  if (steady_ms() < next_ends_ms_) return {};
-  std::vector<TopicPartition> idle;
+void KafkaReads::poll_native() {
+  backend_.set_native_optional();
+  in_turns_->fetches().poll();
   for (const auto& [number, f] : open_)
-    if (f->client_ == KafkaFetcher::Client::kNativeRequired && !f->ready) idle.push_back(f->at);
-  const auto ends = backend_.list_offsets(idle, remote::kAtEnd, options_.read_committed);
-  next_ends_ms_ = steady_ms() + kFetchTickMs;
-  if (!ends && (ends.error().code == Errc::kDenied || ends.error().code == Errc::kLoginRefused))
-    return fail(ends.error());
-  if (!ends) return {};
+    if (f->native_ && f->native_->has_news()) f->ready = true;
+}
+
+void KafkaReads::leave_fast_path() {
+  fast_path_ = false;
   for (const auto& [number, f] : open_)
-    if (ends->contains(f->at) && ends->at(f->at) > f->fetched_) {
-      f->last_stable = ends->at(f->at);
-      f->high_watermark = std::max(f->high_watermark, f->last_stable);
-      f->ready = true;
-    }
-  return {};
+    f->ready = true;
 }
 
 Result<void> KafkaReads::poll() {
-  if (options_.follow && options_.batch_headers) TRY(poll_native_ends());
+  if (in_turns_) poll_native();
   for (const auto& [number, f] : open_)
     if (f->short_since_ms_ >= 0 || f->probe_due()) f->ready = true;
   if (!shared_ || !make_room()) return {};
@@ -180,44 +183,82 @@ void KafkaReads::prepare_wait(WaitSet& wait) {
       std::ranges::any_of(open_, [](const auto& f) { return f.second->backlogged(); });
   if (throttled_ && !full) wait.at_most(wake_ms_ - steady_ms());
   if (shared_ && !full) wait.add(shared_->wake_fd());
-  wait.at_most(full || options_.batch_headers ? kFetchTickMs : kWatchMs);
+  if (in_turns_) wait.at_most(in_turns_->fetches().prepare_wait(wait.fds));
+  wait.at_most(full ? kFetchTickMs : kWatchMs);
+}
+
+/// The first offset of a record that is newer than the given one.
+Result<Offset> KafkaReads::first_newer(KafkaFetcher& fetcher, const RecordTime& than) {
+  if (!first_newer_.contains(fetcher.at)) {
+    // Among records of the same time, those of the higher partition count as newer.
+    const std::int64_t time = std::clamp<std::int64_t>(than.timestamp.value(), 0, INT64_MAX - 1);
+    std::map<std::int64_t, std::vector<TopicPartition>> by_time;
+    for (const KafkaFetcher* f : scanned_)
+      if (f->at.topic == fetcher.at.topic)
+        by_time[time + (f->at.partition > than.partition ? 0 : 1)].push_back(f->at);
+    for (const auto& [when, partitions] : by_time) {
+      TRY_ASSIGN(auto found, backend_.list_offsets(partitions, when, options_.read_committed));
+      first_newer_.merge(found);
+    }
+  }
+  return first_newer_.extract(fetcher.at).mapped();
+}
+
+KafkaFetcher::Client KafkaFetcher::client_for(Access access) const {
+  if (access == Access::kStored ||
+      (reads_.options_.batch_headers && reads_.backend_.capabilities().native()))
+    return Client::kNativeRequired;
+  return reads_.fast_path_ ? Client::kNativeOptional : Client::kLibrdkafka;
+}
+
+void KafkaFetcher::expect(Offset from, Offset until, Access access) {
+  if (native_ && number_ < 0 && from == position_ && until == until_) return;
+  close();
+  access_ = access;
+  client_ = client_for(access);
+  position_ = from;
+  until_ = until;
+  fetched_ = std::min(from, high_watermark);  // a broker rejects an offset beyond its log
+  if (client_ == Client::kLibrdkafka || access == Access::kStored) return;
+  // Reading finds the error again.
+  if (const auto opened = open_native();
+      !opened && client_ == Client::kNativeOptional && !is_final(opened.error()))
+    reads_.leave_fast_path();
 }
 
 Result<void> KafkaFetcher::seek(Offset from, Access access, std::size_t peers) {
   if (access == Access::kStored && native_ && from == fetched_) return {};
-  close();
+  if (number_ >= 0 || from != position_ || access == Access::kStored)
+    expect(from, kNoLimit, access);
   access_ = access == Access::kScan ? Access::kMerged : access;
   peers_ = peers;
-  position_ = from;
-  fetched_ = std::min(from, high_watermark);  // a broker rejects an offset beyond its log
+  fetched_ = std::min(from, high_watermark);
   reads_.open_[number_ = reads_.next_number_++] = this;
-  if (access == Access::kStored ||
-      (reads_.options_.batch_headers && reads_.backend_.capabilities().native())) {
-    client_ = Client::kNativeRequired;
-  } else if ((access == Access::kSequential || access == Access::kScan) && reads_.fast_path_) {
-    client_ = Client::kNativeOptional;
-  } else {
-    client_ = Client::kLibrdkafka;
-    return start_librdkafka();
-  }
-  return {};
+  client_ = client_for(access);
+  if (client_ != Client::kLibrdkafka) return {};
+  native_.reset();
+  return start_librdkafka();
+}
+
+void KafkaFetcher::park() {
+  if (records_ && !records_->ok()) return;
+  records_.reset();
+  if (scratch_.capacity() > reads_.spare_scratch_.capacity())
+    std::swap(scratch_, reads_.spare_scratch_);
+  scratch_.shrink(0);
 }
 
 void KafkaFetcher::stop_fetching() {
   if (reader_ != nullptr) std::exchange(reader_, nullptr)->stop(at);
   native_.reset();
-  topic_.reset();
   error_.reset();
   at_eof_ = false;
-  if (reads_.pipelining_ != this) return;
-  reads_.pipelining_ = nullptr;
-  for (const auto& [number, f] : reads_.open_)
-    f->ready = true;
 }
 
 void KafkaFetcher::close() {
   stop_fetching();
-  reads_.open_.erase(number_);
+  until_ = kNoLimit;
+  reads_.open_.erase(std::exchange(number_, -1));
   records_.reset();
   queue_.clear();
   queued_bytes_ = 0;
@@ -257,8 +298,8 @@ Result<void> KafkaFetcher::start_librdkafka() {
 }
 
 bool KafkaFetcher::probe_due() const {
-  return reader_ != nullptr && !at_eof_ && fetched_ < last_stable && reads_.fast_path_ &&
-         reads_.pipelining_ == nullptr &&
+  return reader_ != nullptr && !at_eof_ && fetched_ < last_stable &&
+         reads_.backend_.capabilities().fast_paths &&
          steady_ms() >= std::max(active_ms_ + kProbeMs, reads_.next_probe_ms_);
 }
 
@@ -267,8 +308,7 @@ bool KafkaFetcher::probe_due() const {
 Result<void> KafkaFetcher::probe_store() {
   reads_.backend_.set_native_optional();
   if (const auto topic = reads_.backend_.native_topic(at.topic)) {
-    remote::RawBatches probe(**topic, at.partition, fetched_, fetched_ + 1, kFirstFetchBytes,
-                             false);
+    remote::RawBatches probe(*topic, at.partition, fetched_, fetched_ + 1, kFirstFetchBytes, false);
     if (const auto batch = probe.next(); !batch && probe.store_failed()) return fail(batch.error());
   }
   active_ms_ = steady_ms();
@@ -299,39 +339,45 @@ Result<void> KafkaFetcher::fetch_librdkafka(Offset end) {
   return {};
 }
 
-/// A sequential reader pipelines its fetches and borrows the connection's buffer. Any other one
-/// shares the connection, so it fetches one response and queues a copy.
-KafkaFetcher::MaybeBatch KafkaFetcher::fetch_native(Offset end) {
-  KafkaBackend& backend = reads_.backend_;
+void KafkaFetcher::set_patience() {
   if (client_ == Client::kNativeRequired) {
-    backend.set_native_required(reads_.options_.timeout_ms);
+    reads_.backend_.set_native_required(reads_.options_.timeout_ms);
   } else {
-    backend.set_native_optional();
+    reads_.backend_.set_native_optional();
   }
-  const bool stored = access_ == Access::kStored;
-  const bool pipelined = stored || access_ == Access::kSequential;
-  const Offset until = pipelined ? end : fetched_ + 1;
-  if (!native_) {
-    TRY_ASSIGN(topic_, backend.native_topic(at.topic));
-    if (topic_id_ && topic_->id() != topic_id_) return fail(topic_deleted(at.topic));
-    const auto share =
-        remote::RawBatches::kBytes / static_cast<std::int32_t>(pipelined ? 1 : peers_);
-    native_.emplace(
-        *topic_, at.partition, fetched_, until,
-        reads_.options_.few_records ? kFirstFetchBytes : std::max(share, kFirstFetchBytes),
-        reads_.options_.read_committed);
-    if (pipelined) reads_.pipelining_ = this;
+}
+
+Result<void> KafkaFetcher::open_native() {
+  using remote::Reading;
+  set_patience();
+  TRY_ASSIGN(const remote::RawTopic topic, reads_.backend_.native_topic(at.topic));
+  if (topic_id_ && topic.id() != topic_id_) return fail(topic_deleted(at.topic));
+  const Reading reading = access_ == Access::kInterleaved ? Reading::kInTurns
+                          : access_ == Access::kMerged    ? Reading::kBeside
+                                                          : Reading::kInOrder;
+  if (reading == Reading::kInTurns) reads_.in_turns_ = *reads_.backend_.session();
+  native_.emplace(topic, at.partition, fetched_,
+                  reading == Reading::kInTurns ? until_ : std::min(until_, last_stable),
+                  reads_.options_.few_records ? kFirstFetchBytes : remote::RawBatches::kBytes,
+                  reads_.options_.read_committed, reading);
+  return {};
+}
+
+KafkaFetcher::MaybeBatch KafkaFetcher::fetch_native() {
+  if (!native_) TRY(open_native());
+  set_patience();
+  TRY_ASSIGN(const auto batch,
+             access_ == Access::kStored ? native_->next() : native_->next_committed());
+  fetched_ = native_->position();
+  if (access_ == Access::kInterleaved && reads_.options_.follow) {
+    last_stable = std::max(last_stable, native_->stream().stable);
+    high_watermark = std::max(high_watermark, native_->stream().high_watermark);
   }
-  for (;;) {
-    TRY_ASSIGN(const auto batch, stored ? native_->next() : native_->next_committed());
-    fetched_ = native_->position();
-    if (!batch) break;
-    if (pipelined) return batch;
-    enqueue(batch->bytes);
+  if (!batch && fetched_ >= native_->stream().until) {
+    stop_fetching();
+    until_ = kNoLimit;
   }
-  if (fetched_ < until) fetched_ = end;  // the rest was compacted away
-  stop_fetching();
-  return std::nullopt;
+  return batch;
 }
 
 Result<void> KafkaFetcher::check_short_log() {
@@ -369,13 +415,17 @@ KafkaFetcher::MaybeBatch KafkaFetcher::next_batch(Offset end) {
     } else if (client_ == Client::kNativeOptional && !reads_.fast_path_) {
       stop_fetching();
       client_ = Client::kLibrdkafka;
-    } else if (fetched_ >= last_stable || (reads_.pipelining_ != nullptr && !native_)) {
+    } else if (fetched_ >= last_stable && access_ != Access::kInterleaved) {
       return std::nullopt;
-    } else if (auto batch = fetch_native(std::min(end, last_stable))) {
+    } else if (auto batch = fetch_native()) {
       if (*batch) return batch;
-    } else if (client_ == Client::kNativeOptional && batch.error().code != Errc::kDeleted &&
-               pending_signal() == 0 && !(native_ && native_->store_failed())) {
-      reads_.fast_path_ = false;
+      position_ = std::max(position_, fetched_);
+      if (native_) return std::nullopt;
+    } else if (batch.error().code == Errc::kDeleted) {
+      error_ = topic_deleted(at.topic);
+    } else if (client_ == Client::kNativeOptional && pending_signal() == 0 &&
+               !is_final(batch.error()) && !(native_ && native_->store_failed())) {
+      reads_.leave_fast_path();
     } else {
       error_ = batch.error().code == Errc::kCancelled ? interrupted() : batch.error();
     }
@@ -394,6 +444,7 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
       return Batch{position_ < std::min(end, last_stable) ? Status::kPending : Status::kEnd};
     short_since_ms_ = -1;
     header_ = batch->header;
+    if (scratch_.capacity() == 0) std::swap(scratch_, reads_.spare_scratch_);
     auto opened = open_records(*batch, reads_.decompressor_, kFetchedBatchMax, scratch_);
     if (!opened)
       return fail(opened.error().code,
@@ -411,7 +462,7 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
 }
 
 Result<std::optional<BatchView>> KafkaFetcher::next_stored() {
-  auto batch = fetch_native(last_stable);
+  auto batch = fetch_native();
   if (!batch && batch.error().code == Errc::kCancelled) return fail(interrupted());
   return batch;
 }
@@ -420,12 +471,16 @@ Result<std::optional<BatchView>> KafkaFetcher::next_stored() {
 Result<std::int64_t> KafkaFetcher::scan(Offset from, Offset to, RecordTimes& times) {
   std::int64_t count = 0;
   if (from >= to) return count;
+  expect(from, to, Access::kScan);
   TRY(seek(from, Access::kScan, kScanPeers));
   while (position_ < to) {
     TRY_ASSIGN(const Batch batch, next(to));
     for (const RecordView* r = batch.first; r != nullptr && r->offset < to;
          r = batch.rest->next()) {
-      if (times.wants(r->timestamp)) times.offer({r->timestamp, at.partition, r->offset});
+      const RecordTime time{r->timestamp, at.partition, r->offset};
+      if (times.wants(r->timestamp)) times.offer(time);
+      if (scanned_times_ && scanned_times_->size() >= kScannedTimesMax) scanned_times_.reset();
+      if (scanned_times_) scanned_times_->push_back(time);
       ++count;
     }
   }
@@ -433,32 +488,48 @@ Result<std::int64_t> KafkaFetcher::scan(Offset from, Offset to, RecordTimes& tim
   return count;
 }
 
+Offset KafkaFetcher::first_scan_start(std::int64_t count) const {
+  count = std::min(count, last_stable - log_start);
+  return std::max(log_start, last_stable - (count + std::min(count, kScanSlackMax)));
+}
+
+void KafkaFetcher::expect_scan(std::int64_t count) {
+  const Offset from = scan_start_.value_or(first_scan_start(count));
+  if (!scanned_times_ && from < last_stable) expect(from, last_stable, Access::kScan);
+}
+
 /// A broker's time index cannot be searched backwards, so this scans the last `count` records.
 Result<void> KafkaFetcher::scan_newest(std::int64_t count, RecordTimes& times) {
+  if (scanned_times_) {
+    for (const RecordTime& time : *scanned_times_)
+      if (times.wants(time.timestamp)) times.offer(time);
+    return {};
+  }
+  scanned_times_.emplace();
   if (scan_start_) {
     TRY(scan(*scan_start_, last_stable, times));
     return {};
   }
   scan_start_ = last_stable;
   // Offsets may have gaps, so it may take several steps back.
-  for (std::int64_t step = count; count > 0 && *scan_start_ > log_start; step *= 2) {
+  for (std::int64_t step = last_stable - first_scan_start(count);
+       count > 0 && *scan_start_ > log_start; step *= 2) {
     const Offset to = *scan_start_;
     scan_start_ = to - std::min(step, to - log_start);
     TRY_ASSIGN(const std::int64_t found, scan(*scan_start_, to, times));
     count -= found;
   }
+  if (*scan_start_ > log_start) reads_.scanned_.insert(this);
   return {};
 }
 
 Result<bool> KafkaFetcher::widen_scan(const RecordTime& oldest) {
-  if (std::exchange(widened_, true) || *scan_start_ <= log_start) return false;
-  // Among records of the same time, those of the higher partition count as newer.
-  const std::int64_t time = std::clamp<std::int64_t>(oldest.timestamp.value(), 0, INT64_MAX - 1) +
-                            (at.partition > oldest.partition ? 0 : 1);
-  TRY_ASSIGN(const auto first,
-             reads_.backend_.list_offsets({at}, time, reads_.options_.read_committed));
-  if (first.at(at) >= *scan_start_) return false;
-  scan_start_ = std::max(first.at(at), *scan_start_ - kWidenMax);
+  if (!reads_.scanned_.contains(this)) return false;
+  TRY_ASSIGN(const Offset first, reads_.first_newer(*this, oldest));
+  reads_.scanned_.erase(this);
+  if (first >= *scan_start_) return false;
+  scan_start_ = std::max(first, *scan_start_ - kWidenMax);
+  scanned_times_.reset();
   return true;
 }
 

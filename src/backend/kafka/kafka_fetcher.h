@@ -31,7 +31,7 @@ class KafkaReads {
   /// The librdkafka instance whose partitions share one queue, opened on first use.
   [[nodiscard]] Result<remote::Reader*> shared_reader();
   /// Whether librdkafka has read anything. It would not notice a topic being created again.
-  [[nodiscard]] bool needs_watch() const { return !known_topics_.empty(); }
+  [[nodiscard]] bool needs_watch() const { return !known_topics_.empty() || in_turns_; }
   void forget(const std::string& topic);
   [[nodiscard]] Result<void> poll();
   void prepare_wait(WaitSet& wait);
@@ -44,7 +44,9 @@ class KafkaReads {
 
   [[nodiscard]] Result<remote::Reader*> open(std::unique_ptr<remote::Reader>& reader,
                                              std::size_t peers, int wait_ms);
-  [[nodiscard]] Result<void> poll_native_ends();
+  void poll_native();
+  void leave_fast_path();
+  [[nodiscard]] Result<Offset> first_newer(KafkaFetcher& fetcher, const RecordTime& than);
   [[nodiscard]] bool make_room();
   void receive(KafkaFetcher& fetcher, const rd_kafka_message_t& message);
   void seal();
@@ -57,9 +59,12 @@ class KafkaReads {
   std::optional<remote::MessageView> view_;
   std::map<int, KafkaFetcher*> open_;  ///< by the number that messages come with
   int next_number_ = 0;
-  bool fast_path_;                      ///< until it fails once
-  KafkaFetcher* pipelining_ = nullptr;  ///< has a native fetch outstanding; the others wait
-  std::int64_t next_ends_ms_ = 0;
+  bool fast_path_;  ///< until it fails once
+  /// The native client's, once it has read a partition in turns.
+  std::shared_ptr<remote::Session> in_turns_;
+  std::set<KafkaFetcher*> scanned_;  ///< whose scans are yet to be widened
+  PartitionOffsets first_newer_;     ///< for those, once the first of them has asked
+  Buffer spare_scratch_;
   std::int64_t next_probe_ms_ = 0;
   std::optional<TopicPartition> throttled_;  ///< librdkafka may have paused it for a full queue
   std::int64_t wake_ms_ = 0;
@@ -74,8 +79,14 @@ class KafkaFetcher final : public Fetcher {
  public:
   KafkaFetcher(KafkaReads& reads, const TopicInfo& topic, PartitionId partition)
       : Fetcher({topic.name, partition}), reads_(reads), topic_id_(topic.id) {}
-  ~KafkaFetcher() override { close(); }
+  ~KafkaFetcher() override {
+    close();
+    reads_.scanned_.erase(this);
+  }
 
+  void expect(Offset from, Offset until, Access access) override;
+  void expect_scan(std::int64_t count) override;
+  void park() override;
   Result<void> seek(Offset from, Access access, std::size_t peers) override;
   void close() override;
   Result<Batch> next(Offset end) override;
@@ -94,7 +105,10 @@ class KafkaFetcher final : public Fetcher {
   using MaybeBatch = Result<std::optional<BatchView>>;
 
   [[nodiscard]] MaybeBatch next_batch(Offset end);
-  [[nodiscard]] MaybeBatch fetch_native(Offset end);
+  [[nodiscard]] Client client_for(Access access) const;
+  void set_patience();
+  [[nodiscard]] Result<void> open_native();
+  [[nodiscard]] MaybeBatch fetch_native();
   [[nodiscard]] Result<void> fetch_librdkafka(Offset end);
   [[nodiscard]] Result<void> start_librdkafka();
   void stop_fetching();
@@ -105,6 +119,7 @@ class KafkaFetcher final : public Fetcher {
   [[nodiscard]] bool probe_due() const;
   [[nodiscard]] Result<void> probe_store();
   [[nodiscard]] Error interrupted() const;
+  [[nodiscard]] Offset first_scan_start(std::int64_t count) const;
   [[nodiscard]] Result<std::int64_t> scan(Offset from, Offset to, RecordTimes& times);
 
   KafkaReads& reads_;
@@ -116,7 +131,7 @@ class KafkaFetcher final : public Fetcher {
   Offset position_;
   Offset fetched_;  ///< after the last batch in `queue_`
 
-  std::shared_ptr<remote::RawTopic> topic_;
+  Offset until_ = kNoLimit;  ///< as expected
   std::optional<remote::RawBatches> native_;
   remote::Reader* reader_ = nullptr;  ///< while librdkafka fetches the partition
   std::deque<Buffer> queue_;
@@ -132,7 +147,8 @@ class KafkaFetcher final : public Fetcher {
   BatchHeader header_;
   std::optional<RecordIterator> records_;
   std::optional<Offset> scan_start_;
-  bool widened_ = false;
+  /// Of the records from `scan_start_` on, if they are few.
+  std::optional<std::vector<RecordTime>> scanned_times_;
 };
 
 }  // namespace spool

@@ -10,6 +10,7 @@
 #include "base/long_wait.h"
 #include "client/cluster/advertised.h"
 #include "client/cluster/retry.h"
+#include "client/cluster/servers.h"
 #include "client/config/java_config.h"
 #include "rdkafka/admin.h"
 #include "record/batch.h"
@@ -23,8 +24,8 @@ constexpr std::int64_t kTopicPropagationMs = 10'000;
 constexpr int kTopicPropagationPollMs = 20;
 /// A broker that has just started may not know a topic that a resume file knows.
 constexpr std::int64_t kKnownTopicMs = 3000;
-/// So much input at once suggests that more follows.
-constexpr std::size_t kBulkInputBytes = std::size_t{32} << 10;
+/// After so long librdkafka takes over the wait for a bootstrap server.
+constexpr std::int64_t kFirstConnectMs = 3000;
 /// A copy does not flush librdkafka, because waiting for it would disturb the pace.
 constexpr std::string_view kCopyLingerMs = "5";
 constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
@@ -42,6 +43,7 @@ class KafkaProducer::Topic final : public TopicProducer {
  public:
   Topic(KafkaProducer& owner, const TopicInfo& info)
       : TopicProducer(info, owner.options_), owner_(owner) {
+    if (owner.native_only_) native_ = &owner.native_->add_topic(info.name, message_limit(info));
     if (owner.resume_)
       checksums_.resize(static_cast<std::size_t>(info.partitions.back().value()) + 1);
   }
@@ -57,7 +59,6 @@ class KafkaProducer::Topic final : public TopicProducer {
     if (handle_ != nullptr) sent_earlier_ += std::exchange(handle_, nullptr)->added;
   }
 
-  void use_native() { native_ = &owner_.native_->add_topic(info_.name, message_limit(info_)); }
   std::uint64_t& checksum(PartitionId partition) {
     return checksums_[static_cast<std::size_t>(partition.value())];
   }
@@ -71,8 +72,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   }
 
   bool produce(PartitionId partition, const ProducerRecord& r) {
-    if (needs_native_level_) apply_level();
-    if (r.timestamp == TimestampMs(0) && !switch_to_native() && !std::exchange(warned_, true) &&
+    if (r.timestamp == TimestampMs(0) && native_ == nullptr && !std::exchange(warned_, true) &&
         owner_.config_.client.tell)
       owner_.config_.client.tell(
           fmt::format("topic '{}': records with timestamp 0 get the current time, because "
@@ -82,7 +82,8 @@ class KafkaProducer::Topic final : public TopicProducer {
         native_ != nullptr
             ? owner_.native_->add(*native_, partition, r.timestamp, r.key, r.value, r.headers,
                                   {r.origin.source, r.origin.offset})
-            : owner_.rdkafka_->add(*handle_, partition, r.timestamp, r.key, r.value, r.headers);
+            : owner_.rdkafka_->add(*handle_, partition, r.timestamp, r.key, r.value, r.headers) &&
+                  owner_.pace_librdkafka(r.bytes());
     rotate_if_full();
     return added;
   }
@@ -95,14 +96,12 @@ class KafkaProducer::Topic final : public TopicProducer {
     // librdkafka's batch call takes no timestamps.
     if (!owner_.native_only_ && (timestamp || options_.transactional || owner_.resume_))
       return BatchBuilder::Taken{};
-    if (needs_native_level_) apply_level();
-    if (text.size() >= kBulkInputBytes) (void)switch_to_native();
     const PartitionId partition = partition_for(std::nullopt);
     const auto taken =
         native_ != nullptr
             ? owner_.native_->add_delimited(*native_, partition,
                                             timestamp.value_or(SystemClock().now()), text,
-                                            delimiter, value_max)
+                                            delimiter, value_max, {first.source, first.offset})
             : owner_.rdkafka_->add_delimited(*handle_, partition, text, delimiter, value_max);
     rotate_if_full();
     if (!owner_.resume_ || (taken && taken->records == 0)) return taken;
@@ -122,6 +121,15 @@ class KafkaProducer::Topic final : public TopicProducer {
   }
 
  private:
+  /// librdkafka applies message.max.bytes before compression.
+  Codec codec_for(const ProducerRecord& record) const override {
+    const auto given = remote::number_property(owner_.config_.client.settings, "message.max.bytes");
+    if (static_cast<std::int64_t>(record.bytes()) >
+        given.value_or(native_ != nullptr ? INT64_MAX : 0))
+      return Codec::kNone;
+    return info_.config.compression_type().value_or(options_.codec.value_or(Codec::kZstd));
+  }
+
   void rotate_if_full() {
     if (native_ != nullptr ? owner_.native_->take_batch_done() : owner_.rdkafka_->take_batch_done())
       rotate();
@@ -132,16 +140,6 @@ class KafkaProducer::Topic final : public TopicProducer {
   bool spoil() {
     if (!owner_.failed()) owner_.status_ = fail(Errc::kCancelled, "cancelled");
     return false;
-  }
-
-  void apply_level() {
-    needs_native_level_ = false;
-    const remote::Producer::Options& config = owner_.config_;
-    const int level = config.level.value_or(0);
-    if (!switch_to_native() && config.client.tell)
-      config.client.tell(fmt::format(
-          "topic '{}': using zstd level {}, because librdkafka does not support level {}",
-          info_.name, remote::Producer::nearest_level(level), level));
   }
 
   bool hold(PartitionId partition, const ProducerRecord& r) {
@@ -157,21 +155,12 @@ class KafkaProducer::Topic final : public TopicProducer {
     return owner_.status_.has_value();
   }
 
-  bool switch_to_native() {
-    // Later records must not overtake those that librdkafka still has.
-    if (native_ == nullptr && owner_.switch_to_native() && owner_.rdkafka_->drain()) use_native();
-    return native_ != nullptr;
-  }
-
   KafkaProducer& owner_;
   remote::Producer::Topic* handle_ = nullptr;
   remote::NativeProducer::Topic* native_ = nullptr;
   std::vector<std::uint64_t> checksums_;  ///< of each partition's last record, with a resume file
   std::map<PartitionId, std::size_t> held_index_;  ///< into held_partitions_
   std::int64_t sent_earlier_ = 0;
-  /// LZ4 itself treats every level above 12 as 12, so only zstd is affected.
-  bool needs_native_level_ = options_.codec == Codec::kZstd && options_.level &&
-                             remote::Producer::nearest_level(*options_.level) != *options_.level;
   bool warned_ = false;
 };
 
@@ -179,7 +168,8 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
     : Producer(options), backend_(backend), held_(backend.scratch_dir()) {
   config_.client = backend.options();
   config_.client.give_up = [this] {
-    return sending_ ? ms_since_signal() >= kAckGraceMs : pending_signal() != 0;
+    return sending_ ? ms_since_signal() >= kAckGraceMs
+                    : pending_signal() != 0 || steady_ms() > connect_by_ms_;
   };
   config_.acks = options.acks;
   config_.codec = options.codec;
@@ -187,7 +177,16 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
   config_.linger_ms = options.linger_ms;
   config_.batch_bytes = options.batch_bytes;
   if (const std::string& name = options.transactional_name; options.transactional)
-    config_.transactional_id = "spool-" + (name.empty() ? Uuid::random().text() : name);
+    config_.transactional_id =
+        transactional_prefix() + "spool-" + (name.empty() ? Uuid::random().text() : name);
+  const std::string_view useless = options.transactional || options.resume
+                                       ? ""
+                                       : "use produce --transaction to write a transaction";
+  auto without_id =
+      remote::resolve({}, config_.client.settings, {{"transactional.id", "", useless}});
+  config_.client.settings.properties = std::move(without_id.settings.properties);
+  for (const std::string& warning : without_id.warnings)
+    if (config_.client.tell) config_.client.tell(warning);
   if (options.commits_offsets)
     config_.client.presets.emplace_back("transaction.timeout.ms", kOffsetsTransactionMs);
   if (options.resume || options.copy != ProducerOptions::Copy::kNothing)
@@ -201,6 +200,8 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
         std::to_string(limit ? std::min<std::int64_t>(std::max(*limit, least), INT32_MAX) : 0));
     config_.client.write_patience_ms = limit.value_or(INT64_MAX);
   }
+  if (const auto ms = remote::number_property(config_.client.settings, "message.timeout.ms"))
+    config_.client.write_patience_ms = *ms == 0 ? INT64_MAX : *ms;
   config_.report = options.on_stored != nullptr;
   config_.report_contents = options.report_contents;
   config_.on_delivered = [this](const remote::Delivered* d) {
@@ -212,6 +213,17 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
 
 KafkaProducer::~KafkaProducer() {
   native_.reset();  // its thread asks `config_.client.give_up`
+}
+
+std::string KafkaProducer::transactional_prefix() const {
+  const std::string* const given = backend_.options().settings.find("transactional.id");
+  return given == nullptr || given->empty() ? std::string() : *given + "-";
+}
+
+Result<void> KafkaProducer::open() {
+  native_only_ = may_send_natively() && !config_.linger_ms && !options_.transactional;
+  // librdkafka proceeds in the background while topics are looked up.
+  return native_only_ ? connect_natively() : connect();
 }
 
 Result<void> KafkaProducer::connect() {
@@ -259,32 +271,27 @@ Result<TopicInfo> KafkaProducer::metadata(remote::Client& client, const std::str
 
 Result<TopicInfo> KafkaProducer::find_natively(const std::string& name) {
   remote::Session& session = *native_->session();
+  TRY(native_->pause());
+  const bool noted = resume_ && resume_->next.targets.contains(name);
   const std::int64_t deadline = created_.contains(name) ? steady_ms() + kTopicPropagationMs
-                                : resume_->next.targets.contains(name) ? steady_ms() + kKnownTopicMs
-                                                                       : 0;
+                                : noted                 ? steady_ms() + kKnownTopicMs
+                                                        : 0;
   auto found = session.find_topic(name);
   while (!found && found.error().code == Errc::kNotFound && steady_ms() < deadline) {
     TRY(remote::back_off(kTopicPropagationPollMs, config_.client.give_up));
     found = session.find_topic(name);
   }
   TRY(found);
-  if (config_.client.transport == nullptr)
+  if (config_.client.transport == nullptr && open_.empty())
     if (auto why =
             remote::check_advertised(config_.client, session.nodes(), remote::Unreached::kAll);
         !why.empty())
       return fail(Errc::kUnreachable, std::move(why));
-  TopicInfo topic;
-  topic.name = name;
-  topic.id = (*found)->id;
-  for (const auto& [partition, leader] : (*found)->leaders) {
-    topic.partitions.push_back(partition);
-    topic.replicas[partition].leader = leader;
-  }
-  return topic;
+  return topic_info(name, **found);
 }
 
 Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
-  const bool natively = resume_ && native_;  // a resume file notes the topic's id
+  const bool natively = native_ != nullptr;  // a resume file notes the topic's id
   TopicInfo topic;
   const auto configs = [&]() -> Result<remote::Properties> {
     if (natively) {
@@ -301,7 +308,12 @@ Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
     return out;
   }();
   if (topic.partitions.empty()) return fail(configs.error());
-  topic.config.keep("max.message.bytes", std::to_string(remote::Producer::kMessageBytesMax));
+  // Where the limit is unknown, the broker judges whatever the client can send.
+  const auto given = remote::number_property(config_.client.settings, "message.max.bytes");
+  topic.config.keep(
+      "max.message.bytes",
+      std::to_string(given.value_or(
+          native_only_ ? INT32_MAX : std::int64_t{remote::Producer::kMessageBytesMax})));
   topic.config_known = configs.has_value();
   if (configs) {
     for (const auto& [key, value] : *configs)
@@ -335,24 +347,37 @@ bool KafkaProducer::may_send_natively() const {
          config_.acks.value_or("all") == "all";
 }
 
-Result<void> KafkaProducer::open_native() {
-  remote::NativeProducer::Options o;
-  o.client = config_.client;
-  if (config_.codec) {
-    o.codec = *config_.codec;
-    o.level = config_.level;
-  }
-  o.batch_bytes = config_.batch_bytes;
-  o.transactional_id = config_.transactional_id;
-  TRY_ASSIGN(native_, remote::NativeProducer::open(std::move(o)));
+Result<void> KafkaProducer::open_native(std::int64_t within_ms) {
+  connect_by_ms_ = steady_ms() + within_ms;
+  auto opened = remote::NativeProducer::open({config_.client, config_.codec, config_.level,
+                                              config_.batch_bytes, config_.transactional_id,
+                                              options_.resume.has_value()});
+  connect_by_ms_ = INT64_MAX;
+  if (!opened && opened.error().code == Errc::kCancelled && pending_signal() == 0)
+    return fail(Errc::kUnreachable, opened.error().context);
+  TRY_ASSIGN(native_, std::move(opened));
   return {};
 }
 
-/// If this fails, librdkafka continues and reports whatever is wrong with the cluster.
-bool KafkaProducer::switch_to_native() {
-  if (!may_send_natively() || config_.linger_ms || !config_.transactional_id.empty()) return false;
-  if (!std::exchange(tried_native_, true)) (void)open_native();
-  return native_ != nullptr;
+Result<void> KafkaProducer::connect_natively() {
+  const std::int64_t reach_ms = config_.client.reach_ms;
+  auto opened = open_native(std::min(kFirstConnectMs, reach_ms));
+  if (opened || opened.error().code != Errc::kUnreachable || config_.client.transport != nullptr)
+    return opened;
+  // librdkafka waits for a broker that is starting, and has advice if there is none.
+  TRY_ASSIGN(remote::Client* const client, backend_.client());
+  TRY(client->reach());
+  return remote::with_retries(config_.client, [&] { return open_native(INT32_MAX); });
+}
+
+/// Keeps what librdkafka holds of a transaction to what the link passes in time.
+bool KafkaProducer::pace_librdkafka(std::size_t bytes) {
+  if (!resume_ || (unpaced_bytes_ += bytes) < window_.bytes()) return true;
+  const std::int64_t began = steady_ms();
+  const bool drained = rdkafka_->drain();
+  window_.note(unpaced_bytes_, unpaced_bytes_, steady_ms() - began);
+  unpaced_bytes_ = 0;
+  return drained;
 }
 
 std::uint64_t KafkaProducer::last_checksum(const TopicPartition& at) const {
@@ -360,10 +385,14 @@ std::uint64_t KafkaProducer::last_checksum(const TopicPartition& at) const {
 }
 
 Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
-  if (native_only_) {
-    open_.emplace_back(std::make_unique<Topic>(*this, topic))->use_native();
-    return open_.back().get();
-  }
+  if (native_only_) return open_.emplace_back(std::make_unique<Topic>(*this, topic)).get();
+  // LZ4 itself treats every level above 12 as 12, so only zstd is affected.
+  if (const int level = options_.level.value_or(1);
+      options_.codec == Codec::kZstd && remote::Producer::nearest_level(level) != level &&
+      config_.client.tell)
+    config_.client.tell(
+        fmt::format("topic '{}': using zstd level {}, because librdkafka does not support level {}",
+                    topic.name, remote::Producer::nearest_level(level), level));
   // librdkafka's size limits apply to all topics and are fixed when it is opened.
   const std::size_t limit = std::max<std::size_t>(message_limit(topic), 1);
   if (!rdkafka_ || limit > config_.message_bytes_max || limit < batch_bytes_max_) {
@@ -376,13 +405,24 @@ Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
   return open_.back().get();
 }
 
+void KafkaProducer::poll() {
+  if (eventfd_t count = 0; native_only_) (void)::eventfd_read(native_->wake_fd(), &count);
+  if (rdkafka_) rdkafka_->poll();
+}
+
+std::optional<RecordOrigin> KafkaProducer::refused() {
+  const auto mark = native_ ? native_->refused() : std::nullopt;
+  return mark ? std::optional(RecordOrigin{mark->source, mark->offset}) : std::nullopt;
+}
+
 bool KafkaProducer::flush() {
-  const bool native_done = !native_ || native_->push();
-  if (resume_ || options_.copy != ProducerOptions::Copy::kNothing) {
+  const bool copies = options_.copy != ProducerOptions::Copy::kNothing;
+  if (native_only_) return native_->push(copies) || copies || failed();
+  if (resume_ || copies) {
     poll();
     return true;
   }
-  if ((rdkafka_->under_way() == 0 || rdkafka_->push()) && native_done) return true;
+  if (rdkafka_->under_way() == 0 || rdkafka_->push()) return true;
   // No event follows by itself. Each push() waits a moment, so the caller does not spin.
   (void)::eventfd_write(wake_fd(), 1);
   return false;
@@ -407,7 +447,7 @@ Result<void> KafkaProducer::finish() {
   if (rdkafka_)
     if (auto done = rdkafka_->finish(give_up); status_) status_ = done;
   if (status_) return {};
-  doubt_ = "the others may or may not be stored";
+  if (!refused()) doubt_ = "the others may or may not be stored";
   if (status_.error().code == Errc::kCancelled && timeout_ms && pending_signal() == 0)
     status_ = fail(Errc::kTimeout,
                    fmt::format("the cluster acknowledged nothing for {} ms", *timeout_ms));
@@ -491,9 +531,9 @@ Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& 
   ProducerOptions configured = options;
   if (const auto kind = remote::configured_partitioner(options_.settings))
     configured.default_partitioner = *kind;
-  if (options.resume) return open_resuming_producer(*this, configured);
-  auto out = std::make_unique<KafkaProducer>(*this, configured);
-  TRY(out->connect());  // proceeds in the background while topics are looked up
+  auto out = options.resume ? make_resuming_producer(*this, configured)
+                            : std::make_unique<KafkaProducer>(*this, configured);
+  TRY(out->open());
   return out;
 }
 

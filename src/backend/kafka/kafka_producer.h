@@ -1,6 +1,6 @@
 #pragma once
-/// The Producer of a cluster. Every topic starts on librdkafka. If the options allow, it switches
-/// once to the native producer, for bulk input or for a timestamp that librdkafka cannot send.
+/// The Producer of a cluster. It sends by the native client if the options allow, and otherwise, as
+/// for transactions that hold their records, by librdkafka.
 
 #include <atomic>
 #include <deque>
@@ -19,11 +19,12 @@ class KafkaProducer : public Producer {
   KafkaProducer(KafkaBackend& backend, const ProducerOptions& options);
   ~KafkaProducer() override;
 
-  int wake_fd() const override { return rdkafka_ ? rdkafka_->wake_fd() : -1; }
-  void poll() override {
-    if (rdkafka_) rdkafka_->poll();
+  int wake_fd() const override {
+    return native_only_ ? native_->wake_fd() : rdkafka_ ? rdkafka_->wake_fd() : -1;
   }
+  void poll() override;
   bool flush() override;
+  std::optional<RecordOrigin> refused() override;
   bool failed() override;
   /// More records may follow if it succeeds.
   Result<void> finish() override;
@@ -34,8 +35,8 @@ class KafkaProducer : public Producer {
 
   /// Without the right to describe configs, the topic has Kafka's defaults.
   Result<TopicInfo> find_topic(const std::string& name) override;
-  /// Opens librdkafka with `config_`, in place of an earlier instance.
-  [[nodiscard]] Result<void> connect();
+  /// Chooses the client, and connects.
+  [[nodiscard]] virtual Result<void> open();
 
  protected:
   using Stored = remote::NativeProducer::Stored;
@@ -44,7 +45,11 @@ class KafkaProducer : public Producer {
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override;
   /// Whether the native client may send in librdkafka's place.
   [[nodiscard]] bool may_send_natively() const;
-  [[nodiscard]] Result<void> open_native();
+  [[nodiscard]] Result<void> connect_natively();
+  /// Opens librdkafka with `config_`, in place of an earlier instance.
+  [[nodiscard]] Result<void> connect();
+  /// What every transactional id begins with.
+  [[nodiscard]] std::string transactional_prefix() const;
   /// Between two transactions of librdkafka: replaces it if a delayed request could reach the next
   /// one. True if so; Transactions::init() must follow.
   [[nodiscard]] Result<bool> replace_if_unsafe();
@@ -72,7 +77,8 @@ class KafkaProducer : public Producer {
 
   Result<TopicInfo> create_topic(const std::string& name, const TopicSpec& spec) override;
   [[nodiscard]] Result<TopicInfo> find_natively(const std::string& name);
-  [[nodiscard]] bool switch_to_native();
+  [[nodiscard]] Result<void> open_native(std::int64_t within_ms);
+  [[nodiscard]] bool pace_librdkafka(std::size_t bytes);
   [[nodiscard]] Result<TopicInfo> metadata(remote::Client& client, const std::string& name) const;
   [[nodiscard]] Result<void> seal(std::size_t index);
   [[nodiscard]] Result<void> send_held();
@@ -83,13 +89,15 @@ class KafkaProducer : public Producer {
   client::HeldBatches held_;
   std::deque<HeldPartition> held_partitions_;
   std::string_view doubt_;
-  bool tried_native_ = false;
+  std::atomic<std::int64_t> connect_by_ms_ = INT64_MAX;
+  remote::SendWindow window_;  ///< for librdkafka
+  std::size_t unpaced_bytes_ = 0;
   bool initialized_ = false;  ///< InitProducerId has succeeded
   bool committed_ = false;
 };
 
 /// The Producer for ProducerOptions::resume.
-[[nodiscard]] Result<std::unique_ptr<Producer>> open_resuming_producer(
-    KafkaBackend& backend, const ProducerOptions& options);
+[[nodiscard]] std::unique_ptr<KafkaProducer> make_resuming_producer(KafkaBackend& backend,
+                                                                    const ProducerOptions& options);
 
 }  // namespace spool

@@ -142,6 +142,10 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     starts_.merge(starts);
   }
   may_read_ = true;
+  for (const auto& [at, end] : file_.next.ends)
+    if (ends.contains(at) && end.last && end.last->offset >= starts_.at(at) &&
+        end.last->offset < ends.at(at))
+      log_.expect(at, end.last->offset);
   for (const auto& [at, offset] : ends) {
     ResumePoint::End& now = ends_[at] = {offset};
     if (epochs.contains(at)) now.leader_epoch = epochs.at(at);
@@ -155,6 +159,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     }
     TRY(file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, how));
   }
+  log_.expect_nothing();
   return {};
 }
 
@@ -211,8 +216,8 @@ Result<void> ResumeChecks::search_later_commits(bool thorough) {
   if (unsure && thorough)
     file_.notice(
         fmt::format("warning: cannot tell who has written to {} since '{}' was saved; if that file "
-                    "was restored "
-                    "or copied, records are stored a second time",
+                    "was restored or copied, records are stored a second time, and if the topic "
+                    "was restored, records may be missing",
                     remote::name_of(*unsure), file_.options.path));
   return {};
 }

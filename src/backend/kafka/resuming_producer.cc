@@ -9,6 +9,8 @@
 /// neither the repeat nor a delayed request can commit a part of another one. librdkafka keeps one
 /// epoch for many transactions; its pending transaction is aborted instead, if it is still open,
 /// and it is replaced after it has repeated a commit.
+///
+/// At least once, a checkpoint only waits for the acknowledgements and is saved as done.
 
 #include <deque>
 
@@ -22,11 +24,17 @@
 namespace spool {
 namespace {
 
+/// A caller that is held up by a slow link is asked for a checkpoint after this long.
+constexpr std::int64_t kOpenDueMs = 2000;
+
 class ResumingProducer final : public KafkaProducer {
  public:
   using KafkaProducer::KafkaProducer;
 
-  Result<void> open();
+  Result<void> open() override;
+  bool checkpoint_due(bool timed) override {
+    return timed || (phase_ == Phase::kOpen && SystemClock().now() - opened_ > kOpenDueMs);
+  }
   Result<void> checkpoint(Save save) override;
   Result<void> finish() override;
   std::string_view doubt() const override { return {}; }
@@ -44,7 +52,7 @@ class ResumingProducer final : public KafkaProducer {
 
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override;
   bool begin_record(const RecordOrigin& origin) override;
-  Result<void> connect_natively();
+  [[nodiscard]] bool transacts() const { return !config_.transactional_id.empty(); }
   Result<void> settle_pending();
   Result<void> take_first_epoch();
   Result<void> take_epoch(std::optional<kafka::TxnProducer> last);
@@ -67,8 +75,14 @@ class ResumingProducer final : public KafkaProducer {
 };
 
 Result<void> ResumingProducer::open() {
-  TRY_ASSIGN(resume_, ResumeFile::open(*options_.resume, true, options_.notice));
-  config_.transactional_id = resume_->state.transactional_id;
+  ResumeOptions options = *options_.resume;
+  options.transactional_prefix = transactional_prefix();
+  TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.notice));
+  if (options.at_least_once && resume_->state.pending)
+    return fail(Errc::kConflict,
+                fmt::format("'{}' has an unfinished transaction: run once without --at-least-once",
+                            options.path));
+  if (!options.at_least_once) config_.transactional_id = resume_->state.transactional_id;
   config_.client.write_patience_ms =
       backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
   native_only_ = may_send_natively();
@@ -87,18 +101,8 @@ Result<void> ResumingProducer::open() {
     unreported_.pop_front();
   };
   log_.emplace(backend_, native_ ? native_->session() : nullptr);
-  checks_.emplace(*resume_, *log_, native_ ? &native_->transactions() : nullptr);
+  checks_.emplace(*resume_, *log_, native_ && transacts() ? &native_->transactions() : nullptr);
   return resume_->state.pending ? settle_pending() : Result<void>();
-}
-
-Result<void> ResumingProducer::connect_natively() {
-  auto opened = open_native();
-  if (opened || opened.error().code != Errc::kUnreachable || config_.client.transport != nullptr)
-    return opened;
-  // librdkafka waits for a broker that is starting, and has advice if there is none.
-  TRY_ASSIGN(remote::Client* const client, backend_.client());
-  TRY(client->reach());
-  return open_native();
 }
 
 Result<void> ResumingProducer::settle_pending() {
@@ -140,6 +144,11 @@ Result<TopicProducer*> ResumingProducer::add_topic(const TopicInfo& topic) {
 Result<void> ResumingProducer::take_first_epoch() {
   ResumeState& state = resume_->state;
   CHECK(phase_ == Phase::kChecking && !state.pending);
+  if (!transacts()) {
+    if (!native_only_ && !rdkafka_) TRY(connect());
+    phase_ = Phase::kIdle;
+    return checks_->check_overtaken(producer_);
+  }
   TRY(checks_->check_newest());
   if (native_only_) {
     state.commits = state.commits.value_or(0);
@@ -185,7 +194,7 @@ bool ResumingProducer::begin_record(const RecordOrigin& origin) {
   CHECK(phase_ == Phase::kIdle);
   phase_ = Phase::kOpen;
   opened_ = SystemClock().now();
-  if (!native_only_) status_ = remote::Transactions(*rdkafka_).begin();
+  if (!native_only_ && transacts()) status_ = remote::Transactions(*rdkafka_).begin();
   return status_.has_value();
 }
 
@@ -239,6 +248,10 @@ Result<void> ResumingProducer::commit(Save save) {
   ResumeState& state = resume_->state;
   TRY(KafkaProducer::finish());
   TRY(note_stored());
+  if (!transacts()) {
+    phase_ = Phase::kIdle;
+    return save_checkpoint(save);
+  }
   prepare_checkpoint();
   phase_ = Phase::kPrepared;
   state.pending = resume_->next;
@@ -266,7 +279,18 @@ Result<void> ResumingProducer::commit(Save save) {
 }
 
 Result<void> ResumingProducer::save_checkpoint(Save save) {
-  if (phase_ == Phase::kChecking) TRY(take_first_epoch());
+  if (phase_ == Phase::kChecking) {
+    auto taken = take_first_epoch();
+    const Errc code = taken ? Errc::kCancelled : taken.error().code;
+    // Brokers without transactions do not agree on an error.
+    if (transacts() &&
+        (code == Errc::kDenied || code == Errc::kUnsupported || code == Errc::kInvalid)) {
+      taken.error().context +=
+          "; -X transactional.id=PREFIX chooses the id, and --at-least-once needs no transactions";
+      taken.error().subject = kNoTransactions;
+    }
+    TRY(taken);
+  }
   if (phase_ == Phase::kOpen) return commit(save);
   CHECK(phase_ == Phase::kIdle);
   prepare_checkpoint();
@@ -288,6 +312,7 @@ Result<void> ResumingProducer::finish() {
 /// A broker answers alike when a transaction has timed out and when another process has the id.
 /// Unless the next run can tell them apart, two such processes would fence each other for ever.
 Result<void> ResumingProducer::classified(Result<void> done) {
+  if (!transacts()) return done;
   if (!done && done.error().code == Errc::kCancelled && phase_ == Phase::kOpen)
     return fail(Errc::kUnreachable, done.error().message() + "; the open transaction is aborted");
   if (done || done.error().code != Errc::kFenced || checks_->detects_copies()) return done;
@@ -304,7 +329,7 @@ Result<void> ResumingProducer::close() {
   const bool ours = why != Errc::kFenced && why != Errc::kUnreachable && why != Errc::kTimeout;
   const Phase phase = std::exchange(phase_, Phase::kEnded);
   if (native_) native_->stop();
-  if (ours && (phase == Phase::kOpen || phase == Phase::kPrepared)) {
+  if (ours && transacts() && (phase == Phase::kOpen || phase == Phase::kPrepared)) {
     if (!native_only_) {
       (void)remote::Transactions(*rdkafka_).abort();
     } else if (phase == Phase::kPrepared) {
@@ -322,11 +347,9 @@ Result<void> ResumingProducer::close() {
 
 }  // namespace
 
-Result<std::unique_ptr<Producer>> open_resuming_producer(KafkaBackend& backend,
-                                                         const ProducerOptions& options) {
-  auto out = std::make_unique<ResumingProducer>(backend, options);
-  TRY(out->open());
-  return out;
+std::unique_ptr<KafkaProducer> make_resuming_producer(KafkaBackend& backend,
+                                                      const ProducerOptions& options) {
+  return std::make_unique<ResumingProducer>(backend, options);
 }
 
 }  // namespace spool

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "client/cluster/offset_finder.h"
 #include "client/cluster/raw_batches.h"
 #include "client/cluster/retry.h"
 #include "rdkafka/reader.h"
@@ -21,17 +22,10 @@ Result<std::map<TopicPartition, Offset>> TargetLog::offsets(
     std::map<TopicPartition, Epoch>* epochs) {
   const std::int64_t when = edge == Edge::kStart ? remote::kAtStart : remote::kAtEnd;
   if (!session_) return backend_.list_offsets(partitions, when, edge == Edge::kLastStable);
-  std::map<std::string, std::vector<std::pair<TopicPartition, std::int64_t>>> by_topic;
+  remote::OffsetsWanted wanted;
   for (const TopicPartition& at : partitions)
-    by_topic[at.topic].emplace_back(at, when);
-  std::map<TopicPartition, Offset> out;
-  for (const auto& [name, wanted] : by_topic) {
-    TRY_ASSIGN(
-        auto found,
-        remote::RawTopic(session_, name).list_offsets(wanted, edge == Edge::kLastStable, epochs));
-    out.merge(found);
-  }
-  return out;
+    wanted.emplace_back(at, when);
+  return remote::list_offsets(*session_, wanted, edge == Edge::kLastStable, epochs);
 }
 
 Result<std::optional<Offset>> TargetLog::end_of_epoch(const TopicPartition& at, Epoch epoch) {
@@ -53,13 +47,22 @@ Result<void> TargetLog::await_stable(const TopicPartition& at, Offset offset) {
   }
 }
 
+void TargetLog::expect(const TopicPartition& at, Offset offset) {
+  if (session_)
+    expected_.try_emplace({at, offset}, remote::RawTopic(session_, at.topic), at.partition, offset,
+                          offset + 1, kWitnessFetchBytes, false, remote::Reading::kBeside);
+}
+
 Result<std::optional<std::uint64_t>> TargetLog::record_at(const TopicPartition& at, Offset offset,
                                                           bool committed) {
   if (committed) TRY(await_stable(at, offset));
   if (!session_) return read_by_librdkafka(at, offset, committed);
-  remote::RawTopic topic(session_, at.topic);
-  remote::RawBatches batches(topic, at.partition, offset, offset + 1, kWitnessFetchBytes,
-                             committed);
+  const auto ahead = committed ? decltype(expected_)::node_type() : expected_.extract({at, offset});
+  std::optional<remote::RawBatches> own;
+  remote::RawBatches& batches =
+      ahead ? ahead.mapped()
+            : own.emplace(remote::RawTopic(session_, at.topic), at.partition, offset, offset + 1,
+                          kWitnessFetchBytes, committed);
   const auto batch = batches.next_committed();
   if (!batch && batch.error().code != Errc::kOutOfRange) return fail(batch.error());
   if (!batch || !*batch) return std::nullopt;
@@ -99,8 +102,7 @@ Result<TargetLog::Search> TargetLog::find_producer(const TopicPartition& at, Off
   Search out;
   out.complete = session_ && producer_id >= 0;
   if (!out.complete) return out;
-  remote::RawTopic topic(session_, at.topic);
-  remote::RawBatches batches(topic, at.partition, from, to);
+  remote::RawBatches batches({session_, at.topic}, at.partition, from, to);
   while (!out.found && out.complete) {
     const auto batch = batches.next_committed();
     if (batch && !*batch) break;

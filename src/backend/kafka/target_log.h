@@ -9,6 +9,7 @@
 
 #include "backend/checkpoint.h"
 #include "backend/kafka/kafka_backend.h"
+#include "client/cluster/raw_batches.h"
 
 namespace spool {
 
@@ -28,6 +29,9 @@ class TargetLog {
   /// Where the records of a leader epoch end now, if that is known.
   [[nodiscard]] Result<std::optional<Offset>> end_of_epoch(const TopicPartition& at, Epoch epoch);
 
+  /// Lets the calls of record_at() without `committed` that will follow share their requests.
+  void expect(const TopicPartition& at, Offset offset);
+  void expect_nothing() { expected_.clear(); }
   /// The checksum of the record at an offset below the log end, whatever became of its transaction,
   /// or only if that was `committed`. nullopt if there is none. Errc::kDenied.
   [[nodiscard]] Result<std::optional<std::uint64_t>> record_at(const TopicPartition& at,
@@ -50,6 +54,7 @@ class TargetLog {
 
   KafkaBackend& backend_;
   const std::shared_ptr<remote::Session> session_;
+  std::map<std::pair<TopicPartition, Offset>, remote::RawBatches> expected_;
 };
 
 }  // namespace spool

@@ -2,9 +2,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "client/cluster/servers.h"
 #include "kafka/messages/produce.h"
 #include "kafka/messages/producers.h"
 #include "log/producers.h"
@@ -15,11 +20,9 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr std::size_t kRequestBytesMax = std::size_t{1} << 20;
+/// Compressed. Event Hubs takes no larger request.
+constexpr std::size_t kRequestBytesMax = 1'000'000;
 constexpr std::size_t kNativeBatchBytesMax = 1'000'000;
-constexpr std::size_t kQueuedBytesMax = std::size_t{6} << 20;
-/// Of all partitions together.
-constexpr std::size_t kOpenBatchBytesMax = std::size_t{8} << 20;
 constexpr std::size_t kSpareBuildersMax = 8;
 /// A delimited piece has at most this fraction of max.message.bytes.
 constexpr std::size_t kPieceShare = 8;
@@ -27,11 +30,39 @@ constexpr std::int16_t kAllReplicas = -1;
 constexpr std::int32_t kReplicasMs = 30'000;
 /// After this long without a write, the broker may have expired the producer's state.
 constexpr std::int64_t kProducerStateMs = 10'000;
-constexpr std::int64_t kPushMs = 5;
 constexpr std::int64_t kNativeTickMs = 100;
 constexpr std::int16_t kLastVersionByName = 12;
 /// A later one asks for the transaction protocol in which a commit raises the epoch.
 constexpr std::int16_t kLastVersionOfPlainTransactions = 11;
+constexpr std::int16_t kFirstVersionWithZstd = 7;  // KIP-110
+
+bool refuses_codec(ErrorCode code) {
+  return code == ErrorCode::kUnsupportedCompressionType ||
+         code == ErrorCode::kUnsupportedForMessageFormat;
+}
+
+bool refuses_size(ErrorCode code) {
+  return code == ErrorCode::kMessageTooLarge || code == ErrorCode::kRecordListTooLarge;
+}
+
+/// Nothing of such a batch is stored, and it would be refused again.
+bool refuses_contents(ErrorCode code) {
+  return refuses_codec(code) || refuses_size(code) || code == ErrorCode::kInvalidRecord ||
+         code == ErrorCode::kInvalidTimestamp;
+}
+
+NativeProducer::Mark mark_at(const auto& marks, std::int32_t index) {
+  const auto run = std::prev(
+      std::ranges::upper_bound(marks, index, {}, [](const auto& entry) { return entry.first; }));
+  return {run->second.source, run->second.offset + (index - run->first)};
+}
+
+void add_mark(auto& marks, std::int32_t index, NativeProducer::Mark mark) {
+  const auto* const run = marks.empty() ? nullptr : &marks.back();
+  if (run == nullptr || run->second.source != mark.source ||
+      mark.offset - run->second.offset != index - run->first)
+    marks.emplace_back(index, mark);
+}
 
 }  // namespace
 
@@ -40,6 +71,7 @@ class NativeProducer::Topic {
   std::string name;
   std::size_t piece_bytes_max = 0;
   std::size_t batch_bytes = 0;
+  std::atomic<std::size_t> accepted_bytes = SIZE_MAX;  ///< half of the least that was too large
   std::map<PartitionId, Partition> partitions;
   std::int64_t added = 0;
   std::int64_t acknowledged = 0;  ///< guarded by the producer's mutex
@@ -50,8 +82,14 @@ NativeProducer::NativeProducer(Options options, std::shared_ptr<std::atomic<bool
     : options_(std::move(options)),
       stopping_(std::move(stopping)),
       session_(std::move(session)),
-      transactions_(*session_, options_.transactional_id) {
-  if (options_.codec != Codec::kNone) compressor_.emplace(options_.codec, options_.level);
+      transactions_(*session_, options_.transactional_id),
+      wake_fd_(time_is_simulated() ? -1 : ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+  use_codec(options_.codec.value_or(Codec::kZstd));
+}
+
+void NativeProducer::use_codec(Codec codec) {
+  codec_ = codec;
+  if (codec != Codec::kNone) compressor_.emplace(codec, options_.codec ? options_.level : 1);
 }
 
 Result<std::unique_ptr<NativeProducer>> NativeProducer::open(Options options) {
@@ -61,12 +99,15 @@ Result<std::unique_ptr<NativeProducer>> NativeProducer::open(Options options) {
   TRY_ASSIGN(auto session, Session::open(client, client.write_patience_ms));
   std::unique_ptr<NativeProducer> out(
       new NativeProducer(std::move(options), std::move(stopping), std::move(session)));
-  if (!time_is_simulated()) out->thread_ = std::thread([self = out.get()] { self->run(); });
+  if (time_is_simulated()) return out;
+  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
+  out->thread_ = std::thread([self = out.get()] { self->run(); });
   return out;
 }
 
 NativeProducer::~NativeProducer() {
   stop();
+  if (wake_fd_ >= 0) ::close(wake_fd_);
 }
 
 void NativeProducer::stop() {
@@ -107,26 +148,37 @@ NativeProducer::Partition& NativeProducer::partition_of(Topic& topic, PartitionI
   return at->second;
 }
 
-BatchBuilder& NativeProducer::open_batch(Partition& partition) {
-  if (partition.open) return *partition.open;
-  const std::lock_guard guard(mutex_);
-  if (spare_.empty()) spare_.push_back(std::make_unique<BatchBuilder>());
-  partition.open = std::move(spare_.back());
-  spare_.pop_back();
+BatchBuilder& NativeProducer::open_batch(Partition& partition, Mark next) {
+  if (!partition.open) {
+    const std::lock_guard guard(mutex_);
+    if (spare_.empty()) spare_.push_back(std::make_unique<BatchBuilder>());
+    partition.open = std::move(spare_.back());
+    spare_.pop_back();
+  }
+  if (!std::exchange(partition.listed, true)) unflushed_.push_back(&partition);
+  add_mark(partition.marks, partition.open->count(), next);
   return *partition.open;
+}
+
+std::size_t NativeProducer::batch_limit(const Topic& topic) const {
+  return std::min({topic.batch_bytes, window_.bytes() / 2,
+                   topic.accepted_bytes.load(std::memory_order_relaxed)});
 }
 
 std::optional<NativeProducer::Taken> NativeProducer::add_delimited(
     Topic& topic, PartitionId partition, TimestampMs timestamp, std::string_view text,
-    char delimiter, std::size_t piece_max) {
+    char delimiter, std::size_t piece_max, Mark first) {
   if (failed()) return std::nullopt;
   Partition& to = partition_of(topic, partition);
-  BatchBuilder& batch = open_batch(to);
-  const Taken taken = batch.add_delimited(
-      timestamp, text, delimiter, std::min(piece_max, topic.piece_bytes_max), topic.batch_bytes);
+  BatchBuilder& batch = open_batch(to, first);
+  const std::size_t limit = batch_limit(topic);
+  const std::size_t before = batch.size();
+  const Taken taken = batch.add_delimited(timestamp, text, delimiter,
+                                          std::min(piece_max, topic.piece_bytes_max), limit);
   added_ += taken.records;
   topic.added += taken.records;
-  batch_done_ = batch.size() >= topic.batch_bytes;
+  unflushed_bytes_ += batch.size() - before;
+  batch_done_ = batch.size() >= limit;
   if (batch_done_ && !hand_over(to, options_.client.give_up)) return std::nullopt;
   return taken;
 }
@@ -139,17 +191,18 @@ bool NativeProducer::add(Topic& topic, PartitionId partition, TimestampMs timest
   for (const HeaderView& h : headers)
     bytes += h.name.size() + (h.value ? h.value->size() : 0) + kHeaderOverheadMax;
   const GiveUp& give_up = options_.client.give_up;
-  if (unflushed_bytes_ > kOpenBatchBytesMax && !hand_over_all(give_up)) return false;
+  if (unflushed_bytes_ > window_.bytes() / 2 && !hand_over_all(give_up)) return false;
   Partition& to = partition_of(topic, partition);
-  batch_done_ = to.open && !to.open->empty() && to.open->size() + bytes > topic.batch_bytes;
+  const std::size_t limit = batch_limit(topic);
+  batch_done_ = to.open && !to.open->empty() && to.open->size() + bytes > limit;
   if (batch_done_ && !hand_over(to, give_up)) return false;
-  BatchBuilder& batch = open_batch(to);
+  BatchBuilder& batch = open_batch(to, mark);
+  const std::size_t before = batch.size();
   batch.add(timestamp < TimestampMs(0) ? SystemClock().now() : timestamp, key, value, headers);
-  to.last = mark;
   ++added_;
   ++topic.added;
-  unflushed_bytes_ += bytes;
-  if (batch.size() < topic.batch_bytes) return true;
+  unflushed_bytes_ += batch.size() - before;
+  if (batch.size() < limit) return true;
   batch_done_ = true;
   return hand_over(to, give_up);
 }
@@ -171,31 +224,50 @@ bool NativeProducer::wait(std::int64_t ms, const std::function<bool()>& done) {
 /// Queues the open batch. False after a failure, or when `give_up` says so: it then stays open.
 bool NativeProducer::hand_over(Partition& partition, const GiveUp& give_up) {
   if (!partition.open || partition.open->empty()) return true;
-  while (!wait(kNativeTickMs, [&] { return queued_bytes_ < kQueuedBytesMax; }))
+  while (!wait(kNativeTickMs, [&] { return queued_bytes_ < window_.bytes() / 2; }))
     if (give_up && give_up()) return false;
   const std::lock_guard guard(mutex_);
   if (failure_) return false;
-  const std::size_t bytes = partition.open->size();
-  queued_bytes_ += bytes;
-  queue_.push_back({&partition, std::move(partition.open), partition.last, bytes});
-  sending_ = true;
-  // Small batches wait for those of other partitions, to share a request.
-  if (queued_bytes_ >= partition.topic->batch_bytes / 2) to_send_.notify_one();
+  enqueue(partition);
+  to_send_.notify_one();
   return true;
 }
 
+/// Under the mutex.
+void NativeProducer::enqueue(Partition& partition) {
+  if (!partition.open || partition.open->empty()) return;
+  const std::size_t bytes = partition.open->size();
+  unflushed_bytes_ -= bytes - kBatchHeaderBytes;
+  queued_bytes_ += bytes;
+  queue_.push_back(
+      {&partition, std::move(partition.open), std::exchange(partition.marks, {}), bytes});
+  sending_ = true;
+}
+
+/// All at once, so that they share requests.
 bool NativeProducer::hand_over_all(const GiveUp& give_up) {
-  unflushed_bytes_ = 0;
-  for (const auto& topic : topics_)
-    for (auto& [id, partition] : topic->partitions)
-      if (!hand_over(partition, give_up)) return false;
+  while (!wait(kNativeTickMs,
+               [&] { return queued_bytes_ < window_.bytes() / 2 || unflushed_bytes_ == 0; }))
+    if (give_up && give_up()) return false;
+  const std::lock_guard guard(mutex_);
+  if (failure_) return false;
+  for (Partition* partition : std::exchange(unflushed_, {})) {
+    partition->listed = false;
+    enqueue(*partition);
+  }
+  CHECK(unflushed_bytes_ == 0);
   to_send_.notify_one();
   return true;
 }
 
 bool NativeProducer::failed() {
   const std::lock_guard guard(mutex_);
-  return failure_.has_value();
+  return failure_ || refusal_;
+}
+
+std::optional<NativeProducer::Mark> NativeProducer::refused() {
+  const std::lock_guard guard(mutex_);
+  return refusal_ ? std::optional(refusal_->first) : std::nullopt;
 }
 
 std::int64_t NativeProducer::added(const Topic& topic) {
@@ -217,16 +289,33 @@ std::vector<NativeProducer::Stored> NativeProducer::take_stored() {
   return std::exchange(stored_, {});
 }
 
-bool NativeProducer::push() {
-  return hand_over_all(options_.client.give_up) && wait(kPushMs, [&] { return !sending_; }) &&
-         !failed();
+bool NativeProducer::push(bool now) {
+  if (const std::lock_guard guard(mutex_); !now && sending_ && unflushed_bytes_ > 0) {
+    wake_when_idle_ = true;
+    if (!time_is_simulated()) return false;
+  }
+  return hand_over_all(options_.client.give_up) &&
+         (!time_is_simulated() || wait(0, [&] { return !sending_; }));
+}
+
+Result<void> NativeProducer::pause() {
+  while (!wait(kNativeTickMs, [&] { return !sending_; }))
+    if (options_.client.give_up()) return fail(Errc::kCancelled, "cancelled");
+  const std::lock_guard guard(mutex_);
+  return failure_ ? fail(*failure_) : Result<void>();
 }
 
 Result<void> NativeProducer::finish(const std::function<bool()>& give_up) {
-  while (!failed() && !(hand_over_all(give_up) && wait(kNativeTickMs, [&] { return !sending_; })))
-    if (!failed() && give_up()) return fail(Errc::kCancelled, "some records were not acknowledged");
+  const auto unsettled = [] {
+    return fail(Errc::kCancelled, "some records were not acknowledged");
+  };
+  const bool queued = hand_over_all(give_up);
+  while (queued && !wait(kNativeTickMs, [&] { return !sending_; }))
+    if (give_up()) return unsettled();
   const std::lock_guard guard(mutex_);
+  if (refusal_) return fail(refusal_->second);
   if (failure_) return fail(*failure_);
+  if (!queued) return unsettled();
   CHECK(acknowledged_ == added_ && queued_bytes_ == 0);
   return {};
 }
@@ -247,8 +336,15 @@ void NativeProducer::drain() {
       const std::lock_guard guard(mutex_);
       if (!done && !failure_) failure_ = done.error();
       std::ranges::move(std::exchange(queue_, {}), std::back_inserter(ready_));
+      if (refusal_)
+        std::erase_if(ready_, [&](const Batch& batch) {
+          if (batch.partition->blocked) queued_bytes_ -= batch.bytes;
+          return batch.partition->blocked;
+        });
       sending_ = !ready_.empty() || !in_flight_.empty();
       if (failure_ || !sending_) {
+        if (std::exchange(wake_when_idle_, false) || failure_ || refusal_)
+          (void)::eventfd_write(wake_fd_, 1);
         if (failure_) session_->disconnect();
         progress_.notify_all();
         return;
@@ -308,17 +404,21 @@ Result<bool> NativeProducer::send_request() {
     if (p.in_flight > 0 && !known) continue;
     TRY_ASSIGN(client::Connection* const leader, session_->leader(p.at));
     if (leader->under_way() >= Producers::kBatchesMax) continue;
-    if (!chosen.empty() && (leader != request.leader || bytes + batch.bytes > kRequestBytesMax))
-      continue;
+    if (!chosen.empty() && leader != request.leader) continue;
+    if (codec_ == Codec::kZstd &&
+        leader->version_of(kafka::ApiKey::kProduce) < kFirstVersionWithZstd)
+      (void)fall_back_from(codec_);
     TRY(seal(batch));
+    if (!chosen.empty() && bytes + batch.sealed.size() > kRequestBytesMax) break;
     request.leader = leader;
-    bytes += batch.bytes;
+    bytes += batch.sealed.size();
     chosen.push_back(&batch);
   }
   if (chosen.empty()) return false;
   kafka::ProduceRequest message;
   message.acks = kAllReplicas;
-  message.timeout_ms = kReplicasMs;
+  message.timeout_ms = static_cast<std::int32_t>(
+      number_property(options_.client.settings, "request.timeout.ms").value_or(kReplicasMs));
   std::int16_t version = client::kNewest;
   std::map<const Topic*, std::size_t> rows;
   for (Batch* batch : chosen) {
@@ -338,15 +438,17 @@ Result<bool> NativeProducer::send_request() {
     message.transactional_id = options_.transactional_id;
     version = kLastVersionOfPlainTransactions;
   }
+  request.sent_ms = steady_ms();
+  request.acknowledged_before = acknowledged_bytes_;
   TRY(in_flight_.emplace_back(std::move(request)).leader->send(message, version));
   return true;
 }
 
 Result<void> NativeProducer::seal(Batch& batch) {
-  if (!batch.sealed.empty()) return {};
-  number(batch);
-  TRY_ASSIGN(batch.sealed,
-             batch.builder->seal(options_.codec, compressor_ ? &*compressor_ : nullptr));
+  if (!batch.sealed.empty() && batch.codec == codec_) return {};
+  if (batch.sequence < 0) number(batch);
+  batch.codec = codec_;
+  TRY_ASSIGN(batch.sealed, batch.builder->seal(codec_, compressor_ ? &*compressor_ : nullptr));
   if (!options_.transactional_id.empty()) set_transactional(batch.sealed);
   return {};
 }
@@ -358,43 +460,125 @@ void NativeProducer::number(Batch& batch) {
     p.epoch = producer_.epoch;
     p.sequence = 0;
   }
-  batch.builder->set_producer(producer_.id, p.epoch, p.sequence);
+  batch.builder->set_producer(producer_.id, p.epoch, batch.sequence = p.sequence);
   if (!batch.sealed.empty()) set_producer(batch.sealed, producer_.id, p.epoch, p.sequence);
   p.sequence = Producers::sequence_after(p.sequence, batch.builder->count());
 }
 
-/// Takes the response to the oldest request. Batches that it refuses stay in flight.
-Result<void> NativeProducer::receive() {
-  Request& request = in_flight_.front();
+/// Batches that the response refuses stay in the request, with their errors.
+Result<void> NativeProducer::take_response(Request& request) {
   TRY_ASSIGN(const auto reply, request.leader->receive<kafka::ProduceResponse>());
-  Result<void> out;
-  Partition* forgotten = nullptr;
+  const std::size_t before = acknowledged_bytes_;
+  std::multimap<std::int32_t, Batch*> by_index;
+  for (Batch& batch : request.batches)
+    by_index.emplace(batch.partition->at.partition.value(), &batch);
   for (const auto& topic : reply.responses)
     for (const auto& told : topic.partition_responses) {
-      const auto batch = std::ranges::find_if(request.batches, [&](const Batch& b) {
-        const TopicPartition& at = b.partition->at;
-        return at.partition.value() == told.index &&
-               (topic.name.empty() ? session_->topic(at.topic).id == topic.topic_id
-                                   : at.topic == topic.name);
+      const auto [first, last] = by_index.equal_range(told.index);
+      const auto found = std::find_if(first, last, [&](const auto& entry) {
+        const std::string& name = entry.second->partition->at.topic;
+        return topic.name.empty() ? session_->topic(name).id == topic.topic_id : name == topic.name;
       });
-      if (batch == request.batches.end()) continue;
-      const ErrorCode code = told.error_code;
-      if (code == ErrorCode::kNone || code == ErrorCode::kDuplicateSequenceNumber) {
-        acknowledge(std::move(*batch), Offset(code == ErrorCode::kNone ? told.base_offset : -1));
-        request.batches.erase(batch);
-      } else if (out || out.error().code == Errc::kUnreachable) {
-        out = check_code(code, name_of(batch->partition->at));
-        const bool harmless = code == ErrorCode::kUnknownProducerId && !batch->repeated;
-        if (harmless && options_.transactional_id.empty()) forgotten = batch->partition;
-      }
+      if (found == last) continue;
+      Batch& batch = *by_index.extract(found).mapped();
+      const ErrorCode code = batch.error = told.error_code;
+      if (code == ErrorCode::kNone || code == ErrorCode::kDuplicateSequenceNumber)
+        acknowledge(std::move(batch), Offset(code == ErrorCode::kNone ? told.base_offset : -1));
     }
-  if (forgotten != nullptr) return restart_sequence(*forgotten);
+  std::erase_if(request.batches, [](const Batch& batch) { return !batch.builder; });
+  if (!by_index.empty()) return fail(Errc::kIo, "the broker's response is for the wrong partition");
+  if (acknowledged_bytes_ > before)
+    window_.note(acknowledged_bytes_ - before, acknowledged_bytes_ - request.acknowledged_before,
+                 steady_ms() - request.sent_ms + reply.throttle_time_ms);
+  return {};
+}
+
+/// Takes the response to the oldest request.
+Result<void> NativeProducer::receive() {
+  Request& request = in_flight_.front();
+  TRY(take_response(request));
+  if (std::ranges::any_of(request.batches, refuses_contents, &Batch::error)) return rework();
+  Result<void> out;
+  for (const Batch& batch : request.batches) {
+    if (batch.error == ErrorCode::kUnknownProducerId && !batch.repeated &&
+        options_.transactional_id.empty())
+      return restart_sequence(*batch.partition);
+    if (out || out.error().code == Errc::kUnreachable)
+      out = check_code(batch.error, name_of(batch.partition->at), "WRITE");
+  }
   TRY(out);
-  if (!request.batches.empty())
-    return fail(Errc::kIo, "the broker's response is for the wrong partition");
   in_flight_.pop_front();
   session_->note_alive();
   return {};
+}
+
+/// After a batch was refused for its contents. The batches that followed it were out of order; a
+/// record keeps its sequence number, so they can be sent again as they are.
+Result<void> NativeProducer::rework() {
+  for (auto request = std::next(in_flight_.begin()); request != in_flight_.end(); ++request)
+    TRY(take_response(*request));
+  take_back();
+  std::set<const Partition*> seen;
+  for (std::size_t i = 0; i < ready_.size(); ++i) {
+    Batch& batch = ready_[i];
+    const ErrorCode code = std::exchange(batch.error, ErrorCode::kNone);
+    if (!seen.insert(batch.partition).second || !refuses_contents(code)) continue;
+    auto done = check_code(code, name_of(batch.partition->at));
+    if (refuses_codec(code)) {
+      if (batch.codec != codec_ || fall_back_from(batch.codec)) continue;
+      if (codec_ != Codec::kNone)
+        done.error().context +=
+            fmt::format("; try a compression other than {}", codec_name(codec_));
+      return done;
+    }
+    if (batch.builder->count() == 1) {
+      TRY(refuse(batch, done.error()));
+      continue;
+    }
+    auto& accepted = batch.partition->topic->accepted_bytes;
+    if (refuses_size(code)) accepted = std::min(accepted.load(), batch.bytes / 2);
+    halve(i);
+  }
+  return {};
+}
+
+/// False if the user has chosen the codec, or none is left.
+bool NativeProducer::fall_back_from(Codec refused) {
+  if (options_.codec || refused == Codec::kNone) return false;
+  use_codec(refused == Codec::kZstd ? Codec::kGzip : Codec::kNone);
+  return true;
+}
+
+void NativeProducer::halve(std::size_t index) {
+  const Batch whole = std::move(ready_[index]);
+  const std::int32_t count = whole.builder->count();
+  std::array<Batch, 2> halves;
+  RecordIterator records = whole.builder->records(Offset(0));
+  for (std::int32_t i = 0; const RecordView* const r = records.next(); ++i) {
+    Batch& half = halves[i < count / 2 ? 0 : 1];
+    if (!half.builder) {
+      half = {whole.partition, std::make_unique<BatchBuilder>(), {}};
+      half.sequence = Producers::sequence_after(whole.sequence, i);
+      half.builder->set_producer(producer_.id, whole.partition->epoch, half.sequence);
+    }
+    add_mark(half.marks, half.builder->count(), mark_at(whole.marks, i));
+    half.builder->add(r->timestamp, r->key, r->value, *r->headers);
+    half.bytes = half.builder->size();
+  }
+  const std::lock_guard guard(mutex_);
+  queued_bytes_ += halves[0].bytes + halves[1].bytes - whole.bytes;
+  ready_[index] = std::move(halves[1]);
+  ready_.insert(ready_.begin() + static_cast<std::ptrdiff_t>(index), std::move(halves[0]));
+}
+
+/// Ends the batch's partition. A transaction cannot be committed without the record.
+Result<void> NativeProducer::refuse(const Batch& batch, const Error& why) {
+  batch.partition->blocked = true;
+  const Mark mark = mark_at(batch.marks, 0);
+  const std::lock_guard guard(mutex_);
+  if (!refusal_ || (mark.source == refusal_->first.source && mark.offset < refusal_->first.offset))
+    refusal_.emplace(mark, why);
+  return options_.transactional_id.empty() ? Result<void>() : fail(why);
 }
 
 /// The broker has forgotten an idempotent producer, which may then raise its own epoch (KIP-360).
@@ -405,7 +589,7 @@ Result<void> NativeProducer::restart_sequence(Partition& partition) {
   partition.sequence = 0;
   partition.acknowledged_ms.reset();
   for (Batch& batch : ready_) {
-    if (batch.partition != &partition || batch.sealed.empty()) continue;
+    if (batch.partition != &partition || batch.sequence < 0) continue;
     number(batch);
     batch.repeated = false;
   }
@@ -417,14 +601,15 @@ void NativeProducer::acknowledge(Batch batch, Offset base) {
   const std::int32_t records = batch.builder->count();
   --p.in_flight;
   p.acknowledged_ms = steady_ms();
+  acknowledged_bytes_ += batch.bytes;
   batch.builder->reset();
   batch.builder->shrink(4 * kNativeBatchBytesMax);
   const std::lock_guard guard(mutex_);
   acknowledged_ += records;
   p.topic->acknowledged += records;
   queued_bytes_ -= batch.bytes;
-  if (!options_.transactional_id.empty())
-    stored_.push_back({p.at, base, records, batch.last,
+  if (options_.keeps_stored)
+    stored_.push_back({p.at, base, records, mark_at(batch.marks, records - 1),
                        session_->topic(p.at.topic).leader_epochs.at(p.at.partition)});
   if (spare_.size() < kSpareBuildersMax) spare_.push_back(std::move(batch.builder));
   progress_.notify_all();

@@ -5,6 +5,7 @@
 ///
 /// The caller's thread builds the batches. The sender thread compresses them and sends those of one
 /// leader in one request, with up to five requests in flight: a broker recognizes so many repeats.
+/// A batch that a broker refuses for its contents is halved, until one record is left to blame.
 
 #include <atomic>
 #include <condition_variable>
@@ -23,6 +24,7 @@
 #include <vector>
 
 #include "client/cluster/native_transactions.h"
+#include "client/cluster/send_window.h"
 #include "record/builder.h"
 
 namespace spool::remote {
@@ -32,17 +34,18 @@ class NativeProducer {
  public:
   struct Options {
     ClientOptions client;
-    Codec codec = Codec::kZstd;
-    std::optional<int> level = 1;
+    std::optional<Codec> codec;  ///< unset: the best one that the cluster accepts
+    std::optional<int> level;
     std::optional<std::size_t> batch_bytes = {};
     std::string transactional_id = {};  ///< empty: the producer is only idempotent
+    bool keeps_stored = false;          ///< for take_stored()
   };
-  /// Which record of which source a batch ends with; the caller gives it its meaning.
+  /// Which record of which source; the caller gives it its meaning.
   struct Mark {
     std::int32_t source = -1;
     Offset offset;
   };
-  /// An acknowledged batch of a transaction.
+  /// An acknowledged batch.
   struct Stored {
     TopicPartition at;
     Offset base;
@@ -59,7 +62,8 @@ class NativeProducer {
   NativeProducer(const NativeProducer&) = delete;
   NativeProducer& operator=(const NativeProducer&) = delete;
 
-  // The sender has these two from a record until the next successful finish(), or stop().
+  // The sender has these two from a record until the next successful finish() or pause(), or
+  // stop().
   [[nodiscard]] const std::shared_ptr<Session>& session() const { return session_; }
   [[nodiscard]] NativeTransactions& transactions() { return transactions_; }
 
@@ -73,16 +77,24 @@ class NativeProducer {
   /// failure, or if the client gives up.
   [[nodiscard]] std::optional<Taken> add_delimited(Topic& topic, PartitionId partition,
                                                    TimestampMs timestamp, std::string_view text,
-                                                   char delimiter, std::size_t piece_max);
+                                                   char delimiter, std::size_t piece_max,
+                                                   Mark first);
   /// Adds any record that the topic accepts. A negative timestamp means now. False on failure.
   [[nodiscard]] bool add(Topic& topic, PartitionId partition, TimestampMs timestamp,
                          std::optional<std::string_view> key, std::optional<std::string_view> value,
                          std::span<const HeaderView> headers, Mark mark);
   /// Whether a batch was filled since the last call.
   [[nodiscard]] bool take_batch_done() { return std::exchange(batch_done_, false); }
-  /// Sends what was added, and waits a few milliseconds: whether all is acknowledged.
-  [[nodiscard]] bool push();
+  /// Sends what was added. Unless `now`, it returns false instead while earlier batches are not
+  /// acknowledged, and wake_fd() tells when they are.
+  [[nodiscard]] bool push(bool now);
+  /// Also readable after a failure. An eventfd.
+  [[nodiscard]] int wake_fd() const { return wake_fd_; }
   [[nodiscard]] bool failed();
+  /// The record that finish() fails for, if it is one. Its partition has all that precede it.
+  [[nodiscard]] std::optional<Mark> refused();
+  /// Waits until the sender has nothing to do.
+  [[nodiscard]] Result<void> pause();
   /// Waits until everything is acknowledged or has failed. `give_up` is asked ten times a second;
   /// true ends the wait with Errc::kCancelled.
   [[nodiscard]] Result<void> finish(const std::function<bool()>& give_up);
@@ -97,13 +109,17 @@ class NativeProducer {
   [[nodiscard]] std::vector<Stored> take_stored();
 
  private:
+  /// By index in a batch. A record without an entry follows the one before it.
+  using Marks = std::vector<std::pair<std::int32_t, Mark>>;
   struct Partition {
     Topic* topic = nullptr;
     TopicPartition at;
     // The caller's.
     std::unique_ptr<BatchBuilder> open = {};
-    Mark last = {};
+    Marks marks = {};     ///< of `open`
+    bool listed = false;  ///< in `unflushed_`
     // The sender's.
+    bool blocked = false;     ///< by a refused record
     std::int16_t epoch = -1;  ///< that `sequence` counts in
     std::int32_t sequence = 0;
     std::int32_t in_flight = 0;
@@ -112,22 +128,29 @@ class NativeProducer {
   struct Batch {
     Partition* partition = nullptr;
     std::unique_ptr<BatchBuilder> builder;
-    Mark last;
-    std::size_t bytes = 0;     ///< before compression
+    Marks marks;
+    std::size_t bytes = 0;                             ///< before compression
+    std::int32_t sequence = -1;                        ///< until it is first sent
+    Codec codec = Codec::kNone;                        ///< of `sealed`
+    kafka::ErrorCode error = kafka::ErrorCode::kNone;  ///< of the last response
     MutableBytes sealed = {};  ///< in the builder; empty until it is first sent
     bool repeated = false;     ///< an earlier copy may have been stored
   };
   struct Request {
     client::Connection* leader = nullptr;
     std::vector<Batch> batches;
+    std::int64_t sent_ms = 0;
+    std::size_t acknowledged_before = 0;  ///< `acknowledged_bytes_` then
   };
   using GiveUp = std::function<bool()>;
 
   NativeProducer(Options options, std::shared_ptr<std::atomic<bool>> stopping,
                  std::shared_ptr<Session> session);
   [[nodiscard]] Partition& partition_of(Topic& topic, PartitionId partition);
-  [[nodiscard]] BatchBuilder& open_batch(Partition& partition);
+  [[nodiscard]] BatchBuilder& open_batch(Partition& partition, Mark next);
+  [[nodiscard]] std::size_t batch_limit(const Topic& topic) const;
   [[nodiscard]] bool hand_over(Partition& partition, const GiveUp& give_up);
+  void enqueue(Partition& partition);
   [[nodiscard]] bool hand_over_all(const GiveUp& give_up);
   [[nodiscard]] bool wait(std::int64_t ms, const std::function<bool()>& done);
 
@@ -139,7 +162,13 @@ class NativeProducer {
   [[nodiscard]] Result<bool> send_request();
   [[nodiscard]] Result<void> seal(Batch& batch);
   void number(Batch& batch);
+  [[nodiscard]] Result<void> take_response(Request& request);
   [[nodiscard]] Result<void> receive();
+  [[nodiscard]] Result<void> rework();
+  void use_codec(Codec codec);
+  [[nodiscard]] bool fall_back_from(Codec refused);
+  void halve(std::size_t index);
+  [[nodiscard]] Result<void> refuse(const Batch& batch, const Error& why);
   [[nodiscard]] Result<void> restart_sequence(Partition& partition);
   void acknowledge(Batch batch, Offset base);
   void take_back();
@@ -150,14 +179,19 @@ class NativeProducer {
   NativeTransactions transactions_;
   std::vector<std::unique_ptr<Topic>> topics_;
   std::int64_t added_ = 0;
-  std::size_t unflushed_bytes_ = 0;  ///< given to add() since hand_over_all()
+  std::vector<Partition*> unflushed_;  ///< that have got records since hand_over_all()
+  std::size_t unflushed_bytes_ = 0;    ///< of their open batches
+  SendWindow window_;                  ///< half for those, half for the queue
+  const int wake_fd_;
   bool batch_done_ = false;
 
   // The sender's. A partition's batches are older in `in_flight_` than in `ready_` than in
   // `queue_`.
   kafka::TxnProducer producer_;
   std::set<TopicPartition> in_transaction_;
+  Codec codec_ = Codec::kNone;
   std::optional<Compressor> compressor_;
+  std::size_t acknowledged_bytes_ = 0;
   std::deque<Batch> ready_;
   std::deque<Request> in_flight_;
 
@@ -169,6 +203,8 @@ class NativeProducer {
   std::vector<std::unique_ptr<BatchBuilder>> spare_;
   std::int64_t acknowledged_ = 0;
   std::vector<Stored> stored_;
+  bool wake_when_idle_ = false;
+  std::optional<std::pair<Mark, Error>> refusal_;  ///< other partitions are still written
   std::optional<Error> failure_;
   std::thread thread_;
 };

@@ -1,5 +1,5 @@
 #pragma once
-/// Offsets that librdkafka cannot find, by our own requests.
+/// The native client's ListOffsets, with one request for each leader.
 ///
 /// Apache Kafka takes the marker that ends a transaction for a record when it looks for a time; and
 /// the marker has the server's time, whatever that of the records around it. So what it finds is
@@ -22,10 +22,15 @@ namespace spool::remote {
 using OffsetsWanted = std::vector<std::pair<TopicPartition, std::int64_t>>;
 using OffsetsFound = std::map<TopicPartition, Offset>;
 
-/// As RawTopic::list_offsets(), but where only markers and older records follow a time, it is the
-/// stable end. `alive` is called whenever a server has answered.
-[[nodiscard]] Result<OffsetsFound> list_record_offsets(RawTopic& topic, const OffsetsWanted& wanted,
-                                                       bool stable,
+/// As Client::list_offsets(). `stable`: the end is where the first open transaction begins.
+/// `epochs` gets the leader epoch of each offset, or -1; at the end that is the leader's own.
+[[nodiscard]] Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted,
+                                                bool stable,
+                                                std::map<TopicPartition, Epoch>* epochs = nullptr);
+/// The same, but where only markers and older records follow a time, it is the stable end. `alive`
+/// is called whenever a server has answered.
+[[nodiscard]] Result<OffsetsFound> list_record_offsets(const std::shared_ptr<Session>& session,
+                                                       const OffsetsWanted& wanted, bool stable,
                                                        const std::function<void()>& alive);
 
 }  // namespace spool::remote

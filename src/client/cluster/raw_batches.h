@@ -5,68 +5,54 @@
 #include <optional>
 #include <set>
 
+#include "client/cluster/fetch_group.h"
 #include "client/cluster/raw_topic.h"
 #include "record/batch.h"
 
 namespace spool::remote {
 
-/// By default only what is stable: nothing from an open transaction on. While the caller works on
-/// one reply the next one is on its way. For one thread; nobody else uses the topic meanwhile.
+/// By default only what is stable: nothing from an open transaction on. All that exist for one
+/// session share their requests, so create them before reading any. For the session's thread.
 class RawBatches {
  public:
-  static constexpr std::int32_t kBytes = std::int32_t{4} << 20;
+  static constexpr std::int32_t kBytes = FetchGroup::kRequestBytesMax;
 
-  /// Reads from the batch that holds `from`, or the first one behind it. `until` is the end of what
-  /// is stable, as the leader said: at or behind it nothing is asked for. `bytes`: so many at a
-  /// time, about.
-  RawBatches(RawTopic& topic, PartitionId partition, Offset from, Offset until,
-             std::int32_t bytes = kBytes, bool read_committed = true)
-      : topic_(topic),
-        partition_(partition),
-        position_(from),
-        until_(until),
-        read_committed_(read_committed),
-        bytes_(bytes) {}
-  ~RawBatches();
+  /// Reads from the batch that holds `from`, or the first one after it. Nothing is asked for from
+  /// `until` on; unless it is read in turns, the log must be stable up to there. `bytes`: at most
+  /// about so many at a time.
+  RawBatches(RawTopic topic, PartitionId partition, Offset from, Offset until,
+             std::int32_t bytes = kBytes, bool read_committed = true,
+             Reading reading = Reading::kInOrder);
+  ~RawBatches() { group_.remove(stream_); }
   RawBatches(const RawBatches&) = delete;
   RawBatches& operator=(const RawBatches&) = delete;
 
   /// The next batch, whole and with the right checksum, valid until the next call; nullopt at the
-  /// end. Errc::kOutOfRange when the offset has gone, Errc::kCorrupt for what is no batch.
+  /// end, and in turns also while none has arrived. Errc::kOutOfRange when the offset has gone,
+  /// Errc::kCorrupt for what is no batch.
   [[nodiscard]] Result<std::optional<BatchView>> next();
   /// The same without markers and what belongs to aborted transactions.
   [[nodiscard]] Result<std::optional<BatchView>> next_committed();
   /// After the last batch that was returned or skipped.
   [[nodiscard]] Offset position() const { return position_; }
+  [[nodiscard]] const FetchGroup::Stream& stream() const { return stream_; }
+  /// In turns: whether next() has something to do.
+  [[nodiscard]] bool has_news() const;
   /// Whether the last error was the broker's failure to read its remote store.
   [[nodiscard]] bool store_failed() const { return store_failed_; }
 
  private:
-  struct Aborted {
-    Offset first;
-    std::int64_t producer_id = -1;
-    auto operator<=>(const Aborted&) const = default;
-  };
-  [[nodiscard]] Result<void> send(client::Connection& leader);
-  [[nodiscard]] Result<kafka::ErrorCode> receive(client::Connection& leader);
   [[nodiscard]] Result<void> fetch();
-  void ask_ahead(client::Connection& leader);
+  [[nodiscard]] Result<void> explain_empty_replies();
   [[nodiscard]] bool tiered();
 
-  RawTopic& topic_;
-  const PartitionId partition_;
+  RawTopic topic_;
+  FetchGroup& group_;
+  FetchGroup::Stream stream_;
   Offset position_;
-  const Offset until_;
-  const bool read_committed_;
-  std::int32_t bytes_;
-  Bytes records_;                    ///< of the last reply; borrowed from the connection
-  std::size_t at_ = 0;               ///< in records_
-  Offset stable_;                    ///< as the last reply had it
-  bool asked_ = false;               ///< a reply is on its way
-  std::set<Aborted> aborted_;        ///< of the last reply, as far as they are ahead
+  FetchGroup::Chunk chunk_;          ///< its records and aborted transactions, as far as ahead
   std::set<std::int64_t> aborting_;  ///< producers in an aborted transaction
-  std::int32_t throttle_ms_ = 0;     ///< positive if the last response withheld its records
-  int empty_replies_ = 0;            ///< one after the other
+  int explained_replies_ = 0;
   std::optional<bool> tiered_;
   bool store_failed_ = false;
 };

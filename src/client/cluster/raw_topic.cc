@@ -17,23 +17,6 @@ constexpr std::int8_t kSetForTopic = 1;
 
 }  // namespace
 
-Result<std::unique_ptr<RawTopic>> RawTopic::open(const ClientOptions& options, std::string name) {
-  TRY_ASSIGN(auto session, Session::open(options));
-  TRY(session->find_topic(name));
-  return std::make_unique<RawTopic>(std::move(session), std::move(name));
-}
-
-std::vector<PartitionId> RawTopic::partitions() const {
-  std::vector<PartitionId> out;
-  for (const auto& [partition, leader] : session_->topic(name_).leaders)
-    out.push_back(partition);
-  return out;
-}
-
-Result<void> RawTopic::wait(std::int64_t ms) const {
-  return back_off(ms, session_->options().give_up);
-}
-
 Result<ErrorCode> RawTopic::ask_leader(PartitionId partition, const Ask& ask) {
   return session_->retry([&]() -> Result<ErrorCode> {
     TRY_ASSIGN(client::Connection* const leader, session_->leader({name_, partition}));
@@ -61,50 +44,6 @@ Result<std::vector<std::pair<std::string, std::string>>> RawTopic::configs(bool 
         out.emplace_back(config.name, *config.value);
   }
   return out;
-}
-
-Result<std::map<TopicPartition, Offset>> RawTopic::list_offsets(
-    const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool stable,
-    std::map<TopicPartition, Epoch>* epochs) {
-  std::map<TopicPartition, Offset> out;
-  // One request for each leader, with the partitions that have no answer yet.
-  const auto ask = [&]() -> Result<void> {
-    std::map<std::int32_t, std::pair<client::Connection*, kafka::ListOffsetsRequest>> by_leader;
-    for (const auto& [at, when] : wanted) {
-      if (out.contains(at)) continue;
-      TRY_ASSIGN(client::Connection* const leader, session_->leader(at));
-      auto& [connection, request] = by_leader[session_->topic(name_).leaders.at(at.partition)];
-      connection = leader;
-      request.replica_id = -1;
-      request.isolation_level = stable ? 1 : 0;
-      if (request.topics.empty()) request.topics.push_back({name_, {}});
-      request.topics.front().partitions.push_back({at.partition.value(), -1, when});
-    }
-    for (const auto& [node, asked] : by_leader)
-      TRY(asked.first->send(asked.second));
-    for (const auto& [node, asked] : by_leader) {
-      TRY_ASSIGN(const auto told, asked.first->receive<kafka::ListOffsetsResponse>());
-      for (const auto& topic : told.topics)
-        for (const auto& p : topic.partitions) {
-          const TopicPartition at{name_, PartitionId(p.partition_index)};
-          TRY(check_code(p.error_code, name_of(at)));
-          out[at] = Offset(p.offset);
-          if (epochs != nullptr) (*epochs)[at] = Epoch(p.leader_epoch);
-        }
-    }
-    return {};
-  };
-  TRY(session_->retry(ask));
-  std::vector<std::pair<TopicPartition, std::int64_t>> newer;  // than any record
-  for (const auto& [at, when] : wanted) {
-    if (!out.contains(at) || (when == kAtEnd && out.at(at) < Offset(0)))
-      return fail(Errc::kIo, "the broker's response has no offset for " + name_of(at));
-    if (out.at(at) < Offset(0)) newer.emplace_back(at, kAtEnd);
-  }
-  if (newer.empty()) return out;
-  TRY_ASSIGN(auto ends, list_offsets(newer, stable));
-  ends.merge(out);
-  return ends;
 }
 
 Result<std::optional<Offset>> RawTopic::end_of_epoch(PartitionId partition, Epoch epoch) {

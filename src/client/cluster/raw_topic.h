@@ -19,28 +19,19 @@ namespace spool::remote {
 /// For the session's thread.
 class RawTopic {
  public:
-  /// With a session of its own. Fails as Session::open() and Session::find_topic() do.
-  [[nodiscard]] static Result<std::unique_ptr<RawTopic>> open(const ClientOptions& options,
-                                                              std::string name);
   /// The session must have found the topic.
   RawTopic(std::shared_ptr<Session> session, std::string name)
-      : session_(std::move(session)), name_(std::move(name)) {}
+      : session_(std::move(session)), name_(std::move(name)), id_(session_->topic(name_).id) {}
 
   [[nodiscard]] Session& session() const { return *session_; }
   [[nodiscard]] const std::string& name() const { return name_; }
   /// Unset where the cluster has none.
-  [[nodiscard]] const std::optional<Uuid>& id() const { return session_->topic(name_).id; }
-  [[nodiscard]] std::vector<PartitionId> partitions() const;
+  [[nodiscard]] const std::optional<Uuid>& id() const { return id_; }
 
   /// What was set for the topic itself, and with `defaults` the rest too. Errc::kDenied.
   [[nodiscard]] Result<std::vector<std::pair<std::string, std::string>>> configs(
       bool defaults = false);
 
-  /// As Client::list_offsets(). `stable`: the end is where the first open transaction begins.
-  /// `epochs` gets the leader epoch of each offset, or -1; at the end that is the leader's own.
-  [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
-      const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool stable,
-      std::map<TopicPartition, Epoch>* epochs = nullptr);
   /// Where the records of this and all earlier leader epochs end (KIP-320), if the leader knows.
   [[nodiscard]] Result<std::optional<Offset>> end_of_epoch(PartitionId partition, Epoch epoch);
 
@@ -48,16 +39,15 @@ class RawTopic {
   /// `ask` gives the code that it got, and is called again when another try is due.
   using Ask = std::function<Result<kafka::ErrorCode>(client::Connection& leader)>;
   [[nodiscard]] Result<kafka::ErrorCode> ask_leader(PartitionId partition, const Ask& ask);
-  /// Waits out a throttle time. Errc::kCancelled if the caller gives up first.
-  [[nodiscard]] Result<void> wait(std::int64_t ms) const;
 
   [[nodiscard]] std::string place(PartitionId partition) const {
     return name_of({name_, partition});
   }
 
  private:
-  const std::shared_ptr<Session> session_;
-  const std::string name_;
+  std::shared_ptr<Session> session_;
+  std::string name_;
+  std::optional<Uuid> id_;
 };
 
 }  // namespace spool::remote

@@ -6,7 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "client/cluster/retry.h"
+#include "base/text_file.h"
+#include "client/cluster/bootstrap.h"
 #include "client/config/java_config.h"
 #include "client/config/oauth_config.h"
 #include "net/openssl.h"
@@ -16,9 +17,24 @@ namespace spool::remote {
 namespace {
 
 constexpr std::string_view kDefaultPort = ":9092";
-/// Few, because a broker that expects another security protocol also disconnects.
-constexpr int kHandshakeRetries = 4;
-constexpr std::int64_t kHandshakeBackoffMs = 40;
+/// Group members always use librdkafka, and spool itself chooses offsets and transactional ids.
+constexpr auto kPropertiesOfNoClient = std::to_array<std::string_view>(
+    {"auto.offset.reset", "client.id", "group.instance.id", "group.protocol",
+     "heartbeat.interval.ms", "max.poll.interval.ms", "partition.assignment.strategy",
+     "session.timeout.ms", "transactional.id"});
+/// With librdkafka's ranges, so that it reports any other value.
+struct NumberProperty {
+  std::string_view name;
+  std::int64_t least;
+  std::int64_t most;
+};
+constexpr auto kNumberProperties = std::to_array<NumberProperty>({
+    {"message.max.bytes", 1000, 1'000'000'000},
+    {"message.timeout.ms", 0, INT32_MAX},
+    {"request.timeout.ms", 1, 900'000},
+    {"socket.connection.setup.timeout.ms", 1000, INT32_MAX},
+    {"socket.timeout.ms", 10, 300'000},
+});
 
 /// What the properties say of how a server is spoken to, with librdkafka's defaults.
 struct Security {
@@ -136,6 +152,13 @@ Result<client::Connection::Options> own_connections(const ClientOptions& options
   client::Connection::Options out;
   out.give_up = options.give_up;
   out.transport = options.transport;
+  const Settings& settings = options.settings;
+  out.timeout_ms =
+      number_property(settings, "socket.timeout.ms")
+          .value_or(number_property(settings, "request.timeout.ms").value_or(out.timeout_ms));
+  out.setup_ms = number_property(settings, "socket.connection.setup.timeout.ms");
+  if (const std::string* const keep = settings.find("socket.keepalive.enable"))
+    out.keep_alive = !is_false(*keep);
   if (const std::string* const id = options.settings.find("client.id")) out.client_id = *id;
   if (security->tls) {
     TRY_ASSIGN(const net::OpenSsl* const ssl, net::load_openssl());
@@ -191,12 +214,22 @@ bool needs_native_connections(const Settings& settings) {
          tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");
 }
 
+std::optional<std::int64_t> number_property(const Settings& settings, std::string_view name) {
+  const auto* const known = std::ranges::find(kNumberProperties, name, &NumberProperty::name);
+  const std::string* const text = settings.find(name);
+  std::int64_t value = 0;
+  if (known == kNumberProperties.end() || text == nullptr || !number(*text, value) ||
+      value < known->least || value > known->most)
+    return std::nullopt;
+  return value;
+}
+
 std::string librdkafka_only_properties(const Settings& settings) {
   Security ignored;
   std::string out;
   for (const auto& [name, value] : settings.properties) {
-    // Group members always use librdkafka, and spool itself chooses offsets and partitions.
-    if (name == "client.id" || name == "session.timeout.ms" || name == "auto.offset.reset" ||
+    if (std::ranges::count(kPropertiesOfNoClient, name) > 0 || number_property(settings, name) ||
+        (name == "socket.keepalive.enable" && (is_false(value) || lower(value) == "true")) ||
         (name == "acks" && value == "all") ||
         (name == "partitioner" && configured_partitioner(settings)) ||
         take_property(name, value, ignored).value_or(false))
@@ -210,27 +243,17 @@ bool suits_own_connections(const Settings& settings) {
   return read_security(settings) && librdkafka_only_properties(settings).empty();
 }
 
-Result<std::unique_ptr<client::Connection>> connect_any(
-    const Settings& settings, const client::Connection::Options& options) {
-  std::string_view list = settings.servers;
-  std::optional<Error> refusal;
-  for (;;) {
-    const std::size_t comma = list.find(',');
-    std::string server(list.substr(0, comma));
+Result<std::unique_ptr<client::Connection>> connect_any(const Settings& settings,
+                                                        const client::Connection::Options& options,
+                                                        const std::vector<net::Address>& others) {
+  std::vector<net::Address> all;
+  std::istringstream list(settings.servers);
+  for (std::string server; std::getline(list, server, ',');) {
     if (server.find(':') == std::string::npos) server += kDefaultPort;
-    TRY_ASSIGN(const net::Address address, net::parse_address(server));
-    auto connection = client::Connection::open(address, options);
-    for (int i = 0;
-         i < kHandshakeRetries && !connection && connection.error().cause == Cause::kDisconnected;
-         ++i) {
-      TRY(back_off(kHandshakeBackoffMs, options.give_up));
-      connection = client::Connection::open(address, options);
-    }
-    if (connection || connection.error().code == Errc::kCancelled) return connection;
-    if (connection.error().code == Errc::kLoginRefused) refusal = connection.error();
-    if (comma == std::string_view::npos) return fail(refusal.value_or(connection.error()));
-    list.remove_prefix(comma + 1);
+    TRY_ASSIGN(all.emplace_back(), net::parse_address(server));
   }
+  all.insert(all.end(), others.begin(), others.end());
+  return connect_first(std::move(all), options);
 }
 
 }  // namespace spool::remote

@@ -39,8 +39,13 @@ namespace spool::remote {
 /// Whether a property is about who is let in, and who is trusted.
 [[nodiscard]] bool is_of_security(std::string_view name);
 
-/// The first server of the settings' list that answers; else a refused login, or the last error.
+/// The value of a property in milliseconds that both clients honour.
+[[nodiscard]] std::optional<std::int64_t> number_property(const Settings& settings,
+                                                          std::string_view name);
+
+/// As connect_first(), with the settings' servers and then `others`.
 [[nodiscard]] Result<std::unique_ptr<client::Connection>> connect_any(
-    const Settings& settings, const client::Connection::Options& options);
+    const Settings& settings, const client::Connection::Options& options,
+    const std::vector<net::Address>& others = {});
 
 }  // namespace spool::remote

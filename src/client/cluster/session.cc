@@ -5,7 +5,10 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "base/clock.h"
+#include "client/cluster/bootstrap.h"
+#include "client/cluster/fetch_group.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 #include "kafka/messages/coordinator.h"
@@ -19,6 +22,15 @@ constexpr std::int64_t kPauseFirstMs = 20;
 constexpr std::int64_t kPauseMaxMs = 500;
 /// A broker that has just started may not know all topics yet.
 constexpr std::int64_t kGoneAfterMs = 3000;
+constexpr std::int64_t kWitnessMs = 2000;
+
+kafka::MetadataRequest metadata_request(const auto& names) {
+  kafka::MetadataRequest request;
+  for (const std::string& name : names)
+    request.topics->push_back({Uuid(), name});
+  request.allow_auto_topic_creation = false;
+  return request;
+}
 
 }  // namespace
 
@@ -28,10 +40,12 @@ bool is_passing(ErrorCode code) {
          code == ErrorCode::kInconsistentTopicId || code == ErrorCode::kConcurrentTransactions;
 }
 
-Result<void> check_code(ErrorCode code, const std::string& subject) {
+Result<void> check_code(ErrorCode code, const std::string& subject, std::string_view operation) {
   if (code == ErrorCode::kNone) return {};
   Error error = kafka::error_of(code, subject);
   if (is_passing(code)) error.code = Errc::kUnreachable;
+  if (error.code == Errc::kDenied && !operation.empty())
+    error.context += fmt::format("; this needs the {} operation on it", operation);
   error.subject = subject;
   return fail(std::move(error));
 }
@@ -39,6 +53,15 @@ Result<void> check_code(ErrorCode code, const std::string& subject) {
 std::string name_of(const TopicPartition& at) {
   return fmt::format("{}-{}", at.topic, at.partition.value());
 }
+
+Session::Session(ClientOptions options, client::Connection::Options connecting,
+                 std::int64_t patience_ms)
+    : options_(std::move(options)),
+      connecting_(std::move(connecting)),
+      patience_ms_(patience_ms),
+      fetches_(std::make_unique<FetchGroup>(*this)) {}
+
+Session::~Session() = default;
 
 Result<std::shared_ptr<Session>> Session::open(const ClientOptions& options,
                                                std::int64_t patience_ms) {
@@ -62,22 +85,78 @@ std::vector<Node> Session::nodes() const {
   return out;
 }
 
+std::vector<net::Address> Session::addresses() const {
+  std::vector<net::Address> out;
+  for (const auto& [id, broker] : brokers_)
+    out.push_back(broker.address);
+  return out;
+}
+
 Result<client::Connection*> Session::any_server() {
   if (bootstrap_) return bootstrap_.get();
-  auto opened = connect_any(options_.settings, connecting_);
-  for (auto broker = brokers_.begin(); !opened && broker != brokers_.end(); ++broker) {
-    if (opened.error().code != Errc::kUnreachable) break;
-    opened = client::Connection::open(broker->second.address, connecting_);
-  }
-  TRY_ASSIGN(bootstrap_, std::move(opened));
+  for (const auto& [id, broker] : brokers_)
+    if (broker.connection && broker.connection->under_way() == 0) return broker.connection.get();
+  TRY_ASSIGN(bootstrap_, connect_any(options_.settings, connecting_, addresses()));
+  bootstrap_->set_superseded(std::bind_front(&Session::is_superseded, this));
   return bootstrap_.get();
 }
 
-Result<client::Connection*> Session::connect(Broker& broker) {
+void Session::drop(const client::Connection* connection) {
+  if (bootstrap_.get() == connection) bootstrap_.reset();
+  for (auto& [id, broker] : brokers_)
+    if (broker.connection.get() == connection) broker.connection.reset();
+}
+
+Result<client::Connection*> Session::broker(std::int32_t node) {
+  Broker& broker = brokers_.at(node);
+  if (!broker.connection && bootstrap_ && same_address(bootstrap_->address(), broker.address))
+    broker.connection = std::move(bootstrap_);
   if (!broker.connection) {
-    TRY_ASSIGN(broker.connection, client::Connection::open(broker.address, connecting_));
+    client::Connection::Options connecting = connecting_;
+    connecting.superseded = std::bind_front(&Session::is_superseded, this);
+    TRY_ASSIGN(broker.connection, client::Connection::open(broker.address, std::move(connecting)));
   }
   return broker.connection.get();
+}
+
+Result<std::unique_ptr<client::Connection>> Session::take_connection(std::int32_t node) {
+  TRY_ASSIGN(const client::Connection* const connection, broker(node));
+  CHECK(connection->under_way() == 0);
+  return std::move(brokers_.at(node).connection);
+}
+
+/// Silence alone proves nothing: a quota or a slow link causes it too. This is called from within a
+/// connection, so it changes nothing but `witness_`.
+bool Session::is_superseded(const net::Address& silent) {
+  std::vector<net::Address> others = addresses();
+  std::erase_if(others, std::bind_front(same_address, silent));
+  if (!witness_ || same_address(witness_->address(), silent)) {
+    client::Connection::Options connecting = connecting_;
+    connecting.timeout_ms = kWitnessMs;
+    connecting.setup_ms.reset();
+    witness_ = connect_first(others, connecting).value_or(nullptr);
+  }
+  if (!witness_) return false;
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : topics_)
+    names.push_back(name);
+  const auto told = witness_->call<kafka::MetadataResponse>(metadata_request(names));
+  if (!told) witness_.reset();
+  if (!told) return false;
+  const auto listed = std::ranges::find_if(
+      told->brokers, [&](const auto& b) { return b.host == silent.host && b.port == silent.port; });
+  if (listed == told->brokers.end()) return true;
+  for (const auto& topic : told->topics) {
+    const auto known = topics_.find(std::string(topic.name.value_or("")));
+    if (known == topics_.end()) continue;
+    for (const auto& p : topic.partitions)
+      if (const auto was = known->second.leaders.find(PartitionId(p.partition_index));
+          was != known->second.leaders.end() && was->second == listed->node_id &&
+          p.leader_id != was->second &&
+          p.leader_epoch > known->second.leader_epochs.at(was->first).value())
+        return true;
+  }
+  return false;
 }
 
 Result<const Session::Topic*> Session::find_topic(const std::string& name) {
@@ -86,14 +165,34 @@ Result<const Session::Topic*> Session::find_topic(const std::string& name) {
   return &topics_.at(name);
 }
 
+Result<kafka::MetadataResponse> Session::ask_metadata(const std::vector<std::string>& names) {
+  TRY_ASSIGN(auto told, call_any<kafka::MetadataResponse>(metadata_request(names)));
+  // An open connection stays, because a response may be due on it.
+  for (const auto& b : told.brokers)
+    brokers_[b.node_id].address = {std::string(b.host), static_cast<std::uint16_t>(b.port)};
+  return told;
+}
+
+void Session::find_topics(const std::vector<std::string>& names) {
+  if (const auto told = ask_metadata(names))
+    for (const auto& topic : told->topics)
+      (void)take_topic(topic);
+}
+
+/// Also takes the other topics whose leaders are in doubt.
 Result<void> Session::refresh(const std::string& name) {
-  kafka::MetadataRequest request;
-  request.topics->push_back({Uuid(), name});
-  request.allow_auto_topic_creation = false;
-  TRY_ASSIGN(const auto told, call_any<kafka::MetadataResponse>(request));
-  if (told.topics.size() != 1)
-    return fail(Errc::kIo, "the broker's response is for the wrong topic");
-  const auto& topic = told.topics.front();
+  std::vector<std::string> names{name};
+  for (const auto& [other, topic] : topics_)
+    if (!topic.current && other != name) names.push_back(other);
+  TRY_ASSIGN(const auto told, ask_metadata(names));
+  Result<void> out = fail(Errc::kIo, "the broker's response is for the wrong topic");
+  for (const auto& topic : told.topics)
+    if (auto taken = take_topic(topic); topic.name == name) out = std::move(taken);
+  return out;
+}
+
+Result<void> Session::take_topic(const kafka::MetadataResponse::Topic& topic) {
+  const std::string name(topic.name.value_or(""));
   const auto known = topics_.find(name);
   const bool found = known != topics_.end();
   if (topic.error_code == ErrorCode::kUnknownTopicOrPartition) {
@@ -112,9 +211,6 @@ Result<void> Session::refresh(const std::string& name) {
     return fail(Errc::kUnreachable, fmt::format("topic '{}' has no partition leaders yet", name));
   if (found && id != known->second.id)
     return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted and created again", name));
-  // An open connection stays, because a response may be due on it.
-  for (const auto& b : told.brokers)
-    brokers_[b.node_id].address = {std::string(b.host), static_cast<std::uint16_t>(b.port)};
   Topic& out = topics_[name];
   out.id = id;
   out.current = true;
@@ -126,20 +222,30 @@ Result<void> Session::refresh(const std::string& name) {
   return {};
 }
 
-Result<client::Connection*> Session::leader(const TopicPartition& at) {
-  if (!topics_.contains(at.topic) || !topic(at.topic).current) TRY(refresh(at.topic));
+bool Session::knows_leader(const TopicPartition& at) const {
+  const auto topic = topics_.find(at.topic);
+  if (topic == topics_.end() || !topic->second.current) return false;
+  const auto id = topic->second.leaders.find(at.partition);
+  return id != topic->second.leaders.end() && brokers_.contains(id->second);
+}
+
+Result<std::int32_t> Session::leader_id(const TopicPartition& at) {
+  if (!knows_leader(at)) TRY(refresh(at.topic));
   const auto& leaders = topic(at.topic).leaders;
-  const auto id = leaders.find(at.partition);
-  if (id == leaders.end())
+  if (!leaders.contains(at.partition))
     return fail(Errc::kNotFound,
                 fmt::format("topic '{}' has no partition {}", at.topic, at.partition.value()));
-  const auto broker = brokers_.find(id->second);
-  if (broker == brokers_.end()) return fail(Errc::kUnreachable, name_of(at) + " has no leader");
-  return connect(broker->second);
+  if (!knows_leader(at)) return fail(Errc::kUnreachable, name_of(at) + " has no leader");
+  return leaders.at(at.partition);
+}
+
+Result<client::Connection*> Session::leader(const TopicPartition& at) {
+  TRY_ASSIGN(const std::int32_t node, leader_id(at));
+  return broker(node);
 }
 
 Result<client::Connection*> Session::coordinator(const std::string& transactional_id) {
-  if (coordinator_) return coordinator_.get();
+  if (coordinator_) return broker(*coordinator_);
   kafka::FindCoordinatorRequest find;
   find.key = transactional_id;
   find.key_type = kafka::kTransactionKey;
@@ -148,9 +254,9 @@ Result<client::Connection*> Session::coordinator(const std::string& transactiona
   const auto open = [&](const auto& node) -> Result<client::Connection*> {
     TRY(check_code(node.error_code,
                    fmt::format("cannot initialize transactions as '{}'", transactional_id)));
-    const net::Address address{std::string(node.host), static_cast<std::uint16_t>(node.port)};
-    TRY_ASSIGN(coordinator_, client::Connection::open(address, connecting_));
-    return coordinator_.get();
+    brokers_[node.node_id].address = {std::string(node.host),
+                                      static_cast<std::uint16_t>(node.port)};
+    return broker(coordinator_.emplace(node.node_id));
   };
   return found.coordinators.empty() ? open(found) : open(found.coordinators.front());
 }
@@ -158,8 +264,8 @@ Result<client::Connection*> Session::coordinator(const std::string& transactiona
 Result<void> Session::ask_each(const std::function<Result<void>(client::Connection&)>& ask) {
   for (auto& entry : brokers_)
     TRY(with_retries(options_, [&]() -> Result<void> {
-      TRY_ASSIGN(client::Connection* const broker, connect(entry.second));
-      auto done = ask(*broker);
+      TRY_ASSIGN(client::Connection* const connection, broker(entry.first));
+      auto done = ask(*connection);
       if (!done) entry.second.connection.reset();
       return done;
     }));
@@ -168,15 +274,11 @@ Result<void> Session::ask_each(const std::function<Result<void>(client::Connecti
 
 void Session::disconnect() {
   coordinator_.reset();
+  bootstrap_.reset();
+  witness_.reset();
   for (auto& [id, broker] : brokers_)
     broker.connection.reset();
-}
-
-void Session::drop_leader(const TopicPartition& at) {
-  const auto& leaders = topic(at.topic).leaders;
-  if (const auto id = leaders.find(at.partition);
-      id != leaders.end() && brokers_.contains(id->second))
-    brokers_.at(id->second).connection.reset();
+  fetches_->disconnect();
 }
 
 Result<void> Session::recover(const Error& why) {

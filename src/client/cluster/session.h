@@ -2,8 +2,9 @@
 /// The native client's view of a cluster: its brokers, the leaders of some topics, and one
 /// connection to each broker that was needed.
 ///
-/// A broker that goes away, or no longer leads a partition, is no failure: the session drops its
-/// connections and asks again, until its patience ends or the caller gives up.
+/// A broker that goes away, or no longer leads a partition, is no failure: the session drops all
+/// its connections and asks again, until its patience ends or the caller gives up. While a broker
+/// is silent, the others are asked whether the cluster has replaced it.
 
 #include <cstdint>
 #include <functional>
@@ -22,6 +23,8 @@
 
 namespace spool::remote {
 
+class FetchGroup;
+
 /// For one thread at a time. A connection that it returns is valid until the next failure.
 class Session {
  public:
@@ -38,22 +41,38 @@ class Session {
   [[nodiscard]] static Result<std::shared_ptr<Session>> open(const ClientOptions& options,
                                                              std::int64_t patience_ms = INT64_MAX);
 
+  ~Session();
+  Session(const Session&) = delete;
+  Session& operator=(const Session&) = delete;
+
   [[nodiscard]] const ClientOptions& options() const { return options_; }
+  [[nodiscard]] FetchGroup& fetches() { return *fetches_; }
   [[nodiscard]] std::vector<Node> nodes() const;
   /// Asks for its metadata. Errc::kNotFound; Errc::kDeleted for one that was found before.
   [[nodiscard]] Result<const Topic*> find_topic(const std::string& name);
+  /// Finds those that it can with one request.
+  void find_topics(const std::vector<std::string>& names);
+  [[nodiscard]] bool has_topic(const std::string& name) const { return topics_.contains(name); }
   /// Of a topic that was found.
   [[nodiscard]] const Topic& topic(const std::string& name) const { return topics_.at(name); }
+  /// Another topic of that name may be found then.
+  void forget(const std::string& name) { topics_.erase(name); }
 
-  /// Errc::kUnreachable calls for recover().
+  /// Whether leader_id() succeeds without a request.
+  [[nodiscard]] bool knows_leader(const TopicPartition& at) const;
+  // For these five, Errc::kUnreachable calls for recover().
+  [[nodiscard]] Result<std::int32_t> leader_id(const TopicPartition& at);
+  [[nodiscard]] Result<client::Connection*> broker(std::int32_t node);
   [[nodiscard]] Result<client::Connection*> leader(const TopicPartition& at);
-  /// A connection of its own, on which no other response is due. Every call names the same id.
+  /// For requests that would hold up the others. No response may be due from that broker.
+  [[nodiscard]] Result<std::unique_ptr<client::Connection>> take_connection(std::int32_t node);
+  /// No response may be due from any broker. Every call names the same id.
   [[nodiscard]] Result<client::Connection*> coordinator(const std::string& transactional_id);
   template <class Response, class Request>
   [[nodiscard]] Result<Response> call_any(const Request& request) {
     TRY_ASSIGN(client::Connection* const server, any_server());
     auto response = server->call<Response>(request);
-    if (!response) bootstrap_.reset();
+    if (!response) drop(server);
     return response;
   }
   /// Asks every broker. The first permanent error ends it.
@@ -77,40 +96,44 @@ class Session {
     trouble_since_ms_ = -1;
     told_ = false;
   }
-  /// Closes the connections on which a response may be due.
+  /// What has silenced one connection, such as a gateway's restart, has often silenced them all.
   void disconnect();
-  void drop_leader(const TopicPartition& at);
 
  private:
   struct Broker {
     net::Address address;
     std::unique_ptr<client::Connection> connection;
   };
-  Session(ClientOptions options, client::Connection::Options connecting, std::int64_t patience_ms)
-      : options_(std::move(options)),
-        connecting_(std::move(connecting)),
-        patience_ms_(patience_ms) {}
+  Session(ClientOptions options, client::Connection::Options connecting, std::int64_t patience_ms);
   [[nodiscard]] Result<client::Connection*> any_server();
-  [[nodiscard]] Result<client::Connection*> connect(Broker& broker);
+  void drop(const client::Connection* connection);
+  [[nodiscard]] std::vector<net::Address> addresses() const;
+  [[nodiscard]] bool is_superseded(const net::Address& silent);
+  [[nodiscard]] Result<kafka::MetadataResponse> ask_metadata(const std::vector<std::string>& names);
+  [[nodiscard]] Result<void> take_topic(const kafka::MetadataResponse::Topic& told);
   [[nodiscard]] Result<void> refresh(const std::string& name);
   [[nodiscard]] Error unreachable(Error why) const;
 
   const ClientOptions options_;
   const client::Connection::Options connecting_;
   const std::int64_t patience_ms_;
-  std::unique_ptr<client::Connection> bootstrap_;
-  std::unique_ptr<client::Connection> coordinator_;
+  std::unique_ptr<client::Connection> bootstrap_;  ///< until a broker of that address needs it
+  std::unique_ptr<client::Connection> witness_;    ///< is asked about a silent broker
+  std::optional<std::int32_t> coordinator_;
   std::map<std::int32_t, Broker> brokers_;
   std::map<std::string, Topic> topics_;
   std::int64_t trouble_since_ms_ = -1;
   std::int64_t pause_ms_ = 0;
   bool told_ = false;
+  const std::unique_ptr<FetchGroup> fetches_;
 };
 
 /// Whether another try is due, perhaps at another broker.
 [[nodiscard]] bool is_passing(kafka::ErrorCode code);
-/// Success for kNone, and Errc::kUnreachable for a code that is_passing().
-[[nodiscard]] Result<void> check_code(kafka::ErrorCode code, const std::string& subject);
+/// Success for kNone, and Errc::kUnreachable for a code that is_passing(). A denial names the ACL
+/// `operation`.
+[[nodiscard]] Result<void> check_code(kafka::ErrorCode code, const std::string& subject,
+                                      std::string_view operation = {});
 /// "TOPIC-PARTITION".
 [[nodiscard]] std::string name_of(const TopicPartition& at);
 

@@ -68,7 +68,7 @@ MetadataResponse Cluster::handle(const MetadataRequest& request) {
   out.cluster_id = "simulated";
   out.controller_id = 0;
   for (int node = 0; node < brokers; ++node)
-    out.brokers.push_back({node, kBrokerHost, node + 1, std::nullopt});
+    if (node != fenced) out.brokers.push_back({node, kBrokerHost, node + 1, std::nullopt});
   if (request.topics && request.topics->empty()) return out;
   auto& told = out.topics.emplace_back();
   told.name = kTargetTopic;
@@ -175,6 +175,10 @@ ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_of
   BatchHeader h;
   if (check_batch(as_bytes(batch), h) != BatchState::kWhole || h.size() != std::ssize(batch))
     throw Broken{"a Produce request does not hold one whole batch for a partition"};
+  if (plan_.faults.contains(Fault::kRefuse)) {
+    if (h.codec() == Codec::kZstd) return ErrorCode::kUnsupportedCompressionType;
+    if (h.count > 2 + 3 * partition) return ErrorCode::kMessageTooLarge;
+  }
   const TxnRecord* const txn = coordinator.find();
   const auto& p = topic.at(partition);
   const auto judged = p.producers.judge(h);

@@ -27,6 +27,7 @@ class Cluster {
   const int brokers;
   ClusterTopic topic;
   Coordinator coordinator;
+  int fenced = -1;  ///< a broker that the metadata leaves out
 
  private:
   using ErrorCode = kafka::ErrorCode;

@@ -7,8 +7,9 @@ using enum Fault;
 namespace {
 
 /// These may happen at any time.
-constexpr std::array kAnyTime{kOutage,     kMove,          kExpire,     kFence,        kOtherWriter,
-                              kTrimTarget, kCompactTarget, kTrimSource, kCompactSource};
+constexpr std::array kAnyTime{kOutage,     kFreeze,       kMove,       kExpire,
+                              kFence,      kOtherWriter,  kTrimTarget, kCompactTarget,
+                              kTrimSource, kCompactSource};
 
 }  // namespace
 
@@ -21,7 +22,8 @@ Nemesis::Nemesis(World& world, const Plan& plan, Ledger& ledger, Source& source,
       target_(target),
       cluster_(cluster),
       network_(network) {
-  if (plan.faults.contains(kWriteOnly)) world.inject(kWriteOnly);
+  for (const Fault lasting : {kWriteOnly, kRefuse})
+    if (plan.faults.contains(lasting)) world.inject(lasting);
   if (network == nullptr) return;
   network->on_request = [this] {
     for (++requests_; at_request_.contains(requests_);)
@@ -76,6 +78,8 @@ void Nemesis::strike(Fault fault) {
   switch (fault) {
     case kOutage:
       return network_->begin_outage();
+    case kFreeze:
+      return network_->freeze();
     case kMove:
       if (world_.chance(40)) return cluster_->coordinator.move();
       note();

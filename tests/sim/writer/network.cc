@@ -8,6 +8,8 @@
 namespace spool::sim {
 namespace {
 
+constexpr std::int64_t kFailoverMs = 3 * kSecond;
+
 tl::unexpected<Error> unreachable(int sys_errno) {
   return fail(Error{Errc::kUnreachable, sys_errno, "cannot reach the simulated broker"});
 }
@@ -35,7 +37,9 @@ class Network::Socket final : public client::Stream {
   }
 
   Result<void> read(Buffer& to, std::int64_t timeout_ms) override {
-    if (!world_.step()) return unreachable(ECONNRESET);
+    // The slices of one wait count as one step.
+    if (std::exchange(waiting_, true) ? world_.dead() : !world_.step())
+      return unreachable(ECONNRESET);
     const TimestampMs deadline = world_.now() + timeout_ms;
     world_.pass(0);
     world_.pass(timeout_ms, [&] { return !link_->replies.empty() || link_->reset; });
@@ -43,6 +47,7 @@ class Network::Socket final : public client::Stream {
       world_.pass(std::min(link_->slow_until, deadline) - world_.now());
     if (world_.dead() || link_->replies.empty() || link_->slow_until > world_.now())
       return unreachable(link_->reset ? ECONNRESET : ETIMEDOUT);
+    waiting_ = false;
     to.append(as_bytes(std::exchange(link_->replies, {})));
     return {};
   }
@@ -50,6 +55,7 @@ class Network::Socket final : public client::Stream {
  private:
   Network& network_;
   World& world_;
+  bool waiting_ = false;
   const std::shared_ptr<Link> link_ = std::make_shared<Link>();
 };
 
@@ -79,6 +85,7 @@ void Network::carry(Link& link, const std::string& request) {
     link.state = state;
     link.reset = world_.chance(70);
   };
+  if (link.state == kOpen && link.node == frozen_) link.state = kLosingRequests;
   if (link.state == kOpen && is_down(link.node)) sever(kLosingRequests);
   if (const auto held = link.held.lock()) held->requests.push_back(request);
   if (link.state == kLosingRequests) return;
@@ -133,7 +140,23 @@ void Network::begin_outage() {
     if (only < 0 || only == node) down_until_[node] = world_.now() + ms;
 }
 
+void Network::freeze() {
+  if (frozen_ >= 0) return;
+  const int node = frozen_ = world_.pick(0, cluster_.brokers - 1);
+  world_.inject(Fault::kFreeze, fmt::format("of broker {}", node));
+  world_.after(kFailoverMs, [this, node] {
+    if (frozen_ != node) return;
+    cluster_.fenced = node;
+    if (cluster_.coordinator.node() == node) cluster_.coordinator.move();
+    for (int partition = 0; partition < cluster_.topic.size(); ++partition)
+      if (cluster_.topic.at(partition).leader == node) cluster_.topic.elect(partition);
+  });
+  world_.after(world_.pick<std::int64_t>(1, 200 * kSecond),
+               [this] { frozen_ = cluster_.fenced = -1; });
+}
+
 void Network::heal() {
+  frozen_ = cluster_.fenced = -1;
   faults_left_ = 0;
   down_until_.clear();
   while (!held_.empty())

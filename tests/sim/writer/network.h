@@ -20,6 +20,9 @@ class Network final : public client::Transport {
   void disturb(int count) { faults_left_ = count; }
   /// One broker, or all, cannot be reached for a while.
   void begin_outage();
+  /// One broker is silent for minutes. After the cluster's failover time others lead its
+  /// partitions.
+  void freeze();
   /// Ends all faults, and delivers the requests that are still held.
   void heal();
 
@@ -54,6 +57,7 @@ class Network final : public client::Transport {
   const Plan& plan_;
   Cluster& cluster_;
   int faults_left_ = 0;
+  int frozen_ = -1;
   std::map<int, TimestampMs> down_until_;
   std::list<std::shared_ptr<Held>> held_;
 };

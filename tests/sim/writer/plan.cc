@@ -19,6 +19,7 @@ Faults draw_faults(World& world, const Plan& plan) {
   maybe(20, {kStall, kTrimTarget, kCompactTarget});
   if (plan.cluster) maybe(40, {kLose, kDelay, kRepeat, kOutage, kMove, kWriteOnly});
   if (plan.cluster) maybe(12, {kExpire, kFence});
+  if (plan.cluster) maybe(25, {kFreeze, kRefuse});
   if (plan.job != Job::kProduce) maybe(15, {kTrimSource, kCompactSource});
   // These justify a status 4, so most schedules have none. A group keeps no evidence of them.
   if (plan.job != Job::kConsume) maybe(10, {kTruncateTarget, kRestoreState});
@@ -42,11 +43,11 @@ Faults draw_faults(World& world, const Plan& plan) {
 
 std::string_view name_of(Fault fault) {
   constexpr auto kNames = std::to_array<std::string_view>(
-      {"kill",           "power-cut",       "stall",           "lose",
-       "delay",          "repeat",          "outage",          "move",
-       "expire",         "fence",           "write-only",      "other-writer",
-       "trim-target",    "compact-target",  "truncate-target", "trim-source",
-       "compact-source", "truncate-source", "replace-file",    "restore-state"});
+      {"kill",           "power-cut",       "stall",       "lose",           "delay",
+       "repeat",         "outage",          "freeze",      "refuse",         "move",
+       "expire",         "fence",           "write-only",  "other-writer",   "trim-target",
+       "compact-target", "truncate-target", "trim-source", "compact-source", "truncate-source",
+       "replace-file",   "restore-state"});
   return kNames.at(static_cast<std::size_t>(fault));
 }
 
@@ -81,7 +82,7 @@ std::string Plan::job_name() const {
 std::vector<std::string> Plan::options(World& world, bool follow) const {
   std::vector<std::string> out;
   const auto add = [&](auto... words) { (out.emplace_back(words), ...); };
-  const std::string bootstrap = kBrokerHost + ":1";
+  const std::string bootstrap = fmt::format("{0}:1,{0}:2", kBrokerHost);
   // A paced run has several checkpoints.
   const bool paced = world.chance(50);
   switch (job) {

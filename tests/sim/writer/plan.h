@@ -21,7 +21,9 @@ enum class Fault : std::uint8_t {
   kDelay,
   kRepeat,
   kOutage,
-  kMove,  ///< of a leader or the coordinator
+  kFreeze,  ///< a broker accepts connections and says nothing, and the cluster replaces it
+  kRefuse,  ///< the brokers take only small batches, and no zstd
+  kMove,    ///< of a leader or the coordinator
   kExpire,
   kFence,  ///< another client, or a late request, changes the coordinator's state
   kWriteOnly,
@@ -48,7 +50,7 @@ inline const std::string kStateFile = kRoot + "/state";
 inline const std::string kSourceDir = kRoot + "/source";
 inline const std::string kSourceTopic = "in";
 inline const std::string kTargetTopic = "out";
-/// Broker N listens on port N + 1. The first one is the bootstrap server.
+/// Broker N listens on port N + 1. The first two are the bootstrap servers.
 inline const std::string kBrokerHost = "127.0.0.1";
 /// The values that a filter selects contain this.
 inline const std::string kSelected = "selected";

@@ -167,9 +167,9 @@ bool Schedule::run_command(bool follow, bool faulty) {
     if (const auto missing = missing_among(records)) throw Broken{"status 0, but " + *missing};
     return true;
   }
-  const bool gave_up = (exit.status == status::kUnreachable || exit.status == status::kTimeout) &&
-                       faulty &&
-                       world_.injected.any(kLose, kDelay, kOutage, kMove, kStall, kTruncateTarget);
+  const bool gave_up =
+      (exit.status == status::kUnreachable || exit.status == status::kTimeout) && faulty &&
+      world_.injected.any(kLose, kDelay, kOutage, kFreeze, kMove, kStall, kTruncateTarget);
   if (exit.status == status::kConflict) {
     judge_conflict(exit.said);
   } else if (endless || !(gave_up || (follow && exit.status == status::kTimeout))) {

@@ -1,0 +1,94 @@
+/// `spool replay`: records that the target does not take.
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "replay/replayer.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kRefusalAdvice = "; --dead-letter TOPIC sets such records aside";
+
+Error at_offset(const ReplaySource& source, Offset offset, Error error) {
+  error.context = fmt::format("{}, offset {}: {}", source.name(), offset.value(), error.context);
+  return error;
+}
+
+}  // namespace
+
+Result<void> Replayer::open_dead_letters() {
+  ProducerOptions producing;
+  producing.copy = ProducerOptions::Copy::kRecords;
+  TRY_ASSIGN(producing.new_topic, topic_like(ends_.topics, {}));
+  TRY(producing.new_topic.config.set("retention.ms", "-1"));
+  TRY_ASSIGN(dead_letters_, ends_.from->producer(producing));
+  TRY(dead_letters_->open_topic(*options_.read.group.dead_letter));
+  return {};
+}
+
+/// Without --dead-letter, returns the error. A kill between the dead letter and the checkpoint
+/// repeats the dead letter.
+Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record, Error why) {
+  if (!dead_letters_) {
+    why.context += kRefusalAdvice;
+    return fail(at_offset(source, record.offset, std::move(why)));
+  }
+  CHECK(file_ != nullptr);
+  TRY(checkpoint(Producer::Save::kNow));  // it may find an earlier record refused
+  const std::array<std::pair<std::string_view, std::string>, 5> facts{{
+      {"spool.dlq.topic", source.at().topic},
+      {"spool.dlq.partition", std::to_string(source.at().partition.value())},
+      {"spool.dlq.offset", std::to_string(record.offset.value())},
+      {"spool.dlq.timestamp", std::to_string(record.timestamp.value())},
+      {"spool.dlq.error", why.message()},
+  }};
+  std::vector<HeaderView> headers;
+  for (const HeaderView& header : *record.headers)
+    if (!header.name.starts_with("spool.dlq.")) headers.push_back(header);
+  for (const auto& [name, value] : facts)
+    headers.push_back({name, value});
+  // Its own timestamp may be why it was refused.
+  const ProducerRecord letter{clock_.now(), record.key, record.value, headers};
+  TopicProducer& topic = *dead_letters_->topics().begin()->second;
+  const auto written = [&]() -> Result<void> {
+    TRY_ASSIGN(const PartitionId partition, topic.assign(letter, std::nullopt, {}));
+    const bool sent = topic.send(partition, letter);
+    TRY(dead_letters_->checkpoint(Producer::Save::kNow));
+    return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
+  }();
+  if (!written) {
+    Error error = written.error();
+    error.context =
+        fmt::format("--dead-letter: cannot write to '{}': {}", topic.name(), error.context);
+    return fail(at_offset(source, record.offset, std::move(error)));
+  }
+  consumer_.options.notice(fmt::format(
+      "{}; sent to '{}'", at_offset(source, record.offset, why).message(), topic.name()));
+  run_.restarts.refusals.erase({source.number, record.offset});
+  source.done = record.offset + 1;
+  return checkpoint(Producer::Save::kNow);
+}
+
+/// Names the record that the target has refused, or else the first that it has not stored.
+Error Replayer::with_first_unstored(Error error) const {
+  const auto refused = target_->refused();
+  const ReplaySource* first = nullptr;
+  for (const ReplaySource& s : sources_) {
+    if (refused && refused->source == s.number) {
+      error.context += kRefusalAdvice;
+      return at_offset(s, refused->offset, std::move(error));
+    }
+    if (s.first_unsaved == kNoLimit) continue;
+    const PartitionId partition = s.at().partition;
+    const std::string place = fmt::format("{}-{}", target_name(s.at().topic), partition.value());
+    if (first == nullptr || error.subject == place) first = &s;
+  }
+  if (first == nullptr || !options_.read.follow || recovery_of(error.code) != Recovery::kStop ||
+      error.code == Errc::kConflict)
+    return error;
+  error.context = "cannot forward: " + error.context;
+  return at_offset(*first, first->first_unsaved, std::move(error));
+}
+
+}  // namespace spool
