@@ -149,8 +149,8 @@ class ConfigReader {
     remote::Settings login = inherits ? all_ : remote::Settings();
     login.set("security.protocol", "sasl_ssl");
     login.set("sasl.mechanism", "OAUTHBEARER");
-    if (const std::string file = general("https.ca.location"); !file.empty())
-      login.set("https.ca.location", file);
+    for (const std::string name : {"https.ca.location", "https.ca.pem"})
+      login.set(name, general(name));
     for (const std::string name : {"client.id", "client.secret", "scope", "issuer.endpoint.url"})
       if (const std::string value = take("bearer.auth." + name); !value.empty())
         login.set("sasl.oauthbearer." + (name.ends_with("url") ? "token.endpoint.url" : name),

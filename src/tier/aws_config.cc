@@ -38,7 +38,7 @@ Result<AwsConfig> load_aws_place(const net::AwsVariables& variable) {
   TRY_ASSIGN(config.region, profile.region(kS3DefaultRegion));
   config.region_from_config_file = profile.region_from_config_file();
   TRY_ASSIGN(config.endpoint, profile.endpoint("s3"));
-  config.ca_bundle = variable("AWS_CA_BUNDLE");
+  config.ca_bundle = profile.ca_bundle();
   return config;
 }
 
