@@ -3,11 +3,14 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <cstring>
+#include <deque>
 #include <fcntl.h>
 #include <poll.h>
 #include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -25,7 +28,16 @@ constexpr const char* kGuardedShell =
     R"((read -r _ <&3 || kill -9 0) >/dev/null 2>&1 & exec sh -c "$1" 3<&-)";
 
 /// 0, or an errno.
-int spawn_secret_shell(std::string command, int output, int lifeline, pid_t& pid) {
+int spawn_secret_shell(std::string command, const net::SecretVariables& variables, int output,
+                       int lifeline, pid_t& pid) {
+  std::vector<char*> entries;
+  for (char** entry = environ; *entry != nullptr; ++entry)
+    if (!variables.contains({*entry, std::strcspn(*entry, "=")})) entries.push_back(*entry);
+  std::deque<std::string> added;
+  for (const auto& [name, value] : variables)
+    entries.push_back(added.emplace_back(fmt::format("{}={}", name, value)).data());
+  entries.push_back(nullptr);
+
   posix_spawn_file_actions_t files;
   posix_spawnattr_t attributes;
   ::posix_spawn_file_actions_init(&files);
@@ -46,7 +58,8 @@ int spawn_secret_shell(std::string command, int output, int lifeline, pid_t& pid
   std::string script = kGuardedShell;
   const std::array<char*, 6> argv{shell.data(), flag.data(),    script.data(),
                                   shell.data(), command.data(), nullptr};
-  const int problem = ::posix_spawn(&pid, "/bin/sh", &files, &attributes, argv.data(), environ);
+  const int problem =
+      ::posix_spawn(&pid, "/bin/sh", &files, &attributes, argv.data(), entries.data());
   ::posix_spawn_file_actions_destroy(&files);
   ::posix_spawnattr_destroy(&attributes);
   return problem;
@@ -74,7 +87,9 @@ Result<int> collect_output(pid_t pid, int input, std::int64_t timeout_ms,
 
 }  // namespace
 
-Result<std::string> run_secret_process(const std::string& command, std::int64_t timeout_ms,
+Result<std::string> run_secret_process(const std::string& command,
+                                       const net::SecretVariables& variables,
+                                       std::int64_t timeout_ms,
                                        const std::function<bool()>& give_up) {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0)
@@ -83,7 +98,7 @@ Result<std::string> run_secret_process(const std::string& command, std::int64_t 
   pid_t pid = 0;
   const int problem = ::pipe2(lifeline.data(), O_CLOEXEC) != 0
                           ? errno
-                          : spawn_secret_shell(command, ends[1], lifeline[0], pid);
+                          : spawn_secret_shell(command, variables, ends[1], lifeline[0], pid);
   ::close(ends[1]);
   (void)::fcntl(ends[0], F_SETFL, O_NONBLOCK);
   std::string out;

@@ -6,6 +6,7 @@
 namespace spool {
 
 [[nodiscard]] Result<std::string> run_secret_process(const std::string& command,
+                                                     const net::SecretVariables& variables,
                                                      std::int64_t timeout_ms,
                                                      const std::function<bool()>& give_up);
 

@@ -13,10 +13,9 @@
 #include "base/printable.h"
 #include "client/cluster/retry.h"
 #include "io/posix_fs.h"
+#include "net/base64url.h"
 #include "net/http_client.h"
 #include "net/json_members.h"
-#include "net/msk_token.h"
-#include "net/secret_command.h"
 
 namespace spool::client {
 namespace {
@@ -54,18 +53,6 @@ TokenCache& token_cache() {
   return *cache;
 }
 
-std::string decode_base64url(std::string_view text) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string out;
-  std::size_t bits = 0;
-  for (std::size_t i = 0; i < text.size() && kDigits.find(text[i]) != std::string_view::npos; ++i) {
-    bits = bits << 6U | kDigits.find(text[i]);
-    if (i % 4 != 0) out += static_cast<char>(bits >> (6 - 2 * (i % 4)));
-  }
-  return out;
-}
-
 std::optional<std::int64_t> seconds_in(const std::string& field) {
   std::int64_t n = 0;
   const bool good = std::from_chars(field.data(), field.data() + field.size(), n).ec == std::errc();
@@ -76,30 +63,60 @@ std::optional<std::int64_t> seconds_in(const std::string& field) {
 Result<FetchedToken> read_token(std::string text) {
   auto members = net::json_members(text);
   if (!members.empty()) text.clear();
-  for (const char* name : {"access_token", "accessToken", "token"})
+  for (const char* name : {"access_token", "accessToken", "token", "id_token"})
     if (text.empty()) text = members[name];
   auto seconds = seconds_in(members["expires_in"]);
   text.erase(text.find_last_not_of(" \t\r\n") + 1);
   if (text.empty()) return fail(Errc::kUnreachable, "gave no token");
   if (!std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; }))
     return fail(Errc::kUnreachable, "gave something other than one token");
-  const std::string payload = decode_base64url(std::string_view(text).substr(text.find('.') + 1));
+  const std::string payload =
+      net::from_base64url(std::string_view(text).substr(text.find('.') + 1));
   if (const auto expires = seconds_in(net::json_members(payload)["exp"]); expires && !seconds)
     seconds = *expires - SystemClock().now().value() / 1000 - 1;
   return FetchedToken{std::move(text),
                       seconds ? std::min(*seconds, kTokenLifeMaxS) * 1000 : kOpaqueTokenMs};
 }
 
-/// The issuer's own words, without the secret that it may have repeated.
-std::string issuer_complaint(const net::HttpResponse& response, const std::string& secret) {
+/// The issuer's own words, without a secret that it may have repeated.
+std::string issuer_complaint(const net::HttpResponse& response,
+                             std::initializer_list<std::string_view> secrets) {
   auto members = net::json_members(response.body);
   std::string out;
-  for (const char* name : {"error", "error_description"})
-    if (const std::string& text = members[name]; !text.empty() &&
-                                                 text.find(secret) == std::string::npos &&
-                                                 text.find("Basic ") == std::string::npos)
+  for (const char* name : {"error", "error_description"}) {
+    const std::string& text = members[name];
+    const auto repeats = [&](std::string_view secret) {
+      return !secret.empty() && text.find(secret) != std::string::npos;
+    };
+    if (!text.empty() && std::ranges::none_of(secrets, repeats))
       out += ": " + printable(text.substr(0, kIssuerMessageMax));
+  }
   return out;
+}
+
+Result<net::HttpResponse> post_grant(net::HttpClient& http, const TokenSource& source,
+                                     const std::string& assertion) {
+  using Use = TokenSource::AssertionUse;
+  std::string form;
+  const auto add = [&](std::string_view name, std::string_view value) {
+    if (!value.empty())
+      form += fmt::format("{}{}={}", form.empty() ? "" : "&", name, net::url_escape(value));
+  };
+  const bool client_assertion = source.assertion_use == Use::kClient;
+  add("grant_type", source.assertion_use == Use::kGrant ? kJwtBearerGrant : "client_credentials");
+  add("scope", source.scope);
+  add("audience", source.audience);
+  add(client_assertion ? "client_assertion" : "assertion", assertion);
+  if (client_assertion)
+    add("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer");
+  const bool basic = !client_assertion && !source.client_secret.empty();
+  if (!basic) add("client_id", source.client_id);
+  return http.send({"POST",
+                    source.place,
+                    {"Accept: application/json", "Content-Type: application/x-www-form-urlencoded"},
+                    form,
+                    basic ? source.client_id : "",
+                    basic ? source.client_secret : ""});
 }
 
 Result<std::string> ask_issuer(const TokenSource& source, std::int64_t retries_end_ms,
@@ -113,19 +130,15 @@ Result<std::string> ask_issuer(const TokenSource& source, std::int64_t retries_e
       source.ca_location;
   options.ca_pem = source.ca_pem;
   if (give_up) options.cancelled = give_up;
-  std::string form = "grant_type=client_credentials";
-  if (!source.scope.empty()) form += "&scope=" + net::url_escape(source.scope);
-  if (!source.audience.empty()) form += "&audience=" + net::url_escape(source.audience);
-  const net::HttpRequest request{
-      "POST",
-      source.place,
-      {"Accept: application/json", "Content-Type: application/x-www-form-urlencoded"},
-      form,
-      source.client_id,
-      source.client_secret};
   net::HttpClient http(options);
   for (std::int64_t backoff_ms = std::max<std::int64_t>(source.backoff_ms, 1);; backoff_ms *= 2) {
-    auto response = http.send(request);
+    // An issuer may accept each assertion only once.
+    const auto assertion = source.assertion_use == TokenSource::AssertionUse::kNone
+                               ? std::string()
+                               : source.assertion.token();
+    if (!assertion)
+      return fail(Errc::kUnreachable, "was not asked: " + assertion.error().message());
+    auto response = post_grant(http, source, *assertion);
     if (response && response->status / 100 == 2) return std::move(response->body);
     const bool passing =
         response ? response->status >= 500 || response->status == 408 || response->status == 429
@@ -137,10 +150,13 @@ Result<std::string> ask_issuer(const TokenSource& source, std::int64_t retries_e
     if (!response)
       return fail(response.error().code, "cannot be reached: " + response.error().message());
     const bool refused = !passing && response->status / 100 == 4;
-    return fail(refused ? Errc::kLoginRefused : Errc::kUnreachable,
-                fmt::format("{} client '{}' (HTTP {}){}", refused ? "refused" : "failed for",
-                            source.client_id, response->status,
-                            issuer_complaint(*response, source.client_secret)));
+    return fail(
+        refused ? Errc::kLoginRefused : Errc::kUnreachable,
+        fmt::format("{} {} (HTTP {}){}", refused ? "refused" : "failed for",
+                    source.client_id.empty() ? "the assertion"
+                                             : fmt::format("client '{}'", source.client_id),
+                    response->status,
+                    issuer_complaint(*response, {source.client_secret, *assertion, "Basic "})));
   }
 }
 
@@ -155,14 +171,13 @@ Result<FetchedToken> fetch_token(const TokenSource& source, std::int64_t retries
                                  const std::function<bool()>& give_up) {
   using Kind = TokenSource::Kind;
   if (source.kind == Kind::kMsk) {
-    TRY_ASSIGN(auto made,
-               net::msk_token({source.place, source.aws_region, source.aws_profile}, give_up));
+    TRY_ASSIGN(auto made, net::msk_token(source.msk, give_up));
     return FetchedToken{std::move(made.token), made.lifetime_ms};
   }
   std::string who = "sasl.oauthbearer.token.command";
   Result<std::string> text;
   if (source.kind == Kind::kCommand) {
-    text = net::run_secret_command(source.place, source.timeout_ms, give_up);
+    text = net::run_secret_command(source.place, source.variables, source.timeout_ms, give_up);
   } else if (source.kind == Kind::kFile) {
     who = "the token file";
     text = read_file(posix_fs(), source.place, kTokenBytesMax);

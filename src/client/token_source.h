@@ -8,18 +8,25 @@
 #include <string>
 
 #include "base/result.h"
+#include "client/jwt_assertion.h"
+#include "net/msk_token.h"
+#include "net/secret_command.h"
 
 namespace spool::client {
 
 struct TokenSource {
   enum class Kind : std::uint8_t { kOidc, kFile, kCommand, kMsk };
   Kind kind = Kind::kOidc;
-  std::string place;  ///< the issuer's URL, the file, the command, or a broker's host
+  std::string place;  ///< the issuer's URL, the file or the command
   std::int64_t timeout_ms = 10'000;
 
-  // For OIDC client credentials.
+  // For an issuer.
   std::string client_id;
   std::string client_secret;
+  /// The grant itself, or a replacement for the client's secret (RFC 7523).
+  enum class AssertionUse : std::uint8_t { kNone, kGrant, kClient };
+  AssertionUse assertion_use = AssertionUse::kNone;
+  JwtAssertion assertion;
   std::string scope;
   std::string audience;
   std::string ca_location;  ///< a file or a directory
@@ -27,8 +34,8 @@ struct TokenSource {
   std::int64_t backoff_ms = 100;   ///< before the first retry; it then doubles
   std::int64_t retry_ms = 10'000;  ///< how long a failing issuer is retried
 
-  std::string aws_profile;
-  std::string aws_region;
+  net::SecretVariables variables;  ///< for the command
+  net::MskLogin msk;
 
   auto operator<=>(const TokenSource&) const = default;
 

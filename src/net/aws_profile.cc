@@ -154,6 +154,13 @@ Result<std::string> AwsProfile::endpoint(const std::string& service) const {
   return url;
 }
 
+Result<std::string> AwsProfile::sts_endpoint(const std::string& region) const {
+  if (auto url = endpoint("sts"); !url || !url->empty()) return url;
+  if (region == "aws-global") return "https://sts.amazonaws.com";
+  return fmt::format("https://sts.{}.amazonaws.com{}", region,
+                     region.starts_with("cn-") ? ".cn" : "");
+}
+
 std::string AwsProfile::ca_bundle() const {
   return aws_first_set({variable_("AWS_CA_BUNDLE"), setting("ca_bundle")});
 }
@@ -168,13 +175,21 @@ Result<AwsCredentials> AwsProfile::web_identity(const Request& request) const {
   identity.session_name =
       aws_first_set({setting("AWS_ROLE_SESSION_NAME", "role_session_name"), "spool"});
   identity.ca_bundle = ca_bundle();
-  TRY_ASSIGN(identity.endpoint, endpoint("sts"));
-  if (identity.endpoint.empty()) {
-    TRY_ASSIGN(const std::string name, region(request.default_region));
-    identity.endpoint =
-        fmt::format("https://sts.{}.amazonaws.com{}", name, name.starts_with("cn-") ? ".cn" : "");
-  }
+  TRY_ASSIGN(const std::string name, region(request.default_region));
+  TRY_ASSIGN(identity.endpoint, sts_endpoint(name));
   return aws_web_identity_credentials(identity, request.give_up);
+}
+
+Result<AwsCredentials> AwsProfile::assume(const AwsRole& role, const Request& request) const {
+  AwsAssumeRole call{role, "", ca_bundle()};
+  call.role.sts_region = aws_first_set({role.sts_region, request.default_region});
+  TRY(check_aws_region(call.role.sts_region));
+  TRY_ASSIGN(call.endpoint, sts_endpoint(call.role.sts_region));
+  if (call.role.sts_region == "aws-global") call.role.sts_region = "us-east-1";
+  const auto caller = [&]() -> Result<AwsCredentials> {
+    return role.keys.access_key_id.empty() ? credentials(request) : role.keys;
+  };
+  return aws_role_credentials(call, caller, request.give_up);
 }
 
 Result<AwsCredentials> AwsProfile::select(const Request& request) const {

@@ -2,6 +2,7 @@
 /// The AWS credential chain and settings, for S3 and MSK. It contacts a container or instance
 /// credentials endpoint only if an environment variable names it.
 
+#include <compare>
 #include <cstdint>
 #include <functional>
 #include <limits>
@@ -18,6 +19,18 @@ struct AwsCredentials {
   std::string secret_access_key;
   std::string session_token;
   std::int64_t expires_ms = std::numeric_limits<std::int64_t>::max();  ///< since the epoch
+
+  auto operator<=>(const AwsCredentials&) const = default;
+};
+
+struct AwsRole {
+  std::string arn;
+  std::string session_name;
+  std::string external_id;
+  std::string sts_region;
+  AwsCredentials keys;  ///< that assume the role; if empty, those of the chain
+
+  auto operator<=>(const AwsRole&) const = default;
 };
 
 /// Returns an environment variable, or "" if it is unset.
@@ -51,12 +64,15 @@ class AwsProfile {
   /// blocks. Errc::kUnreachable if there are none, Errc::kUsage for an invalid setting,
   /// Errc::kCancelled. Thread-safe.
   [[nodiscard]] Result<AwsCredentials> credentials(const Request& request) const;
+  /// The credentials of `role`. Caches and fails as credentials() does.
+  [[nodiscard]] Result<AwsCredentials> assume(const AwsRole& role, const Request& request) const;
 
  private:
   using Section = std::map<std::string, std::string>;
 
   [[nodiscard]] std::string setting(const std::string& key) const;
   [[nodiscard]] std::string setting(const char* variable, const std::string& key) const;
+  [[nodiscard]] Result<std::string> sts_endpoint(const std::string& region) const;
   [[nodiscard]] Result<AwsCredentials> select(const Request& request) const;
   [[nodiscard]] Result<AwsCredentials> web_identity(const Request& request) const;
 

@@ -15,7 +15,8 @@ struct Sigv4Request {
   std::string path;                            ///< percent-encoded, as it is sent
   std::map<std::string, std::string> query;    ///< not encoded
   std::map<std::string, std::string> headers;  ///< the signed ones, by lower-case name
-  std::string payload_sha256;                  ///< in hex
+  /// In hex; by default that of an empty body.
+  std::string payload_sha256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
   /// The canonical query, which is also the one to send.
   [[nodiscard]] std::string query_string() const;

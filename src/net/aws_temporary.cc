@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/printable.h"
 #include "io/posix_fs.h"
+#include "net/aws_sigv4.h"
 #include "net/http_client.h"
 #include "net/json_members.h"
 #include "net/secret_command.h"
@@ -119,7 +120,8 @@ AwsCredentialCache& aws_credential_cache() {
 
 Result<AwsCredentials> aws_run_process(const std::string& command,
                                        const std::function<bool()>& give_up) {
-  TRY_ASSIGN(const std::string output, run_secret_command(command, kAwsProcessTimeoutMs, give_up));
+  TRY_ASSIGN(const std::string output,
+             run_secret_command(command, {}, kAwsProcessTimeoutMs, give_up));
   auto members = json_members(output);
   if (members["Version"] != "1")
     return fail(Errc::kUnreachable, R"(did not print a JSON object with "Version": 1)");
@@ -197,37 +199,72 @@ Result<std::string> aws_ask_instance(const std::string& url, const std::function
                           give_up);
 }
 
-Result<AwsCredentials> sts_assume_role(const AwsWebIdentity& identity,
-                                       const std::function<bool()>& give_up) {
+/// `token` is the secret in `request`, which STS may repeat in an error.
+Result<AwsCredentials> sts_call(const std::string& action, const HttpRequest& request,
+                                const std::string& ca_bundle, const std::string& role_arn,
+                                const std::string& token) {
+  HttpOptions options;
+  options.ca_file = ca_bundle;
+  TRY_ASSIGN(const HttpResponse response, aws_send(options, request));
+  if (response.status == 200) {
+    const XmlElement root = parse_xml(response.body).value_or(XmlElement());
+    const XmlElement keys = sts_child(sts_child(root, action + "Result"), "Credentials");
+    return aws_returned_keys([&](const char* name) { return keys[name]; });
+  }
+  const auto quote = [&](const std::string& text) {
+    const bool secret = !token.empty() && (text.find(token) != text.npos ||
+                                           text.find(url_escape(token)) != text.npos);
+    return secret ? std::string("(redacted)") : printable(text.substr(0, 300));
+  };
+  const XmlElement error = sts_error(response);
+  std::string text = fmt::format("refused {} for role '{}': HTTP {}", action, printable(role_arn),
+                                 response.status);
+  for (const char* name : {"Code", "Message"})
+    if (!error[name].empty()) text += ": " + quote(error[name]);
+  return fail(Errc::kUnreachable, text);
+}
+
+Result<AwsCredentials> sts_web_identity(const AwsWebIdentity& identity,
+                                        const std::function<bool()>& give_up) {
   TRY_ASSIGN(const std::string token, aws_read_token(identity.token_file, "web identity token"));
   const std::string body = fmt::format(
       "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn={}&RoleSessionName={}"
       "&WebIdentityToken={}",
       url_escape(identity.role_arn), url_escape(identity.session_name), url_escape(token));
-  HttpOptions options;
-  options.ca_file = identity.ca_bundle;
   HttpRequest request;
   request.method = "POST";
   request.url = identity.endpoint + '/';
   request.body = body;
   request.cancelled = give_up;
-  TRY_ASSIGN(const HttpResponse response, aws_send(options, request));
-  if (response.status == 200) {
-    const XmlElement root = parse_xml(response.body).value_or(XmlElement());
-    const XmlElement keys =
-        sts_child(sts_child(root, "AssumeRoleWithWebIdentityResult"), "Credentials");
-    return aws_returned_keys([&](const char* name) { return keys[name]; });
-  }
-  const auto quote = [&](const std::string& text) {
-    const bool secret = text.find(token) != text.npos || text.find(url_escape(token)) != text.npos;
-    return secret ? std::string("(redacted)") : printable(text.substr(0, 300));
-  };
-  const XmlElement error = sts_error(response);
-  std::string text = fmt::format("refused the web identity token for role '{}': HTTP {}",
-                                 printable(identity.role_arn), response.status);
-  for (const char* name : {"Code", "Message"})
-    if (!error[name].empty()) text += ": " + quote(error[name]);
-  return fail(Errc::kUnreachable, text);
+  return sts_call("AssumeRoleWithWebIdentity", request, identity.ca_bundle, identity.role_arn,
+                  token);
+}
+
+Result<AwsCredentials> sts_assume_role(const AwsAssumeRole& call, const AwsCredentials& keys,
+                                       const std::function<bool()>& give_up) {
+  const AwsRole& role = call.role;
+  const Sigv4Signer signer{keys.access_key_id, keys.secret_access_key, role.sts_region, "sts",
+                           SystemClock().now()};
+  const std::string url = call.endpoint + '/';
+  const std::size_t host = url.find("://") + 3;
+  const std::size_t path = url.find('/', host);
+  Sigv4Request to_sign{"GET",
+                       url.substr(path),
+                       {{"Action", "AssumeRole"},
+                        {"Version", "2011-06-15"},
+                        {"RoleArn", role.arn},
+                        {"RoleSessionName", role.session_name}},
+                       {{"host", url.substr(host, path - host)}, {"x-amz-date", signer.date()}}};
+  if (!role.external_id.empty()) to_sign.query["ExternalId"] = role.external_id;
+  if (!keys.session_token.empty()) to_sign.headers["x-amz-security-token"] = keys.session_token;
+  TRY_ASSIGN(const std::string authorization, signer.authorization(to_sign));
+  HttpRequest request;
+  request.url = fmt::format("{}?{}", url, to_sign.query_string());
+  request.headers = {"Authorization: " + authorization};
+  for (const auto& [name, value] : to_sign.headers)
+    request.headers.push_back(fmt::format("{}: {}", name, value));
+  request.cancelled = give_up;
+  return sts_call("AssumeRole", request, call.ca_bundle, role.arn, keys.session_token);
 }
 
 }  // namespace
@@ -258,7 +295,22 @@ Result<AwsCredentials> aws_web_identity_credentials(const AwsWebIdentity& identi
   return aws_credential_cache().get(
       fmt::format("{}\n{}\n{}\n{}", identity.endpoint, identity.role_arn, identity.session_name,
                   identity.token_file),
-      "STS at " + identity.endpoint, give_up, [&] { return sts_assume_role(identity, give_up); });
+      "STS at " + identity.endpoint, give_up, [&] { return sts_web_identity(identity, give_up); });
+}
+
+Result<AwsCredentials> aws_role_credentials(const AwsAssumeRole& call,
+                                            const std::function<Result<AwsCredentials>()>& caller,
+                                            const std::function<bool()>& give_up) {
+  const AwsRole& role = call.role;
+  return aws_credential_cache().get(
+      fmt::format("role\n{}\n{}\n{}\n{}\n{}", call.endpoint, role.arn, role.session_name,
+                  role.external_id, role.keys.access_key_id),
+      "STS at " + call.endpoint, give_up, [&] {
+        Result<AwsCredentials> keys = caller();
+        if (keys) return sts_assume_role(call, *keys, give_up);
+        keys.error().context.insert(0, "needs credentials to assume the role: ");
+        return keys;
+      });
 }
 
 }  // namespace spool::net

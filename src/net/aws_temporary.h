@@ -31,4 +31,15 @@ struct AwsWebIdentity {
 [[nodiscard]] Result<AwsCredentials> aws_web_identity_credentials(
     const AwsWebIdentity& identity, const std::function<bool()>& give_up);
 
+struct AwsAssumeRole {
+  AwsRole role;
+  std::string endpoint;
+  std::string ca_bundle;
+};
+
+/// Calls AssumeRole, signed with the credentials that `caller` returns for each renewal.
+[[nodiscard]] Result<AwsCredentials> aws_role_credentials(
+    const AwsAssumeRole& call, const std::function<Result<AwsCredentials>()>& caller,
+    const std::function<bool()>& give_up);
+
 }  // namespace spool::net

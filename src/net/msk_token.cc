@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/printable.h"
 #include "net/aws_sigv4.h"
+#include "net/base64url.h"
 #include "net/http_client.h"
 
 namespace spool::net {
@@ -14,20 +15,19 @@ namespace {
 
 constexpr std::int64_t kMskTokenSeconds = 900;
 
-/// Without padding.
-std::string msk_base64url(std::string_view bytes) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string out;
-  unsigned bits = 0;
-  unsigned count = 0;
-  for (const char c : bytes) {
-    bits = (bits & 0xffU) << 8U | static_cast<unsigned char>(c);
-    for (count += 8; count >= 6; count -= 6)
-      out += kDigits[bits >> (count - 6) & 63U];
-  }
-  if (count > 0) out += kDigits[bits << (6 - count) & 63U];
-  return out;
+/// Tries the sources in the order of AWS's library, and reports the first one's failure.
+Result<AwsCredentials> msk_credentials(const MskLogin& login, const AwsProfile& profile,
+                                       const AwsProfile::Request& request) {
+  const bool role_first = login.profile.empty() && !login.role.arn.empty();
+  Result<AwsCredentials> first =
+      role_first ? profile.assume(login.role, request) : profile.credentials(request);
+  if (first) return first;
+  const AwsProfile chain(environment_variable);
+  if (!role_first && !login.role.arn.empty())
+    if (auto keys = chain.assume(login.role, request)) return keys;
+  if (login.fall_back)
+    if (auto keys = chain.credentials(request)) return keys;
+  return first;
 }
 
 }  // namespace
@@ -56,8 +56,7 @@ Result<MskToken> sign_msk_token(const AwsCredentials& keys, const std::string& r
                         {"X-Amz-Date", signer.date()},
                         {"X-Amz-Expires", std::to_string(kMskTokenSeconds)},
                         {"X-Amz-SignedHeaders", "host"}},
-                       {{"host", host}},
-                       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"};
+                       {{"host", host}}};
   // botocore puts the session token after the other parameters, although it is signed in order.
   std::string url = fmt::format("https://{}/?{}", host, request.query_string());
   if (!keys.session_token.empty()) {
@@ -66,7 +65,7 @@ Result<MskToken> sign_msk_token(const AwsCredentials& keys, const std::string& r
   }
   TRY_ASSIGN(const std::string signature, signer.signature(request));
   url += fmt::format("&X-Amz-Signature={}&User-Agent=spool", signature);
-  return MskToken{msk_base64url(url),
+  return MskToken{to_base64url(url),
                   std::min(kMskTokenSeconds * 1000, keys.expires_ms - now.value())};
 }
 
@@ -81,7 +80,7 @@ Result<MskToken> msk_token(const MskLogin& login, const std::function<bool()>& g
                 fmt::format("no AWS region: '{}' is not an MSK host name; set AWS_REGION",
                             printable(login.broker_host)));
   TRY(check_aws_region(region));
-  TRY_ASSIGN(const AwsCredentials keys, profile.credentials({region, false, give_up}));
+  TRY_ASSIGN(const AwsCredentials keys, msk_credentials(login, profile, {region, false, give_up}));
   return sign_msk_token(keys, region, SystemClock().now());
 }
 

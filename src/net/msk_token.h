@@ -15,6 +15,10 @@ struct MskLogin {
   std::string broker_host;
   std::string region;   ///< if empty, from the host name, or else from the AWS settings
   std::string profile;  ///< if set, credentials in the environment are ignored
+  AwsRole role;  ///< if it has an ARN; with a profile, only if that fails, as in AWS's library
+  bool fall_back = false;  ///< to the default chain, if the profile and the role fail
+
+  auto operator<=>(const MskLogin&) const = default;
 };
 
 struct MskToken {

@@ -45,8 +45,14 @@ namespace spool::net {
   X(ERR_reason_error_string)                \
   X(EVP_DecodeBlock)                        \
   X(EVP_Digest)                             \
+  X(EVP_DigestSign)                         \
+  X(EVP_DigestSignInit)                     \
   X(EVP_EncodeBlock)                        \
+  X(EVP_MD_CTX_free)                        \
+  X(EVP_MD_CTX_new)                         \
   X(EVP_PKEY_free)                          \
+  X(EVP_PKEY_get_bits)                      \
+  X(EVP_PKEY_is_a)                          \
   X(EVP_md5)                                \
   X(EVP_sha1)                               \
   X(EVP_sha256)                             \

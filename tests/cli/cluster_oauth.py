@@ -36,10 +36,12 @@ SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 class IssuerHandler(BaseHTTPRequestHandler):
     def do_POST(self):
         self.server.form = parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
-        login = base64.b64decode(self.headers["Authorization"].split()[1]).decode()
+        assertion = (self.server.form.get("assertion") or self.server.form.get("client_assertion") or [""])[0]
+        self.server.assertions.append(assertion)
+        login = assertion or base64.b64decode(self.headers["Authorization"].split()[1]).decode()
         if self.server.failures:
             status, answer = self.server.failures.pop(), {}
-        elif login == f"app:{SECRET}":
+        elif login == f"app:{SECRET}" or assertion.count(".") == 2:
             self.server.issued += 1
             status, answer = 200, {"access_token": f"token-number-{self.server.issued}",
                                    "expires_in": self.server.seconds}
@@ -56,7 +58,7 @@ class IssuerHandler(BaseHTTPRequestHandler):
 
 
 class AwsHandler(BaseHTTPRequestHandler):
-    """Stands in for a container's agent and for an instance's metadata service."""
+    """Stands in for a container's agent, an instance's metadata service and STS."""
 
     def answer(self):
         self.server.paths.append(self.path)
@@ -72,6 +74,11 @@ class AwsHandler(BaseHTTPRequestHandler):
             body = json.dumps({"AccessKeyId": "INSTANCE", **keys})
         elif self.path == "/s3cret-path" and self.headers["Authorization"] == "s3cret-of-the-pod":
             body = json.dumps({"AccessKeyId": "CONTAINER", **keys})
+        elif "RoleArn=permitted" in self.path:
+            self.server.signed = self.headers
+            keys.update(AccessKeyId="ROLE", SessionToken=keys.pop("Token"))
+            fields = "".join(f"<{name}>{value}</{name}>" for name, value in keys.items())
+            body = f"<R><AssumeRoleResult><Credentials>{fields}</Credentials></AssumeRoleResult></R>"
         else:
             status = 401
         self.send_response(status)
@@ -127,7 +134,7 @@ class OAuth(unittest.TestCase):
             tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             tls.load_cert_chain(pem + ".pem", pem + ".key")
             server.socket = tls.wrap_socket(server.socket, server_side=True)
-        server.issued, server.seconds, server.failures, server.paths = 0, 600, [], []
+        server.issued, server.seconds, server.failures, server.paths, server.assertions = 0, 600, [], [], []
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         self.addCleanup(server.shutdown)
         return server
@@ -210,9 +217,8 @@ class OAuth(unittest.TestCase):
         self.gate()
         (self.root / "cas").mkdir()
         pem, other = certificate(str(self.root / "cas/issuer")), certificate(str(self.root / "other"))
-        for command in (["rehash", "cas"], ["pkcs12", "-export", "-nokeys", "-in", pem + ".pem", "-out", "ca.p12",
-                                            "-passout", "pass:s3cret"]):
-            subprocess.run(["openssl", *command], cwd=self.root, check=True, capture_output=True)
+        self.openssl("rehash cas")
+        self.openssl("pkcs12 -export -nokeys -in cas/issuer.pem -out ca.p12 -passout pass:s3cret")
         issuer = self.http_server(IssuerHandler, pem)
         config = self.java(url=f"https://127.0.0.1:{issuer.server_port}/token")
         inline = Path(pem + ".pem").read_text().replace("\n", " ")
@@ -240,6 +246,103 @@ class OAuth(unittest.TestCase):
             self.spool(config, "topics", "list")
             self.spool(f"{config}https.ca.location={other}.pem\n", "topics", "list", status=7)
             del self.environ[name]
+
+    def openssl(self, command):
+        subprocess.run(["openssl", *command.split()], cwd=self.root, check=True, capture_output=True)
+
+    def verified_assertion(self):
+        """The header and payload of the last assertion, whose signature must match the file "public"."""
+        text, _, signature = self.issuer.assertions[-1].rpartition(".")
+        header, payload = (json.loads(base64.urlsafe_b64decode(part + "==")) for part in text.split("."))
+        signature = base64.urlsafe_b64decode(signature + "==")
+        if header["alg"] == "ES256":
+            self.assertEqual(len(signature), 64)
+            numbers = [int.from_bytes(half, "big") for half in (signature[:32], signature[32:])]
+            der = b"".join(bytes([2, size := n.bit_length() // 8 + 1]) + n.to_bytes(size, "big") for n in numbers)
+            signature = bytes([0x30, len(der)]) + der
+        (self.root / "text").write_text(text)
+        (self.root / "signature").write_bytes(signature)
+        self.openssl("dgst -sha256 -verify public -signature signature text")
+        return header, payload
+
+    def test_jwt_assertions(self):
+        self.gate()
+        grant = "urn:ietf:params:oauth:grant-type:jwt-bearer"
+
+        def config(*lines):
+            return SASL + "".join(f"sasl.oauthbearer.{line}\n" for line in (f"token.endpoint.url={self.url}", *lines))
+
+        self.openssl("genpkey -algorithm RSA -aes128 -pass pass:s3cret -out key")
+        self.openssl("pkey -in key -passin pass:s3cret -pubout -out public")
+        extra = {"aud": ["a", "b"], "more": {"x": 'a,"}:', "y": None}}
+        (self.root / "template").write_text(json.dumps({"header": {"kid": "k"}, "payload": {"iss": "x", **extra}},
+                                                       indent=1))
+        key = ("assertion.private.key.file=key", "assertion.private.key.passphrase=s3cret")
+        self.issuer.failures = [503]
+        self.spool(config(*key, f"grant.type={grant}", "assertion.template.file=template", 'assertion.claim.iss="é"',
+                          "assertion.claim.jti.include=true", "assertion.claim.exp.seconds=77"), "topics", "list")
+        header, payload = self.verified_assertion()
+        self.assertEqual(len(set(self.issuer.assertions)), 2, "a retry has a new ID")
+        self.assertEqual(self.issuer.form["grant_type"], [grant])
+        self.assertEqual(header, {"alg": "RS256", "typ": "JWT", "kid": "k"})
+        now = payload["iat"]
+        self.assertAlmostEqual(now, time.time(), delta=200)
+        self.assertEqual(payload, {**extra, "iss": '"é"', "iat": now, "exp": now + 77, "nbf": now - 60,
+                                   "jti": payload["jti"]})
+
+        (self.root / "template").write_text('{"header": {"kid"}}')
+        (self.root / "assertion").write_text("s3cret-and-revoked\n")
+        for lines, status, cause in (((key[0],), 2, "passphrase is wrong"),
+                                     ((*key, "assertion.algorithm=ES256"), 2, "P-256"),
+                                     ((*key, "assertion.template.file=template"), 2, "'template' must be"),
+                                     ((*key, "assertion.claim.isss=x"), 2, "unknown property"),
+                                     ((f"grant.type={grant}",), 2, "assertion.private.key.file"),
+                                     (("grant.type=password",), 2, "must be client_credentials"),
+                                     (("assertion.file=assertion",), 7, "refused the assertion (HTTP 401)")):
+            self.assertIn(cause, self.spool(config(*lines), "topics", "list", status=status))
+
+        self.openssl("genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out key")
+        self.openssl("pkey -in key -pubout -out public")
+        inline = (self.root / "key").read_text().replace("\n", " ")
+        self.spool(config(f"assertion.private.key.pem={inline}", "assertion.algorithm=ES256", "client.id=app"),
+                   "topics", "list")
+        self.assertEqual(self.verified_assertion()[0]["alg"], "ES256")
+        self.assertEqual(self.issuer.form, {
+            "grant_type": ["client_credentials"], "client_id": ["app"], "client_assertion": self.issuer.assertions[-1:],
+            "client_assertion_type": ["urn:ietf:params:oauth:client-assertion-type:jwt-bearer"]})
+
+        (self.root / "assertion").write_text("a.b.c\n")
+        self.spool(config("assertion.file=assertion", f"jwt.retriever.class={MODULE}.JwtBearerJwtRetriever"),
+                   "produce", "t", "--transaction", text="a\n")
+        self.assertEqual(self.issuer.form, {"grant_type": [grant], "assertion": ["a.b.c"]})
+
+    def test_msk_with_a_role(self):
+        pem = certificate(str(self.root / "sts"))
+        gate, sts = self.gate(), self.http_server(AwsHandler, pem)
+        (self.root / ".aws").mkdir()
+        (self.root / ".aws/config").write_text(f"[default]\nca_bundle={pem}.pem\n")
+        self.environ.update(AWS_ACCESS_KEY_ID="AKID", AWS_SECRET_ACCESS_KEY=SECRET, AWS_SESSION_TOKEN="caller",
+                            AWS_ENDPOINT_URL_STS=f"https://127.0.0.1:{sts.server_port}")
+
+        def role(options):
+            return MSK.replace(";", f" {options};")
+
+        self.assertEqual(self.msk_signer(gate, role('awsRoleArn="permitted"')), ("ROLE", "temporary"))
+        self.assertEqual(sts.paths, ["/?Action=AssumeRole&RoleArn=permitted&RoleSessionName=aws-msk-iam-auth"
+                                     "&Version=2011-06-15"])
+        self.assertRegex(sts.signed["Authorization"], r"Credential=AKID/\d+/eu-west-1/sts/")
+        self.assertEqual(sts.signed["X-Amz-Security-Token"], "caller")
+        self.msk_signer(gate, role('awsRoleArn="permitted" awsRoleSessionName="me" awsRoleExternalId="e" '
+                                   'awsStsRegion="us-east-2" awsRoleAccessKeyId="OWN" awsRoleSecretAccessKey="s3cret"'))
+        self.assertIn("ExternalId=e&RoleArn=permitted&RoleSessionName=me", sts.paths[-1])
+        self.assertRegex(sts.signed["Authorization"], r"Credential=OWN/\d+/us-east-2/sts/")
+        self.assertEqual(self.msk_signer(gate, role('awsProfileName="absent" awsRoleArn="permitted"'))[0], "ROLE")
+        self.assertEqual(self.msk_signer(gate, role('awsRoleArn="other" awsAddDefaultProviders="true"'))[0], "AKID")
+        for options, status, cause in (('awsRoleArn="other"', 7, "refused AssumeRole for role 'other': HTTP 401"),
+                                       ('awsStsRegion="us-east-2"', 2, "need awsRoleArn"),
+                                       ('awsRoleArn="r" awsRoleAccessKeyId="OWN"', 2, "set both"),
+                                       ('awsAddDefaultProviders="false"', 2, "needs awsProfileName")):
+            self.assertIn(cause, self.spool(role(options), "topics", "list", status=status))
 
     def test_a_failing_issuer_is_retried(self):
         self.gate()
@@ -319,6 +422,22 @@ class OAuth(unittest.TestCase):
             self.spool(f"{SASL}sasl.oauthbearer.{source}\n", "topics", "list")
             self.assertEqual(gate.fields["auth"], f"Bearer {token}")
 
+    def test_a_provider_value_is_one_word_of_a_token_command(self):
+        gate = self.gate()
+        value = "s3cret  $HOME;'\"*\\"
+        (self.root / "pw").write_text(value)
+        (self.root / "whole").write_text("echo whole")
+        config = (f"{SASL}config.providers=d\n"
+                  "config.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
+                  "sasl.oauthbearer.token.command=")
+        self.environ["SPOOL_SECRET_1"] = "inherited"
+        words = """@ "it's @" 'a "@' "$(printf %s '@')" """.replace("@", "${d:.:pw}")
+        self.spool(f"{config}printf '%s|' {words} > words; cat /proc/$$/cmdline > line; echo t\n", "topics", "list")
+        self.assertEqual((self.root / "words").read_text(), f"""{value}|it's {value}|a "{value}|{value}|""")
+        self.assertRegex((self.root / "line").read_text(), "^(?!.*s3cret).*printf")
+        self.spool(config + "${d:.:whole}\n", "topics", "list")
+        self.assertEqual(gate.fields["auth"], "Bearer whole")
+
     def test_msk_by_either_of_its_files(self):
         gate = self.gate()
         self.environ.update(AWS_ACCESS_KEY_ID="AKID", AWS_SECRET_ACCESS_KEY=SECRET, AWS_REGION="eu-west-1")
@@ -345,7 +464,7 @@ class OAuth(unittest.TestCase):
                 (command + "echo Please log in\n", 7, "other than one token"),
                 (command + "echo forged-token\n", 7, "invalid_token"),
                 (self.java(secret=""), 2, "client id or secret is missing"),
-                (self.java().replace("scope=", "awsRoleArn="), 2, "credential_process"),
+                (self.java().replace("scope=", "awsShouldUseFips="), 2, "credential_process"),
                 (self.java() + "sasl.oauthbearer.scpoe=x\n", 2, "unknown property sasl.oauthbearer.scpoe"),
                 (self.java() + "sasl.usernme=x\n", 2, "sasl.usernme"),
                 (SASL, 2, "no source of tokens")):

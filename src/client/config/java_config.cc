@@ -155,7 +155,7 @@ class Translator {
       return {};
     if (store) return tls_ ? load_store(value, target != name) : Result<void>();
     if (target.ends_with(".pem") && tls_ && !value.empty()) {
-      const std::string_view label = target == "ssl.key.pem" ? "PRIVATE KEY" : "CERTIFICATE";
+      const std::string_view label = target.ends_with(".key.pem") ? "PRIVATE KEY" : "CERTIFICATE";
       std::string pem = pem_blocks(value, label);
       if (pem.empty()) return fail(Errc::kUsage, fmt::format("found no complete PEM {}", label));
       set(target, std::move(pem));

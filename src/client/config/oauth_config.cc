@@ -9,6 +9,7 @@
 #include "base/properties.h"
 #include "base/text_file.h"
 #include "client/config/java_config.h"
+#include "client/config/secrets.h"
 #include "net/http_client.h"
 
 namespace spool::remote {
@@ -27,27 +28,41 @@ constexpr auto kJaasOauthOptions = std::to_array<std::pair<std::string_view, std
     {"oauth.access.token.is.jwt", ""},
     {"oauth.access.token.location", ""},
     {"oauth.audience", "audience"},
+    {"oauth.client.assertion.location", "assertion.file"},
     {"oauth.client.id", "client.id"},
     {"oauth.client.secret", "client.secret"},
     {"oauth.scope", "scope"},
     {"oauth.token.endpoint.uri", "token.endpoint.url"},
     {"awsProfileName", "aws.profile"},
+    {"awsRoleArn", "aws.role.arn"},
+    {"awsRoleSessionName", "aws.role.session.name"},
+    {"awsRoleExternalId", "aws.role.external.id"},
+    {"awsRoleAccessKeyId", "aws.role.access.key.id"},
+    {"awsRoleSecretAccessKey", "aws.role.secret.access.key"},
+    {"awsRoleSessionToken", "aws.role.session.token"},
+    {"awsStsRegion", "aws.sts.region"},
+    {"awsAddDefaultProviders", "aws.add.default.providers"},
     {"awsDebugCreds", ""},
     {"awsMaxRetries", ""},
     {"awsMaxBackOffTimeMs", ""},
 });
 
-/// Behind kOauthPrefix, separated by spaces. A name that ends with a dot is a prefix. Those from
-/// `clock.` on concern the validation of tokens, which is the broker's.
+/// The other properties after kOauthPrefix, separated by spaces. A name that ends with a dot is a
+/// prefix. Those from `clock.` on concern the validation of tokens, which is the broker's.
 constexpr std::string_view kOauthNames =
-    " assertion. audience aws.profile aws.region client.credentials. client.id client.secret config"
+    " assertion.algorithm assertion.claim.aud assertion.claim.exp.seconds assertion.claim.iss"
+    " assertion.claim.jti.include assertion.claim.nbf.seconds assertion.claim.sub"
+    " assertion.jwt.template.file assertion.private.key.file assertion.private.key.passphrase"
+    " assertion.private.key.pem assertion.template.file aws.region client.credentials. config env."
     " extensions grant.type header.urlencode jwt. metadata. method retry.backoff.max.ms"
-    " retry.backoff.ms scope token.command"
-    " token.command.timeout.ms token.endpoint.url clock. expected. jwks. scope.claim.name sub. ";
+    " retry.backoff.ms token.command token.command.timeout.ms clock. expected. jwks."
+    " scope.claim.name sub. ";
 
 Result<void> check_oauth_names(const Settings& settings) {
   const auto listed = [](std::string_view n) {
-    return kOauthNames.find(fmt::format(" {} ", n)) != std::string_view::npos;
+    return kOauthNames.find(fmt::format(" {} ", n)) != std::string_view::npos ||
+           (!n.empty() &&
+            std::ranges::count(kJaasOauthOptions, n, [](const auto& o) { return o.second; }) > 0);
   };
   for (const auto& [name, value] : settings.properties) {
     if (!name.starts_with(kOauthPrefix)) continue;
@@ -171,19 +186,14 @@ Result<std::string> read_extensions(std::string_view list) {
   return out;
 }
 
-/// Whether a property asks for a grant that only librdkafka may have.
-bool names_other_grant(const Settings& settings) {
-  const std::string grant = oauth_property(settings, "grant.type");
-  return (!grant.empty() && grant != "client_credentials") ||
-         std::ranges::any_of(settings.properties, [](const auto& p) {
-           return p.first.starts_with("sasl.oauthbearer.assertion.") ||
-                  (p.first == "sasl.oauthbearer.metadata.authentication.type" &&
-                   p.second != "none");
-         });
+/// Whether the token comes from a cloud's metadata service, which only librdkafka can ask.
+bool uses_metadata_service(const Settings& settings) {
+  const std::string type = oauth_property(settings, "metadata.authentication.type");
+  return !type.empty() && type != "none";
 }
 
 bool uses_issuer(const Settings& settings) {
-  return lower(oauth_property(settings, "method")) == "oidc" && !names_other_grant(settings);
+  return lower(oauth_property(settings, "method")) == "oidc" && !uses_metadata_service(settings);
 }
 
 /// Leaves `out` as it is if the property is not set.
@@ -198,6 +208,87 @@ Result<void> read_oauth_number(const Settings& settings, std::string_view name, 
   }
   out = n;
   return {};
+}
+
+Result<bool> read_oauth_flag(const Settings& settings, std::string_view name) {
+  const std::string text = lower(oauth_property(settings, name));
+  if (text == "true" || text == "t" || text == "1") return true;
+  if (text.empty() || is_false(text)) return false;
+  const std::string full = fmt::format("{}{}", kOauthPrefix, name);
+  return bad_property(full, full + " must be true or false");
+}
+
+Result<void> read_msk(const Settings& settings, net::MskLogin& out) {
+  const auto get = [&](const std::string& name) { return oauth_property(settings, "aws." + name); };
+  out.broker_host = settings.servers.substr(0, settings.servers.find_first_of(":,"));
+  out.region = get("region");
+  out.profile = get("profile");
+  out.role = {
+      get("role.arn"),
+      get("role.session.name"),
+      get("role.external.id"),
+      get("sts.region"),
+      {get("role.access.key.id"), get("role.secret.access.key"), get("role.session.token")}};
+  TRY_ASSIGN(out.fall_back, read_oauth_flag(settings, "aws.add.default.providers"));
+  const net::AwsCredentials& keys = out.role.keys;
+  if (out.role.arn.empty() && out.role != net::AwsRole())
+    return bad_property("sasl.jaas.config", "the awsRole options and awsStsRegion need awsRoleArn");
+  if (keys != net::AwsCredentials() &&
+      (keys.access_key_id.empty() || keys.secret_access_key.empty()))
+    return bad_property("sasl.jaas.config",
+                        "set both awsRoleAccessKeyId and awsRoleSecretAccessKey");
+  if (is_false(get("add.default.providers")) && out.profile.empty() && out.role.arn.empty())
+    return bad_property("sasl.jaas.config",
+                        "awsAddDefaultProviders=false needs awsProfileName or awsRoleArn");
+  // A role's trust policy may require the name that AWS's library uses.
+  if (out.role.session_name.empty()) out.role.session_name = "aws-msk-iam-auth";
+  return {};
+}
+
+Result<void> read_assertion(const Settings& settings, client::JwtAssertion& out) {
+  const auto get = [&](const std::string& name) {
+    return oauth_property(settings, "assertion." + name);
+  };
+  out.file = get("file");
+  out.key_file = get("private.key.file");
+  out.key_pem = get("private.key.pem");
+  out.passphrase = get("private.key.passphrase");
+  const std::string algorithm = lower(get("algorithm"));
+  out.es256 = algorithm == "es256";
+  if (!algorithm.empty() && !out.es256 && algorithm != "rs256")
+    return bad_property("sasl.oauthbearer.assertion.algorithm",
+                        "sasl.oauthbearer.assertion.algorithm must be RS256 or ES256");
+  out.template_file = get(get("template.file").empty() ? "jwt.template.file" : "template.file");
+  for (const std::string claim : {"aud", "iss", "sub"})
+    if (const std::string value = get("claim." + claim); !value.empty()) out.claims[claim] = value;
+  TRY(read_oauth_number(settings, "assertion.claim.exp.seconds", 1, out.expires_s));
+  TRY(read_oauth_number(settings, "assertion.claim.nbf.seconds", 0, out.not_before_s));
+  TRY_ASSIGN(out.unique_id, read_oauth_flag(settings, "assertion.claim.jti.include"));
+  if (!out.file.empty() || !out.key_file.empty() || !out.key_pem.empty()) return {};
+  return bad_property("sasl.oauthbearer.grant.type",
+                      "a JWT assertion needs sasl.oauthbearer.assertion.private.key.file or "
+                      "sasl.oauthbearer.assertion.file");
+}
+
+Result<void> read_grant(const Settings& settings, client::TokenSource& source) {
+  using Use = client::TokenSource::AssertionUse;
+  const std::string grant = oauth_property(settings, "grant.type");
+  if (grant == client::kJwtBearerGrant)
+    source.assertion_use = Use::kGrant;
+  else if (!grant.empty() && grant != "client_credentials")
+    return bad_property("sasl.oauthbearer.grant.type",
+                        fmt::format("sasl.oauthbearer.grant.type must be client_credentials or {}",
+                                    client::kJwtBearerGrant));
+  else if (std::ranges::any_of(settings.properties, [](const auto& p) {
+             return p.first.starts_with("sasl.oauthbearer.assertion.") && !p.second.empty();
+           }))
+    source.assertion_use = Use::kClient;
+  if (source.assertion_use != Use::kNone) return read_assertion(settings, source.assertion);
+  if (!source.client_id.empty() && !source.client_secret.empty()) return {};
+  return bad_property(
+      "sasl.jaas.config",
+      "the OAuth client id or secret is missing: put clientId=\"...\" clientSecret=\"...\" in "
+      "sasl.jaas.config, or set sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret");
 }
 
 Result<void> read_issuer_ca(const Settings& settings, client::TokenSource& source) {
@@ -230,11 +321,7 @@ Result<void> read_issuer(const Settings& settings, client::TokenSource& source) 
     return bad_property(
         "sasl.oauthbearer.token.endpoint.url",
         "sasl.oauthbearer.token.endpoint.url must be the issuer's http or https URL");
-  if (source.client_id.empty() || source.client_secret.empty())
-    return bad_property(
-        "sasl.jaas.config",
-        "the OAuth client id or secret is missing: put clientId=\"...\" clientSecret=\"...\" in "
-        "sasl.jaas.config, or set sasl.oauthbearer.client.id and sasl.oauthbearer.client.secret");
+  TRY(read_grant(settings, source));
   if (lower(oauth_property(settings, "header.urlencode")) != "true") return {};
   source.client_id = net::url_escape(source.client_id);
   source.client_secret = net::url_escape(source.client_secret);
@@ -267,6 +354,8 @@ Result<void> translate_oauth(Settings& settings) {
   }
   for (const std::string name : {"client.id", "client.secret"})
     set_oauth_default(settings, name, oauth_property(settings, "client.credentials." + name));
+  if (oauth_property(settings, "jwt.retriever.class").ends_with(".JwtBearerJwtRetriever"))
+    set_oauth_default(settings, "grant.type", std::string(client::kJwtBearerGrant));
   // A file for librdkafka may also have a login for Java, which it has never needed.
   const bool for_librdkafka = !oauth_property(settings, "config").empty() ||
                               (lower(oauth_property(settings, "method")) == "oidc" &&
@@ -284,8 +373,15 @@ Result<void> translate_oauth(Settings& settings) {
       std::erase_if(settings.properties, [&](const auto& p) { return p.first == java_name; });
     }
   TRY_ASSIGN(const auto login, read_token_login(settings));
-  if (login) return check_oauth_names(settings);
-  if (names_other_grant(settings) || !oauth_property(settings, "config").empty()) return {};
+  if (login) {
+    TRY(check_oauth_names(settings));
+    // An unusable key is a usage error now, rather than an outage later.
+    if (const client::JwtAssertion& assertion = login->source.assertion;
+        !assertion.key_file.empty() || !assertion.key_pem.empty())
+      TRY(assertion.token());
+    return {};
+  }
+  if (uses_metadata_service(settings) || !oauth_property(settings, "config").empty()) return {};
   return bad_property(
       "sasl.mechanism",
       "sasl.mechanism=OAUTHBEARER has no source of tokens, and spool cannot run Java's login "
@@ -304,13 +400,14 @@ Result<std::optional<client::TokenLogin>> read_token_login(const Settings& setti
           "sasl.oauthbearer.token.command cannot be combined with an OIDC or MSK login");
     source.kind = Kind::kCommand;
     source.place = command;
+    for (const auto& [name, value] : settings.properties)
+      if (name.starts_with(kTokenCommandVariable))
+        source.variables[name.substr(kTokenCommandVariable.size())] = value;
     source.timeout_ms = kTokenCommandMs;
     TRY(read_oauth_number(settings, "token.command.timeout.ms", 1, source.timeout_ms));
   } else if (method == "aws_msk_iam") {
     source.kind = Kind::kMsk;
-    source.place = settings.servers.substr(0, settings.servers.find_first_of(":,"));
-    source.aws_profile = oauth_property(settings, "aws.profile");
-    source.aws_region = oauth_property(settings, "aws.region");
+    TRY(read_msk(settings, source.msk));
   } else if (uses_issuer(settings)) {
     TRY(read_issuer(settings, source));
   } else {

@@ -117,9 +117,46 @@ Result<std::string> provide(const Settings& settings, std::string_view alias,
                                                              settings.find(limit));
 }
 
+std::string escape_for_jaas(std::string_view value) {
+  std::string out;
+  for (const char c : value) {
+    if (c == '\\' || c == '"' || c == '\'') out += '\\';
+    out += c;
+  }
+  return out;
+}
+
+bool ends_in_single_quotes(std::string_view command) {
+  std::string open = " ";  // the quotes and parentheses that are open, innermost last
+  for (std::size_t i = 0; i < command.size(); ++i) {
+    const char c = command[i];
+    if (open.size() > 1 && c == (open.back() == '(' ? ')' : open.back())) {
+      open.pop_back();
+    } else if (open.back() == '\'') {
+      continue;
+    } else if (c == '\\') {
+      ++i;
+    } else if (c == '`' || (c == '(' && command.substr(0, i).ends_with('$')) ||
+               (open.back() != '"' && (c == '"' || c == '\'' || c == '('))) {
+      open += c;
+    }
+  }
+  return open.back() == '\'';
+}
+
+/// The shell text that, after the text `before`, stands for the variable's value as one word.
+std::string shell_reference(std::string_view before, const std::string& variable) {
+  // This form means the same inside and outside double quotes.
+  const std::string word = fmt::format(R"(${{{0}+"${0}"}})", variable);
+  return ends_in_single_quotes(before) ? fmt::format("'{}'", word) : word;
+}
+
+/// Returns the text for a provider's `value`, which follows the text `before`.
+using Substitute = std::function<std::string(std::string_view before, std::string value)>;
+
 /// As in Kafka, other text is kept, and a replacement is not expanded again.
 Result<std::string> expand_value(const Settings& settings, const std::vector<std::string>& aliases,
-                                 std::string_view text, bool in_jaas_quotes) {
+                                 std::string_view text, const Substitute& substitute) {
   std::string out;
   for (std::size_t at = 0; (at = text.find("${")) != std::string_view::npos;) {
     out += text.substr(0, at);
@@ -131,10 +168,7 @@ Result<std::string> expand_value(const Settings& settings, const std::vector<std
     if (reference.empty() || std::ranges::count(aliases, alias) == 0) {
       out += text.substr(0, end + 1);
     } else if (const auto value = provide(settings, alias, reference)) {
-      for (const char c : *value) {
-        if (in_jaas_quotes && (c == '\\' || c == '"' || c == '\'')) out += '\\';
-        out += c;
-      }
+      out += substitute(out, *value);
     } else {
       return fail(Errc::kUsage,
                   fmt::format("{}: {}", text.substr(0, end + 1), value.error().message()));
@@ -167,10 +201,20 @@ Result<void> expand_placeholders(Settings& settings,
   Properties all = settings.properties;
   all.emplace_back("bootstrap.servers", settings.servers);
   Settings out;
+  int variables = 0;
   for (const auto& [name, text] : all) {
     if (name.starts_with(kProviders)) continue;
     const bool quoted = name == "sasl.jaas.config" && parse_jaas(text).well_formed;
-    auto value = needed(name) ? expand_value(settings, aliases, text, quoted) : text;
+    const bool command = name == "sasl.oauthbearer.token.command";
+    const bool whole = text.starts_with("${") && text.find('}') + 1 == text.size();
+    const auto substitute = [&](std::string_view before, std::string secret) {
+      if (!command) return quoted ? escape_for_jaas(secret) : secret;
+      // In the command itself, the shell would interpret the value and other users could read it.
+      const std::string variable = fmt::format("SPOOL_SECRET_{}", ++variables);
+      out.set(std::string(kTokenCommandVariable) + variable, std::move(secret));
+      return (whole ? "eval " : "") + shell_reference(before, variable);
+    };
+    auto value = needed(name) ? expand_value(settings, aliases, text, substitute) : text;
     if (!value) {
       const auto origin = std::ranges::find(settings.origins, name, &Properties::value_type::first);
       return fail(Errc::kUsage, fmt::format("{}property {}: {}",

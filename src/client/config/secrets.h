@@ -7,6 +7,10 @@
 
 namespace spool::remote {
 
+/// The prefix of the properties in which expand_placeholders() keeps the token command's
+/// environment variables.
+inline constexpr std::string_view kTokenCommandVariable = "sasl.oauthbearer.env.";
+
 /// The contents of a properties file or pipe. Each path is read once per process, because a pipe
 /// would be empty the second time.
 [[nodiscard]] Result<std::string> read_config_once(const std::string& path);
