@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "client/cluster/retry.h"
 #include "io/unforked.h"
 #include "kafka/messages/api_versions.h"
 #include "net/tls_session.h"
@@ -23,6 +24,7 @@ namespace spool::client {
 
 namespace {
 
+constexpr std::int64_t kThrottledBackoffMaxMs = 6400;
 constexpr std::int64_t kSliceMs = 100;
 constexpr std::int64_t kSilenceMs = 1000;
 /// Gateways forget a connection after a few idle minutes, and the kernel's default is two hours.
@@ -60,16 +62,21 @@ Result<sockaddr_un> local_address(const std::string& path, int& folder) {
 }  // namespace
 
 Result<std::unique_ptr<Connection>> Connection::open(const net::Address& address, Options options) {
-  std::unique_ptr<Connection> out(new Connection(address, std::move(options)));
-  std::int64_t& timeout_ms = out->options_.timeout_ms;
-  const std::int64_t later_ms =
-      std::exchange(timeout_ms, out->options_.setup_ms.value_or(timeout_ms));
-  TRY(out->connect());
-  if (out->options_.tls) TRY(out->begin_tls());
-  TRY(out->ask_versions());
-  if (out->options_.login) TRY(out->begin_session());
-  timeout_ms = later_ms;
-  return out;
+  // MSK closes the connection after it refuses a login above its rate limit.
+  for (std::int64_t backoff_ms = 100;; backoff_ms *= 2) {
+    std::unique_ptr<Connection> out(new Connection(address, options));
+    out->options_.timeout_ms = options.setup_ms.value_or(options.timeout_ms);
+    TRY(out->connect());
+    if (options.tls) TRY(out->begin_tls());
+    TRY(out->ask_versions());
+    const Result<void> session = options.login ? out->begin_session() : Result<void>();
+    out->options_.timeout_ms = options.timeout_ms;
+    if (session) return out;
+    if (backoff_ms > kThrottledBackoffMaxMs || !is_login_throttled(session.error().context))
+      return fail(session.error());
+    out.reset();
+    TRY(remote::back_off(backoff_ms, options.give_up));
+  }
 }
 
 Result<void> Connection::probe(const net::Address& address, Options options) {

@@ -99,6 +99,7 @@ class Gate:
         self.session_ms = 600_000
         self.connection = threading.local()
         self.fields = {}
+        self.throttled = 0  # how many logins to refuse as MSK does above its rate limit
         self.renewed = set()  # the tokens of renewals
 
     def __call__(self, request):
@@ -107,6 +108,10 @@ class Gate:
             return request.correlation + struct.pack(">hih", 0, 1, 11) + b"OAUTHBEARER"
         if request.key == SASL_AUTHENTICATE:
             assert request.version == 2
+            if self.throttled > 0:
+                self.throttled -= 1
+                text = b"[0000]: Too many connects"
+                return request.correlation + struct.pack(">BhB", 0, 58, len(text) + 1) + text + b"\1" + bytes(9)
             fields = request.body[request.body.index(b"n,,\1") + 4:].decode().split("\1\1")[0]
             self.fields = dict(field.split("=", 1) for field in fields.split("\1"))
             refusal = b'{"status":"invalid_token"}' if "forged" in self.fields["auth"] else b""
@@ -350,6 +355,16 @@ class OAuth(unittest.TestCase):
         self.spool(self.java() + "sasl.login.retry.backoff.ms=1\nsasl.login.retry.backoff.max.ms=100000\n",
                    "topics", "list")
         self.assertEqual((self.issuer.failures, self.issuer.issued), ([], 1))
+
+    def test_msk_above_its_login_rate(self):
+        gate = self.gate()
+        self.environ.update(AWS_ACCESS_KEY_ID="AKID", AWS_SECRET_ACCESS_KEY=SECRET)
+        (self.root / "in").write_text("a\n")
+        for command in ("topics", "create", "t"), ("produce", "t", "in", "--resume", "state"), ("consume", "t", "-gg"):
+            gate.throttled = 3
+            out = self.spool(MSK, *command)
+            self.assertLessEqual(gate.throttled, 0)
+        self.assertEqual(out, "a\n")
 
     def test_msk_in_a_container_and_on_an_instance(self):
         gate, aws, proxy = self.gate(), self.http_server(AwsHandler), self.http_server(AwsHandler)
