@@ -70,6 +70,8 @@ class Client {
   [[nodiscard]] Result<void> reach();
   /// Another client has reached the cluster, so brokers that are down are an outage.
   void note_reached() { reached_ = true; }
+  /// Any thread. A refused login is what check_login() returns from then on.
+  void note_problem(const Error& problem);
   /// Errc::kUnreachable if the cluster answers, but no broker at the address that it advertises.
   [[nodiscard]] Result<void> reach_advertised();
   /// Empty, or -1, where the cluster does not say.
@@ -112,7 +114,6 @@ class Client {
       const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool& passing);
   static void on_error(rd_kafka_t* handle, int code, const char* reason, void* opaque);
   static void on_log(const rd_kafka_t* handle, int level, const char* facility, const char* text);
-  void note_problem(const Error& problem);
   void note_down();
 
   const Rdkafka& rd_;

@@ -40,7 +40,12 @@ class KafkaConsumer final : public Consumer {
       : Consumer(std::move(given)),
         backend_(backend),
         reads_(backend, options),
-        group_(std::move(group)) {}
+        group_(std::move(group)) {
+    // A commit would wait for ever: the group's client learns of this only while it is polled.
+    reads_.on_failure = [this](const Error& error) {
+      if (group_ && error.code == Errc::kLoginRefused) group_->client().note_problem(error);
+    };
+  }
 
   Result<TopicInfo> find_topic(const std::string& name) override;
   Result<std::vector<TopicInfo>> list_topics() override { return metadata_of(std::nullopt); }

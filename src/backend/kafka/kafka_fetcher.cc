@@ -175,7 +175,9 @@ Result<void> KafkaReads::poll() {
   } else if (throttled_ && steady_ms() >= wake_ms_) {
     shared_->wake_broker(*std::exchange(throttled_, std::nullopt), kFetchTickMs);
   }
-  return shared_->client().check_login();
+  auto login = shared_->client().check_login();
+  if (!login) on_failure(login.error());
+  return login;
 }
 
 void KafkaReads::prepare_wait(WaitSet& wait) {
@@ -407,6 +409,7 @@ KafkaFetcher::MaybeBatch KafkaFetcher::next_batch(Offset end) {
     if (fetched_ >= end) return std::nullopt;
     if (const auto error = error_) {
       stop_fetching();
+      reads_.on_failure(*error);
       if (error->code != Errc::kOutOfRange) return fail(*error);
       TRY(skip_deleted());
     } else if (client_ == Client::kLibrdkafka) {

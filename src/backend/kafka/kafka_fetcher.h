@@ -36,6 +36,8 @@ class KafkaReads {
   [[nodiscard]] Result<void> poll();
   void prepare_wait(WaitSet& wait);
 
+  /// Called with each error of reading.
+  std::function<void(const Error&)> on_failure;
   remote::TopicWatch watch;
   static constexpr int kWatchMs = 1000;
 
