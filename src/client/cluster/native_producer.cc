@@ -489,7 +489,7 @@ Result<void> NativeProducer::take_response(Request& request) {
   if (!by_index.empty()) return fail(Errc::kIo, "the broker's response is for the wrong partition");
   if (acknowledged_bytes_ > before)
     window_.note(acknowledged_bytes_ - before, acknowledged_bytes_ - request.acknowledged_before,
-                 steady_ms() - request.sent_ms + reply.throttle_time_ms);
+                 steady_ms() - request.sent_ms, reply.throttle_time_ms);
   return {};
 }
 
