@@ -32,12 +32,13 @@ bool is_container_url(const std::string& url) {
 Result<std::optional<AwsCredentialsEndpoint>> aws_credentials_endpoint(
     const AwsVariables& variable) {
   using Kind = AwsCredentialsEndpoint::Kind;
-  std::string url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
-  if (const std::string path = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"); !path.empty()) {
-    if (!path.starts_with('/'))
-      return fail(Errc::kUsage, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI must start with '/'");
-    url = std::string("http://") + kEcsAgentHost + path;
-  }
+  const std::string url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+  // No host is contacted unless the environment names it.
+  if (url.empty() && !variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").empty())
+    return fail(Errc::kUsage,
+                std::string("for the container's role, set AWS_CONTAINER_CREDENTIALS_FULL_URI to "
+                            "http://") +
+                    kEcsAgentHost + "$AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
   if (!url.empty()) {
     if (!is_container_url(url))
       return fail(Errc::kUsage,

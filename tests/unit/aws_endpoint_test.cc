@@ -40,10 +40,9 @@ TEST(AwsEndpointTest, AContainerNeedsTlsOrALocalAgent) {
     EXPECT_EQ(endpoint_in({{name, url}}), "invalid") << url;
 }
 
-TEST(AwsEndpointTest, ARelativeUriIsAPath) {
-  const std::string name = "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI";
-  EXPECT_TRUE(endpoint_in({{name, "/v2/credentials/x"}}).ends_with(".2/v2/credentials/x"));
-  EXPECT_EQ(endpoint_in({{name, "v2/credentials/x"}}), "invalid");
+TEST(AwsEndpointTest, ARelativeUriNamesNoHost) {
+  EXPECT_EQ(endpoint_in({{"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/v2/credentials/x"}}),
+            "invalid");
 }
 
 }  // namespace
