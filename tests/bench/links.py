@@ -1,0 +1,320 @@
+#!/usr/bin/env python3
+"""Requests, time, CPU and memory of commands with -b, on loopback and 30 ms away, compared with kcat.
+
+    links.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
+
+Options and output are those of run.py; --only runs single rows. The requests of each API go to stderr. The cluster
+is the warm one on loopback at $BENCH_BOOTSTRAP, where topics are created and deleted; or a new one of the `start`
+script beside $SPOOL_KAFKA, as in tests/kafka; or else spool serve. Needs kcat and a C compiler.
+"""
+
+import atexit
+import contextlib
+import functools
+import json
+import os
+import resource
+import select
+import shlex
+import shutil
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import run
+from relay import Relay
+
+ROUND_TRIP = 0.03
+REQUESTS_MAX = 40
+MEMORY_MB_MAX = 64
+# kcat would stop fetching for up to a second when its queue is full, and wait 500 ms at the end.
+KCAT_CONSUME = ["-C", "-e", "-Xqueued.min.messages=10000000", "-Xqueued.max.messages.kbytes=2000000",
+                "-Xfetch.wait.max.ms=10"]
+# kcat sends no input until it has read so much more, so shorter lines would wait for the next ones.
+KCAT_READ_BYTES = 1024
+# spool's own defaults.
+KCAT_PRODUCE = ["-P", "-zzstd", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random"]
+
+
+@functools.cache
+def kafka_servers():
+    launcher = os.environ.get("SPOOL_KAFKA")
+    if os.environ.get("BENCH_BOOTSTRAP") or not launcher:
+        return os.environ.get("BENCH_BOOTSTRAP")
+    data = tempfile.mkdtemp(prefix="spool-bench-kafka.")
+    atexit.register(shutil.rmtree, data, ignore_errors=True)
+    environ = {"KAFKA_PORT": str(20000 + os.getpid() % 4500 * 2), **os.environ, "KAFKA_DATA": data}
+    atexit.register(subprocess.call, [Path(launcher).with_name("stop")], env=environ)
+    servers = subprocess.check_output([Path(launcher).with_name("start")], env=environ, text=True).strip()
+    return servers
+
+
+def on_cluster(case):
+    """Gives a case a cluster, and removes what it has created."""
+    def wrapped(self, name):
+        with contextlib.ExitStack() as self.stack:
+            self.servers = kafka_servers()
+            if self.servers:
+                self.stack.callback(self.clean_up)
+            else:
+                server = self.start([self.spool, "serve", "-q", "-d", self.fresh("served"), "--listen", "127.0.0.1:0",
+                                     "--print-address"])
+                self.servers = server.stdout.readline().decode().strip().removeprefix("BROKERS=")
+            yield from case(self, name)
+    return wrapped
+
+
+class Links(run.Bench):
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.runs = 1 if self.quick else 5
+        self.partitions = 20 if self.quick else 200
+        self.distant_records = 2_000 if self.quick else 200_000
+        self.bulk_records = 10 * self.distant_records
+        self.prefix = os.path.basename(self.root).replace(".", "-").replace("_", "-")
+        self.stack = self.servers = None
+
+    def start(self, argv):
+        process = self.stack.enter_context(subprocess.Popen(
+            argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, bufsize=0, env=self.environ,
+            start_new_session=True))
+        self.stack.callback(self.stop, process)
+        return process
+
+    @staticmethod
+    def stop(process):
+        if process.returncode is None:
+            os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+
+    def clean_up(self):
+        subprocess.run(self.ours("topics", "delete", "-y", "--if-exists", "--regex", self.prefix + "-.*"),
+                       env=self.environ, stdout=subprocess.DEVNULL, check=True)
+
+    def ours(self, *words, relay=None):
+        return [self.spool, "-q", "-b", relay.address if relay else self.servers, *map(str, words)]
+
+    def kcat(self, *words, relay=None):
+        return ["kcat", "-q", "-b", relay.address if relay else self.servers, *map(str, words)]
+
+    def new_name(self):
+        return os.path.basename(self.fresh(self.prefix))
+
+    def topics(self, count, partitions):
+        names = [self.new_name() for _ in range(count)]
+        self.seconds(self.ours("topics", "create", *names, "-p", partitions))
+        for _ in range(600):  # Kafka answers before the partitions have leaders
+            done = subprocess.run(self.ours("topics", "describe", *names, "--format", "jsonl"), env=self.environ,
+                                  capture_output=True, check=False)
+            if done.returncode == 0 and all(json.loads(row)["end_offset"] == 0 for row in done.stdout.splitlines()):
+                return names
+            time.sleep(0.1)
+        raise SystemExit(f"links.py: the new topics have no leaders: {done.stderr.decode()}")
+
+    def topic(self, partitions=None):
+        return self.topics(1, partitions or self.partitions)[0]
+
+    def keyed(self, records):
+        """A file of lines that each begin with their key and a space."""
+        path = self.path(f"keyed-{records}")
+        if not os.path.exists(path):
+            self.seconds(["head", "-n", str(records), self.lines()], stdout=path)
+        return path
+
+    def filled(self, records):
+        topic = self.topic()
+        self.seconds(self.ours("produce", topic, "-K", " ", self.keyed(records)))
+        return topic
+
+    def printing(self, argv, lines):
+        """Wall time of a program that must print so many lines."""
+        took = self.seconds(argv, stdout=self.path("out"))
+        if (printed := Path(self.path("out")).read_bytes().count(b"\n")) != lines:
+            raise SystemExit(f"links.py: {printed} lines instead of {lines} from: {' '.join(argv)[:300]}")
+        return took
+
+    def cpu_seconds(self, argv, lines):
+        before = resource.getrusage(resource.RUSAGE_CHILDREN)
+        self.printing(argv, lines)
+        after = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+    def ratio(self, name, count, ours, reference, limit):
+        mine, other = self.turns(count, ours, reference)
+        return self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", limit)
+
+    def relay(self):
+        return self.stack.enter_context(Relay(self.servers, ROUND_TRIP))
+
+    def requests(self, name, relay, measure):
+        relay.requests.clear()
+        took = measure()
+        print(f"{name}: {took * 1e3:.0f} ms, {dict(relay.requests.most_common())}", file=sys.stderr)
+        return self.row(f"{name}-requests", "req", relay.requests.total(), 0, "most", REQUESTS_MAX)
+
+    def keyed_produce(self, name, records, relay=None, resume=False):
+        topic, file, copies = self.topic(), self.keyed(records), []
+
+        def produce(argv):
+            copies.append(records)
+            return self.seconds(argv)
+
+        def ours():
+            state = ["--resume", self.fresh("state")] if resume else []
+            return produce(self.ours("produce", topic, "-K", " ", file, *state, relay=relay))
+
+        theirs = self.kcat(*KCAT_PRODUCE, "-t", topic, "-K", " ", "-l", file, relay=relay)
+        if relay:
+            yield self.requests(name, relay, ours)
+        yield self.ratio(f"{name}-time", self.runs, ours, lambda: produce(theirs), 1)
+        self.printing(self.ours("consume", topic, "-F", r"\n"), sum(copies))
+
+    @on_cluster
+    def distant_produce(self, name):
+        yield from self.keyed_produce(name, self.distant_records, self.relay())
+
+    @on_cluster
+    def distant_resume(self, name):
+        yield from self.keyed_produce(name, self.distant_records, self.relay(), resume=True)
+
+    @on_cluster
+    def distant_consume(self, name):
+        topic, relay = self.filled(self.distant_records), self.relay()
+
+        def ours():
+            return self.printing(self.ours("consume", topic, relay=relay), self.distant_records)
+
+        theirs = self.kcat(*KCAT_CONSUME, "-t", topic, relay=relay)
+        yield self.requests(name, relay, ours)
+        yield self.ratio(f"{name}-time", self.runs, ours, lambda: self.printing(theirs, self.distant_records), 1)
+
+    @on_cluster
+    def distant_tail(self, name):
+        topic, relay = self.filled(self.distant_records), self.relay()
+        yield self.requests(name, relay, lambda: self.printing(self.ours("consume", topic, "-n", 10, relay=relay), 10))
+
+    @on_cluster
+    def distant_from(self, name):
+        topic, relay = self.filled(self.distant_records), self.relay()
+        argv = self.ours("consume", topic, "--from", "1h", relay=relay)
+        yield self.requests(name, relay, lambda: self.printing(argv, self.distant_records))
+
+    @on_cluster
+    def distant_reset(self, name):
+        topic, group, relay = self.filled(self.distant_records), self.new_name(), self.relay()
+        reset = ("reset-offsets", "-g", group, "-t", topic, "--execute")
+        self.seconds(self.ours(*reset, "--to-latest"))
+        argv = self.ours(*reset, "--by-duration", "1h", relay=relay)
+        yield self.requests(name, relay, lambda: self.printing(argv, self.partitions + 1))
+
+    @on_cluster
+    def keyed_zstd(self, name):
+        yield from self.keyed_produce(name, self.bulk_records)
+
+    @on_cluster
+    def follow_cpu(self, name):
+        records = self.bulk_records
+        argv = self.ours("consume", self.filled(records))
+        yield self.ratio(name, self.runs, lambda: self.cpu_seconds([*argv, "-f", "-c", str(records)], records),
+                         lambda: self.cpu_seconds(argv, records), 1.5)
+
+    def tenfold(self, name, prepare):
+        """CPU with ten times the topics. `prepare` returns a command for some topics, and its lines of output."""
+        topics = self.topics(50 if self.quick else 1000, 1)
+        many, few = prepare(topics), prepare(topics[:len(topics) // 10])
+        return self.ratio(name, self.runs, lambda: self.cpu_seconds(*many), lambda: self.cpu_seconds(*few), 12)
+
+    @on_cluster
+    def topics_groups(self, name):
+        def prepare(topics):
+            group = self.new_name()
+            self.seconds(self.ours("reset-offsets", "-g", group, *(f"-t{topic}" for topic in topics), "--to-earliest",
+                                   "--execute"))
+            return self.ours("groups", "describe", group, "--format", "jsonl"), len(topics)
+
+        yield self.tenfold(name, prepare)
+
+    @on_cluster
+    def topics_json(self, name):
+        def prepare(topics):
+            file = Path(self.fresh("json"))
+            file.write_text("".join(json.dumps({"topic": topic, "value": "x"}) + "\n" for topic in topics))
+            return ["sh", "-c", f"exec {shlex.join(self.ours('produce', '-J'))} <{shlex.quote(str(file))}"], 0
+
+        yield self.tenfold(name, prepare)
+
+    def memory(self, name, argv, target):
+        used = self.peak(argv)
+        self.printing(self.ours("consume", target, "-F", r"\n"), self.bulk_records)
+        return self.row(name, "MB", used / run.MB, 0, "most", MEMORY_MB_MAX)
+
+    @on_cluster
+    def memory_replay(self, name):
+        source, target = self.filled(self.bulk_records), self.topic()
+        yield self.memory(name, self.ours("replay", source, "-f", "-c", self.bulk_records, "--to-topic", target,
+                                          "--resume", self.fresh("state")), target)
+
+    @on_cluster
+    def memory_stream(self, name):
+        source, target = self.filled(self.bulk_records), self.topic()
+        yield self.memory(name, self.ours("consume", source, "-g", self.new_name(), "--stream", "--exec", "cat",
+                                          "--to", target), target)
+
+    @on_cluster
+    def one_line(self, name):
+        topic, line = self.topic(), self.keyed(1)
+        yield self.ratio(name, self.pairs, lambda: self.seconds(self.ours("produce", topic), stdin=line),
+                         lambda: self.seconds(self.kcat("-P", "-t", topic), stdin=line), 1)
+
+    def pipeline_delay(self, stages):
+        """Median seconds from appending a line to a file until a consumer of the second topic prints it."""
+        file, (first, second) = Path(self.fresh("followed")), self.topics(2, 1)
+        file.touch()
+        processes = [self.start(argv) for argv in stages(str(file), first, second)]
+        reader = self.start(self.kcat("-C", "-u", "-t", second, "-o", "beginning"))
+        warm_up, count = 100, 100 if self.quick else 1000
+        written, delays, rest = [], [], b""
+        with file.open("ab", buffering=0) as out:
+            due = time.perf_counter()
+            deadline = due + 120
+            while len(delays) < warm_up + count:
+                if time.perf_counter() > deadline:
+                    raise SystemExit(f"links.py: only {len(delays)} lines came through the pipeline")
+                if time.perf_counter() >= due:
+                    written.append(time.perf_counter())
+                    out.write(b"%09d %s\n" % (len(written) - 1, b"x" * (KCAT_READ_BYTES - 11)))
+                    due += 0.01
+                if select.select([reader.stdout], [], [], max(due - time.perf_counter(), 0))[0]:
+                    *lines, rest = (rest + reader.stdout.read(1 << 16)).split(b"\n")
+                    delays += [time.perf_counter() - written[int(line[:9])] for line in lines]
+        for process in *processes, reader:
+            self.stop(process)
+        return statistics.median(delays[warm_up:])
+
+    @on_cluster
+    def worker_delay(self, name):
+        def ours(file, first, second):
+            return [self.ours("produce", first, file, "-f", "--resume", self.fresh("state")),
+                    self.ours("consume", first, "-f", "-g", self.new_name(), "--stream", "--exec", "cat",
+                              "--to", second)]
+
+        def pipes(file, first, second):
+            return [["sh", "-c", " | ".join(map(shlex.join, commands))] for commands in (
+                [["tail", "-f", "-n+1", file], self.kcat("-P", "-t", first)],
+                [self.kcat("-C", "-u", "-t", first, "-o", "beginning"), ["cat"], self.kcat("-P", "-t", second)])]
+
+        yield self.row(name, "ms", self.pipeline_delay(ours) * 1e3, self.pipeline_delay(pipes) * 1e3, "ratio", 1)
+
+    CASES = (("distant-produce", distant_produce), ("distant-resume", distant_resume),
+             ("distant-consume", distant_consume), ("distant-tail", distant_tail), ("distant-from", distant_from),
+             ("distant-reset", distant_reset), ("keyed-zstd", keyed_zstd), ("follow-cpu", follow_cpu),
+             ("topics-groups", topics_groups), ("topics-json", topics_json), ("memory-replay", memory_replay),
+             ("memory-stream", memory_stream), ("one-line", one_line), ("worker-delay", worker_delay))
+
+
+if __name__ == "__main__":
+    sys.exit(run.main(Links))
