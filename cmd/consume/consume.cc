@@ -476,6 +476,9 @@ int consume_at(const Endpoint& endpoint, const Args& args) {
   if (!options) return usage_error("consume", options.error());
   options->read_committed = endpoint.read_committed;
   apply_offset_reset(args, endpoint, options->group);
+  if (const auto* const id =
+          endpoint.cluster ? endpoint.cluster->find("group.instance.id") : nullptr)
+    options->group.instance_id = *id;
   const auto printer = Printer::make(*options);
   if (!printer) return usage_error("consume", printer.error());
   auto serdes = schema::open_serdes(endpoint.schemas);

@@ -15,6 +15,7 @@ namespace spool {
 
 struct GroupOptions {
   std::optional<std::string> name;
+  std::optional<std::string> instance_id;  ///< the property group.instance.id
   std::optional<std::string> offsets_file;
   bool stored = false;  ///< -o stored
   ResetPolicy reset = ResetPolicy::kEarliest;

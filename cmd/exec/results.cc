@@ -44,6 +44,15 @@ TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& confi
   return expires_soon || rejected || original == kNoTimestamp ? now : original;
 }
 
+/// The same for every run of a static member, and for no other one: the last slash separates.
+std::string transactional_name_of(const GroupOptions& group) {
+  if (!group.name || group.instance_id.value_or("").empty()) return {};
+  std::string out = *group.name + '/';
+  for (const char c : *group.instance_id)
+    out += c == '/' ? "%2F" : c == '%' ? "%25" : std::string(1, c);
+  return out;
+}
+
 bool stdout_closed(const SinkContext& context) {
   return !context.options.group.to && context.delivery.reader_gone();
 }
@@ -77,6 +86,7 @@ Result<void> Results::open() {
   const bool keeps_partition = options.json || !group.exec;
   ProducerOptions producing;
   producing.transactional = producing.commits_offsets = true;  // opens no partition
+  producing.transactional_name = transactional_name_of(group);
   producing.notice = [this](const std::string& text) { context_.notice(text); };
   TRY_ASSIGN(auto producer, backend_.producer(producing));
   TRY_ASSIGN(const auto sources, context_.subscription.topics_with_configs());
@@ -98,6 +108,8 @@ Result<void> Results::open() {
     framing_ = framing_of_outputs(options, topic_->record_bytes_max());
     TRY(framer());
   }
+  // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
+  if (!producing.transactional_name.empty()) TRY(producer->abort_transaction());
   producer_ = std::move(producer);
   broken_ = false;
   return {};

@@ -293,7 +293,8 @@ class Producer {
   virtual void discard() {}
   /// After a failed commit: whether it took effect nevertheless.
   [[nodiscard]] virtual Result<bool> settle() { return false; }
-  /// Drops the held records and ends whatever a failed commit left open.
+  /// Drops the held records and ends whatever a failed commit, or an earlier producer of the same
+  /// transactional_name, left open.
   [[nodiscard]] virtual Result<void> abort_transaction() {
     discard();
     return {};

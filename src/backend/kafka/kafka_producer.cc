@@ -516,6 +516,15 @@ void KafkaProducer::discard() {
     held.builder.reset();
 }
 
+Result<void> KafkaProducer::abort_transaction() {
+  discard();
+  if (initialized_ || options_.transactional_name.empty()) return {};
+  const LongWait waiting("the cluster to end the transaction of an earlier run");
+  TRY(remote::Transactions(*rdkafka_).init());
+  initialized_ = true;
+  return {};
+}
+
 Result<void> KafkaProducer::close() {
   if (committed_ && backend_.native_or_warn(
                         "the transaction is committed, but may take a moment to become visible"))

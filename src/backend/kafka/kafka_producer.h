@@ -31,6 +31,7 @@ class KafkaProducer : public Producer {
   std::string_view doubt() const override { return doubt_; }
   Result<void> commit_transaction(const TransactionOffsets* offsets) override;
   void discard() override;
+  Result<void> abort_transaction() override;
   Result<void> close() override;
 
   /// Without the right to describe configs, the topic has Kafka's defaults.
