@@ -46,19 +46,64 @@ Result<const TopicInfo*> LogEnds::topic(const std::string& name) {
   return found ? &*found : nullptr;
 }
 
+void LogEnds::load(const std::set<std::string>& names) {
+  std::vector<std::string> unknown;
+  for (const std::string& name : names)
+    if (!topics_.contains(name)) unknown.push_back(name);
+  auto found = admin_.find_topics(unknown);
+  for (std::size_t i = 0; i < unknown.size(); ++i)
+    topics_.emplace(unknown[i], std::move(found[i]));
+  std::vector<Admin::Selection> wanted;
+  for (const std::string& name : names) {
+    const Result<TopicInfo>& info = topics_.at(name);
+    if (!info || ranges_.contains(name)) continue;
+    auto partitions = info->partitions;
+    std::erase_if(partitions, [&](PartitionId p) { return !is_chosen(choices_, {name, p}); });
+    if (partitions.empty()) ranges_.try_emplace(name);
+    if (!partitions.empty()) wanted.push_back({&*info, std::move(partitions)});
+  }
+  if (wanted.empty()) return;
+  auto logs = admin_.log_ranges_of(wanted);
+  for (std::size_t i = 0; i < wanted.size(); ++i)
+    ranges_.emplace(wanted[i].topic->name, std::move(logs[i]));
+}
+
+std::optional<Uuid> LogEnds::id_of(const std::string& name) {
+  if (const auto id = topics_.at(name)->id) return id;
+  if (ids_.contains(name)) return ids_.at(name);
+  std::vector<TopicInfo> unknown;
+  for (const auto& [each, info] : topics_)
+    if (info && !info->id && !ids_.contains(each)) unknown.push_back(*info);
+  admin_.load_ids_and_replicas(unknown);
+  for (const TopicInfo& info : unknown)
+    ids_[info.name] = info.id;
+  return ids_.at(name);
+}
+
 Result<std::optional<LogRange>> LogEnds::of(const TopicPartition& at) {
   TRY_ASSIGN(const TopicInfo* const info, topic(at.topic));
   if (info == nullptr) return std::nullopt;
-  if (!ranges_.contains(at.topic)) {
-    auto partitions = info->partitions;
-    std::erase_if(partitions, [&](PartitionId p) { return !is_chosen(choices_, {at.topic, p}); });
-    ranges_.emplace(at.topic, admin_.log_ranges(*info, partitions));
-  }
+  if (!ranges_.contains(at.topic)) load({at.topic});
   const auto& logs = ranges_.at(at.topic);
   if (!logs) return fail(logs.error());
   if (!logs->contains(at.partition)) return std::nullopt;
   TRY_ASSIGN(const LogRange log, logs->at(at.partition));
   return std::optional(log);
+}
+
+Result<void> LogEnds::find_time(const std::vector<TopicPartition>& partitions, TimestampMs time) {
+  auto& known = times_[time];
+  std::vector<Admin::Selection> wanted;
+  for (const TopicPartition& at : partitions) {
+    if (known.contains(at) || !of(at).value_or(std::nullopt)) continue;
+    const TopicInfo* const info = &*topics_.at(at.topic);
+    if (wanted.empty() || wanted.back().topic != info) wanted.push_back({info, {}});
+    wanted.back().partitions.push_back(at.partition);
+  }
+  if (wanted.empty()) return {};
+  TRY_ASSIGN(auto found, admin_.offsets_for_time_of(wanted, time));
+  known.merge(found);
+  return {};
 }
 
 Result<bool> LagProbe::has_records(LogEnds& ends, const OffsetRow& row) {
@@ -85,24 +130,27 @@ bool LagProbe::exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::i
   return false;
 }
 
+std::set<std::string> topics_of(const GroupView& group, const std::vector<TopicChoice>& choices) {
+  std::set<std::string> out;
+  for (const auto& [at, value] : group.record.offsets)
+    out.insert(at.topic);
+  for (const LiveMember& m : group.members)
+    if (!m.record.topic.empty()) out.insert(m.record.topic);  // else it has just joined
+  for (const TopicChoice& c : choices)
+    out.insert(c.topic);
+  return out;
+}
+
 Result<std::vector<OffsetRow>> offset_rows(LogEnds& ends, const GroupView& group,
                                            const std::vector<TopicChoice>& choices) {
   std::map<TopicPartition, OffsetRow> rows;
-  std::set<std::string> topics;
-  for (const auto& [at, value] : group.record.offsets) {
+  for (const auto& [at, value] : group.record.offsets)
     rows[at].committed = value.offset;
-    topics.insert(at.topic);
-  }
-  for (const LiveMember& m : group.members) {
-    if (m.record.topic.empty()) continue;  // it has just joined
-    topics.insert(m.record.topic);
+  for (const LiveMember& m : group.members)
     for (const std::int32_t p : m.claimed)
-      rows[{m.record.topic, PartitionId(p)}].member = &m;
-  }
-  for (const TopicChoice& c : choices)
-    topics.insert(c.topic);
+      if (!m.record.topic.empty()) rows[{m.record.topic, PartitionId(p)}].member = &m;
   // What the group has not begun to read it is behind of, too.
-  for (const std::string& name : topics) {
+  for (const std::string& name : topics_of(group, choices)) {
     const auto found = ends.topic(name);
     if (!found && found.error().code == Errc::kDenied) continue;
     TRY_ASSIGN(const TopicInfo* const topic, found);

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,17 +42,34 @@ class LogEnds {
   /// Only the chosen partitions are looked up.
   explicit LogEnds(Admin& admin, std::vector<TopicChoice> choices = {})
       : admin_(admin), choices_(std::move(choices)) {}
+  /// Looks up many topics and their logs at once, and keeps the errors for the calls below.
+  void load(const std::set<std::string>& names);
   /// nullopt if the topic or partition does not exist.
   [[nodiscard]] Result<std::optional<LogRange>> of(const TopicPartition& at);
   /// nullptr if it does not exist.
   [[nodiscard]] Result<const TopicInfo*> topic(const std::string& name);
+  /// Of a topic that topic() has found; nullopt if the id is not available.
+  [[nodiscard]] std::optional<Uuid> id_of(const std::string& name);
+  /// Prepares at_time() for those of the partitions that of() gives a range for.
+  [[nodiscard]] Result<void> find_time(const std::vector<TopicPartition>& partitions,
+                                       TimestampMs time);
+  /// The first record at or after `time`, else the log end.
+  [[nodiscard]] Offset at_time(const TopicPartition& at, TimestampMs time) const {
+    return times_.at(time).at(at);
+  }
 
  private:
   Admin& admin_;
   const std::vector<TopicChoice> choices_;
   std::map<std::string, Result<TopicInfo>> topics_;
   std::map<std::string, Result<PerPartition<LogRange>>> ranges_;
+  std::map<std::string, std::optional<Uuid>> ids_;
+  std::map<TimestampMs, std::map<TopicPartition, Offset>> times_;
 };
+
+/// The topics that a group reads or has offsets of, and those in `choices`.
+[[nodiscard]] std::set<std::string> topics_of(const GroupView& group,
+                                              const std::vector<TopicChoice>& choices);
 
 /// The partitions that a group has an offset of, reads, or has not begun to read although they hold
 /// records of its topics; of the topics in `choices`, all. The rows borrow `group`.

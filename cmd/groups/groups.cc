@@ -126,14 +126,12 @@ Result<std::vector<GroupView>> choose_groups(Admin& admin, const Args& args,
                                              std::map<std::string, Error>& failed) {
   std::vector<GroupView> out;
   if (!args.has("regex") && !names.empty()) {
+    TRY_ASSIGN(const auto known, admin.describe_named_groups({names.begin(), names.end()}));
     for (const std::string& name : names) {
-      auto group = admin.describe_group(name);
-      if (!group && group.error().code != Errc::kDenied) return fail(group.error());
-      if (group && *group) {
-        out.push_back(std::move(**group));
-      } else {
-        failed.emplace(name, group ? unknown_group(name) : group.error());
-      }
+      const Result<GroupView> group =
+          known.contains(name) ? known.at(name) : fail(unknown_group(name));
+      if (!group) failed.emplace(name, group.error());
+      if (group) out.push_back(*group);
     }
     return out;
   }
@@ -151,14 +149,9 @@ Table states_table(const std::vector<GroupView>& groups, TableFormat format) {
   if (format != TableFormat::kText)
     table.columns = {"group", "state", "members", "generation", "topics"};
   for (const GroupView& g : groups) {
-    std::set<std::string> topics;
-    for (const auto& [at, value] : g.record.offsets)
-      topics.insert(at.topic);
-    for (const LiveMember& m : g.members)
-      if (!m.record.topic.empty()) topics.insert(m.record.topic);
     table.rows.push_back({g.name, g.state(), cell(g.member_count()),
                           std::int64_t{g.record.consumer_epoch.value_or(g.record.generation())},
-                          static_cast<std::int64_t>(topics.size())});
+                          std::ssize(topics_of(g, {}))});
   }
   return table;
 }
@@ -338,6 +331,10 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
   const bool checks_lag = waits || command.max_lag;
   const std::int64_t limit = command.max_lag.value_or(0);
   LogEnds ends(admin, command.topics);
+  std::set<std::string> topics;
+  for (const GroupView& g : groups)
+    topics.merge(topics_of(g, command.topics));
+  if (shows_offsets || checks_lag) ends.load(topics);
   TRY(check_choices(ends, groups, command.topics));
   OffsetsPage page(format, command.watch_ms.has_value());
   for (const GroupView& g : groups) {

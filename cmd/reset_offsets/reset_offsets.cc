@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <deque>
 #include <set>
+#include <span>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -21,6 +23,8 @@ namespace spool {
 namespace {
 
 constexpr std::size_t kInputBytesMax = std::size_t{256} << 20;
+/// Each holds a descriptor for the lock of its undo point.
+constexpr std::size_t kGroupsAtOnceMax = 200;
 
 struct GroupPlan {
   std::string group;
@@ -95,35 +99,16 @@ void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan
                   options.execute ? "creating" : "--execute would create", nearest.question()));
 }
 
-Result<void> preview_reset(Admin& admin, LogEnds& ends, const ResetOptions& options,
-                           const FileOffsets& file, bool quiet, GroupPlan& plan) {
-  TRY_ASSIGN(plan.rows, plan_reset(admin, ends, options, plan.group, file));
-  if (options.export_csv || quiet) return {};
-  report_new_group(admin, options, plan);
-  TRY_ASSIGN(const auto group, admin.describe_group(plan.group));
-  if (group && group->active())
-    say(fmt::format("group '{}' has active members ({}); stop them before using --execute{}",
-                    plan.group, group->member_names(),
-                    admin.features().force ? ", or add --force" : ""));
-  return {};
-}
-
 bool moves_offset(const ResetRow& row) {
   return !row.skipped && row.after != row.before;
 }
 
-Result<void> prepare_undo(Admin& admin, const GroupPlan& plan, std::vector<TopicInfo> topics,
-                          UndoPoint& undo) {
-  if (std::ranges::any_of(topics, [](const TopicInfo& t) { return !t.id; }))
-    admin.load_ids_and_replicas(topics);
-  TopicIds ids;
-  for (const TopicInfo& topic : topics)
-    if (topic.id) ids[topic.name] = *topic.id;
+Result<void> prepare_undo(Admin& admin, LogEnds& ends, const GroupPlan& plan, UndoPoint& undo) {
   OffsetsBefore before;
   for (const ResetRow& row : plan.rows) {
     if (row.skipped) continue;
     before[row.at].offset = row.before;
-    if (ids.contains(row.at.topic)) before[row.at].topic_id = ids.at(row.at.topic);
+    before[row.at].topic_id = ends.id_of(row.at.topic);
   }
   auto prepared = undo.prepare(before, UndoPoint::Change::kReset);
   if (prepared || prepared.error().code == Errc::kCancelled || admin.features().stores_undo)
@@ -147,33 +132,136 @@ std::optional<bool> moved_despite(const Error& error, Admin& admin, const GroupP
   });
 }
 
-Result<void> execute_reset(Admin& admin, LogEnds& ends, const ResetOptions& options,
-                           const FileOffsets& file, bool quiet, GroupPlan& plan) {
-  TRY_ASSIGN(const auto lock, admin.lock_idle_group(plan.group, {}, options.force));
-  TRY_ASSIGN(plan.rows, plan_reset(admin, ends, options, plan.group, file));
-  if (!quiet) report_new_group(admin, options, plan);
-  OffsetUpdate update{{}, {}, true, options.force};
-  for (const ResetRow& row : plan.rows) {
-    if (row.skipped) continue;
-    TRY_ASSIGN(const TopicInfo* const topic, ends.topic(row.at.topic));
-    if (row.before || row.after) update.changes.push_back({row.at, row.after, ""});
-    if (update.topics.empty() || update.topics.back().name != topic->name)
-      update.topics.push_back(*topic);
+struct GroupReset {
+  GroupPlan plan;
+  Result<void> done;
+  DirLocks::ByteLock lock;
+  std::optional<UndoPoint> undo;  ///< if an offset moves
+};
+
+/// Resets some groups together, so that a cluster gets their requests at once.
+class Resets {
+ public:
+  Resets(Admin& admin, LogEnds& ends, const ResetOptions& options, const FileOffsets& file,
+         bool quiet)
+      : admin_(admin), ends_(ends), options_(options), file_(file), quiet_(quiet) {}
+
+  /// The groups at the front that may go together. In a directory a plan is made under its group's
+  /// lock. Undo points are locked in ascending order, so that two commands cannot deadlock.
+  [[nodiscard]] std::size_t together(std::span<const std::string> groups) const {
+    const auto last = std::ranges::adjacent_find(groups, std::greater_equal());
+    const auto ascending = static_cast<std::size_t>(last - groups.begin()) + 1;
+    return admin_.features().coordinated ? std::min({ascending, groups.size(), kGroupsAtOnceMax})
+                                         : 1;
   }
-  if (update.changes.empty() && !options.force) return {};
-  if (std::ranges::none_of(plan.rows, moves_offset)) return admin.alter_offsets(plan.group, update);
-  UndoPoint undo(admin, plan.group);
-  bool partial_undo = false;  // keeps the point, which the other partitions still need
-  if (options.mode == ResetOptions::Mode::kUndo && !options.topics.empty()) {
-    TRY_ASSIGN(const auto point, undo.read());
-    partial_undo = plan.rows.size() < point.offsets.size();
+
+  std::deque<GroupReset> run(std::span<const std::string> groups) {
+    const auto loaded = load(groups);
+    std::deque<GroupReset> out;
+    std::map<std::string, OffsetUpdate> updates;
+    for (const std::string& group : groups) {
+      GroupReset& reset = out.emplace_back();
+      reset.plan.group = group;
+      reset.done = loaded;
+      if (loaded) reset.done = options_.execute ? prepare(reset, updates) : preview(reset.plan);
+    }
+    const auto altered = admin_.alter_offsets_of(updates);
+    for (GroupReset& reset : out) {
+      if (altered.contains(reset.plan.group)) finish(reset, altered.at(reset.plan.group));
+      reset.undo.reset();
+      reset.lock = {};
+    }
+    return out;
   }
-  if (!partial_undo) TRY(prepare_undo(admin, plan, update.topics, undo));
-  auto done = admin.alter_offsets(plan.group, update);
-  if (const auto moved = done ? std::optional(true) : moved_despite(done.error(), admin, plan))
-    (void)undo.finish(*moved);  // if it fails, the point is judged when it is next used
-  return done;
-}
+
+ private:
+  Result<void> load(std::span<const std::string> groups) {
+    known_.clear();
+    if (groups.size() == 1) return {};
+    std::set<std::string> names(groups.begin(), groups.end());
+    if (options_.mode == ResetOptions::Mode::kGroup) names.insert(options_.source);
+    TRY_ASSIGN(known_, admin_.describe_named_groups(names));
+    std::set<std::string> topics;
+    std::set<TopicPartition> partitions;
+    for (const auto& [name, group] : known_) {
+      if (!group) continue;
+      topics.merge(topics_of(*group, options_.topics));
+      for (const auto& [at, value] : group->record.offsets)
+        if (options_.all_topics) partitions.insert(at);
+    }
+    ends_.load(topics);
+    // Each plan asks again for what is missing, and reports the error.
+    if (options_.bound && options_.bound->kind == Bound::Kind::kTime)
+      (void)ends_.find_time({partitions.begin(), partitions.end()},
+                            TimestampMs(options_.bound->value));
+    return {};
+  }
+
+  [[nodiscard]] bool known_idle(const std::string& group) const {
+    return known_.contains(group) && known_.at(group) && !known_.at(group)->active();
+  }
+
+  Result<void> preview(GroupPlan& plan) {
+    TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
+    if (options_.export_csv || quiet_) return {};
+    report_new_group(admin_, options_, plan);
+    if (known_idle(plan.group)) return {};
+    TRY_ASSIGN(const auto group, known_.contains(plan.group)
+                                     ? Result<std::optional<GroupView>>(known_.at(plan.group))
+                                     : admin_.describe_group(plan.group));
+    if (group && group->active())
+      say(fmt::format("group '{}' has active members ({}); stop them before using --execute{}",
+                      plan.group, group->member_names(),
+                      admin_.features().force ? ", or add --force" : ""));
+    return {};
+  }
+
+  /// Adds the group's update, if it has one, and records its undo point as pending.
+  Result<void> prepare(GroupReset& reset, std::map<std::string, OffsetUpdate>& updates) {
+    GroupPlan& plan = reset.plan;
+    if (!known_idle(plan.group)) {
+      TRY_ASSIGN(reset.lock, admin_.lock_idle_group(plan.group, {}, options_.force));
+      known_.erase(plan.group);  // its last member may have committed since
+    }
+    TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
+    if (!quiet_) report_new_group(admin_, options_, plan);
+    OffsetUpdate update{{}, {}, true, options_.force};
+    for (const ResetRow& row : plan.rows) {
+      if (row.skipped) continue;
+      TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(row.at.topic));
+      if (row.before || row.after) update.changes.push_back({row.at, row.after, ""});
+      if (update.topics.empty() || update.topics.back().name != topic->name)
+        update.topics.push_back(*topic);
+    }
+    if (update.changes.empty() && !options_.force) return {};
+    if (std::ranges::any_of(plan.rows, moves_offset)) {
+      UndoPoint& undo = reset.undo.emplace(admin_, plan.group);
+      bool partial_undo = false;  // keeps the point, which the other partitions still need
+      if (options_.mode == ResetOptions::Mode::kUndo && !options_.topics.empty()) {
+        TRY_ASSIGN(const auto point, undo.read());
+        partial_undo = plan.rows.size() < point.offsets.size();
+      }
+      if (!partial_undo) TRY(prepare_undo(admin_, ends_, plan, undo));
+    }
+    updates.emplace(plan.group, std::move(update));
+    return {};
+  }
+
+  void finish(GroupReset& reset, const Result<void>& done) {
+    reset.done = done;
+    if (!reset.undo) return;
+    if (const auto moved =
+            done ? std::optional(true) : moved_despite(done.error(), admin_, reset.plan))
+      (void)reset.undo->finish(*moved);  // if it fails, the point is judged when it is next used
+  }
+
+  Admin& admin_;
+  LogEnds& ends_;
+  const ResetOptions& options_;
+  const FileOffsets& file_;
+  const bool quiet_;
+  Admin::Groups known_;  ///< of the groups of run(), if there are several
+};
 
 Result<std::vector<std::string>> groups_to_reset(Admin& admin, const ResetOptions& options,
                                                  const FileOffsets& file) {
@@ -217,22 +305,25 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
   LogEnds ends(admin, options.topics);
   std::vector<GroupPlan> plans;
   int result = status::kOk;
-  for (const std::string& group : *groups) {
-    GroupPlan plan{group, {}};
-    const auto done = options.execute
-                          ? execute_reset(admin, ends, options, file, common.quiet, plan)
-                          : preview_reset(admin, ends, options, file, common.quiet, plan);
-    if (!done) {
-      const int failed = report_error(done.error());
+  const auto report = [&](GroupReset& reset) {
+    if (!reset.done) {
+      const int failed = report_error(reset.done.error());
       result = groups->size() == 1 ? failed : status::kFailure;
-      continue;
+      return;
     }
-    for (const ResetRow& r : plan.rows) {
+    for (const ResetRow& r : reset.plan.rows) {
       if (r.note.empty()) continue;
-      warn(fmt::format("group '{}', {}-{}: {}", group, r.at.topic, r.at.partition.value(), r.note));
+      warn(fmt::format("group '{}', {}-{}: {}", reset.plan.group, r.at.topic,
+                       r.at.partition.value(), r.note));
       if (r.skipped && options.execute) result = std::max(result, status::kFailure);
     }
-    plans.push_back(std::move(plan));
+    plans.push_back(std::move(reset.plan));
+  };
+  Resets resets(admin, ends, options, file, common.quiet);
+  for (std::span rest(*groups); !rest.empty();) {
+    const std::size_t count = resets.together(rest);
+    std::ranges::for_each(resets.run(rest.first(count)), report);
+    rest = rest.subspan(count);
   }
   if (plans.empty() && result != status::kOk) return result;
   const std::string text = options.export_csv

@@ -137,8 +137,13 @@ struct ResetTarget {
 class Planner {
  public:
   Planner(Admin& admin, LogEnds& ends, const ResetOptions& options, const std::string& group,
-          const FileOffsets& file)
-      : admin_(admin), ends_(ends), options_(options), group_(group), file_ids_(file.topic_ids) {
+          const FileOffsets& file, const Admin::Groups& known)
+      : admin_(admin),
+        ends_(ends),
+        options_(options),
+        group_(group),
+        file_ids_(file.topic_ids),
+        known_(known) {
     if (const auto all = file.groups.find(""); all != file.groups.end()) wanted_ = all->second;
     if (const auto own = file.groups.find(group); own != file.groups.end())
       for (const auto& [at, offset] : own->second)
@@ -146,7 +151,7 @@ class Planner {
   }
 
   Result<std::vector<ResetRow>> plan() {
-    TRY_ASSIGN(const auto known, admin_.fetch_offsets(group_));
+    TRY_ASSIGN(const auto known, offsets_of(group_));
     if (known) before_ = known->offsets;
     if (options_.all_topics && !known) return fail(unknown_group(group_));
     if (options_.mode == Mode::kUndo) {
@@ -155,7 +160,7 @@ class Planner {
       if (options_.on_undo_point) options_.on_undo_point(group_, point.time);
     }
     if (options_.mode == Mode::kGroup) {
-      TRY_ASSIGN(const auto other, admin_.fetch_offsets(options_.source));
+      TRY_ASSIGN(const auto other, offsets_of(options_.source));
       if (!other) return fail(unknown_group(options_.source));
       for (const auto& [at, value] : other->offsets)
         wanted_.emplace(at, value.offset);
@@ -170,6 +175,7 @@ class Planner {
     if (partitions.empty() && options_.mode == Mode::kGroup)
       return fail(Errc::kNotFound,
                   fmt::format("group '{}' has no offset{} to copy", options_.source, of_topics()));
+    TRY(load_logs(partitions));
     std::vector<ResetRow> out;
     for (const TopicPartition& at : partitions) {
       TRY_ASSIGN(ResetRow row, plan_row(at));
@@ -185,8 +191,26 @@ class Planner {
   [[nodiscard]] std::string_view of_topics() const {
     return options_.topics.empty() ? "" : " in the topics that -t names";
   }
+  Result<std::optional<GroupRecord>> offsets_of(const std::string& group) {
+    const auto known = known_.find(group);
+    if (known != known_.end() && known->second && has_begun(known->second->record))
+      return std::optional(known->second->record);
+    return admin_.fetch_offsets(group);
+  }
+
+  /// Asks for all partitions at once. plan_row() reports those without a log.
+  Result<void> load_logs(const std::vector<TopicPartition>& partitions) {
+    std::set<std::string> names;
+    for (const TopicPartition& at : partitions)
+      names.insert(at.topic);
+    ends_.load(names);
+    if (options_.mode != Mode::kBound || options_.bound->kind != Bound::Kind::kTime) return {};
+    return ends_.find_time(partitions, TimestampMs(options_.bound->value));
+  }
+
   /// The partitions that the options name.
   Result<std::vector<TopicPartition>> chosen() {
+    ends_.load(topics_of(GroupView(), options_.topics));
     std::set<TopicPartition> out;
     for (const TopicChoice& c : options_.topics) {
       TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(c.topic));
@@ -290,7 +314,7 @@ class Planner {
         const auto known = undo_.find(at);
         if (known == undo_.end())
           return ResetTarget{{}, true, "the last reset left it alone", false};
-        TRY_ASSIGN(const auto id, current_id(at.topic));
+        const auto id = ends_.id_of(at.topic);
         const auto& [offset, topic_id] = known->second;
         if (topic_id && id && *id != *topic_id)
           return ResetTarget{{}, true, "the last reset was of another topic of this name", false};
@@ -304,22 +328,11 @@ class Planner {
     return ResetTarget{};
   }
 
-  /// The topic must exist.
-  Result<std::optional<Uuid>> current_id(const std::string& name) {
-    if (!topic_ids_.contains(name)) {
-      TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(name));
-      std::vector<TopicInfo> one{*topic};
-      if (!topic->id) admin_.load_ids_and_replicas(one);
-      topic_ids_[name] = one.front().id;
-    }
-    return topic_ids_[name];
-  }
-
-  Result<ResetTarget> from_file(const TopicPartition& at) {
+  ResetTarget from_file(const TopicPartition& at) {
     ResetTarget out{wanted_.at(at), false, "", false};
     const auto saved = file_ids_.find(at.topic);
     if (saved == file_ids_.end()) return out;
-    TRY_ASSIGN(const auto id, current_id(at.topic));
+    const auto id = ends_.id_of(at.topic);
     if (!id) {
       out.note = "the file's topic ID was not checked: the current ID is unavailable";
     } else if (*id != saved->second) {
@@ -332,11 +345,8 @@ class Planner {
     return out;
   }
 
-  Result<ResetTarget> by_time(const TopicPartition& at, const LogRange& log, std::int64_t ms) {
-    TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(at.topic));
-    TRY_ASSIGN(const auto offsets,
-               admin_.offsets_for_time(*topic, {at.partition}, TimestampMs(ms)));
-    const Offset found = offsets.at(at);
+  ResetTarget by_time(const TopicPartition& at, const LogRange& log, std::int64_t ms) {
+    const Offset found = ends_.at_time(at, TimestampMs(ms));
     ResetTarget out{found, false, "", false};
     if (found >= log.end && log.end > log.start) out.note = "no record is so late: the end";
     return out;
@@ -347,7 +357,7 @@ class Planner {
   const ResetOptions& options_;
   const std::string& group_;
   const TopicIds& file_ids_;
-  std::map<std::string, std::optional<Uuid>> topic_ids_;
+  const Admin::Groups& known_;
   std::map<TopicPartition, Offset> wanted_;
   std::map<TopicPartition, OffsetValue> before_;
   OffsetsBefore undo_;
@@ -356,8 +366,9 @@ class Planner {
 }  // namespace
 
 Result<std::vector<ResetRow>> plan_reset(Admin& admin, LogEnds& ends, const ResetOptions& options,
-                                         const std::string& group, const FileOffsets& file) {
-  return Planner(admin, ends, options, group, file).plan();
+                                         const std::string& group, const FileOffsets& file,
+                                         const Admin::Groups& known) {
+  return Planner(admin, ends, options, group, file, known).plan();
 }
 
 }  // namespace spool

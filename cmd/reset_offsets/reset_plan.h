@@ -67,10 +67,12 @@ struct ResetRow {
 };
 
 /// The plan for one group. `file` is for Mode::kFile. Errc::kNotFound for a topic or partition that
-/// is not there, Errc::kOutOfRange with --strict.
+/// is not there, Errc::kOutOfRange with --strict. The offsets of groups in `known` are not fetched
+/// again.
 [[nodiscard]] Result<std::vector<ResetRow>> plan_reset(Admin& admin, LogEnds& ends,
                                                        const ResetOptions& options,
                                                        const std::string& group,
-                                                       const FileOffsets& file);
+                                                       const FileOffsets& file,
+                                                       const Admin::Groups& known = {});
 
 }  // namespace spool

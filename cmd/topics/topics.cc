@@ -91,8 +91,10 @@ Result<std::vector<TopicInfo>> select_topics(Admin& admin, const Args& args,
     if (error.code != Errc::kNotFound || !args.has("if-exists")) missing = report_error(error);
   };
   if (!args.has("regex") && !words.empty()) {
-    for (const std::string& name : words) {
-      auto topic = admin.find_topic(name);
+    auto found = admin.find_topics(words);
+    for (std::size_t i = 0; i < words.size(); ++i) {
+      const std::string& name = words[i];
+      auto& topic = found[i];
       if (topic) {
         out.push_back(std::move(*topic));
       } else if (topic.error().code == Errc::kNotFound ||

@@ -23,17 +23,15 @@ Cell topic_id_cell(const TopicsCall& call, const TopicInfo& topic) {
   return call.admin->features().segment_files ? Cell(std::string()) : Cell(std::monostate());
 }
 
-Result<void> add_description(TopicsCall& call, TopicInfo& topic, std::string& text, Table& table) {
-  Admin& admin = *call.admin;
-  const bool files = admin.features().segment_files;
-  TRY(admin.load_config(topic));
-  TRY_ASSIGN(const auto logs, admin.describe_partitions(topic, topic.partitions, true));
+void add_description(TopicsCall& call, const TopicInfo& topic, const TopicDescription& described,
+                     std::string& text, Table& table) {
+  const bool files = call.admin->features().segment_files;
+  const auto& [logs, listed] = described;
   std::vector<PartitionId> readable;
   for (const auto& [p, log] : logs) {
     if (log) readable.push_back(p);
     if (!log) call.failed(log.error());
   }
-  const auto listed = admin.list_transactions(topic, readable, false);
   if (!listed) call.failed(listed.error());
   const auto* const open = listed && *listed ? &**listed : nullptr;
   Table page{{"PARTITION", "START-OFFSET", "END-OFFSET", "LEADER", "REPLICAS", "IN-SYNC"}, {}};
@@ -76,7 +74,6 @@ Result<void> add_description(TopicsCall& call, TopicInfo& topic, std::string& te
   if (open != nullptr && !open->empty())
     text += "OPEN TRANSACTIONS:\n" +
             format_table(open_transactions_table(*open, true), TableFormat::kText);
-  return {};
 }
 
 /// The timestamp of the topic's newest record, by the time index or the ends of its partitions.
@@ -192,9 +189,11 @@ Result<int> topics_describe(TopicsCall& call) {
       std::ranges::any_of(topics, [](const TopicInfo& t) { return t.config.uses_store(); }))
     table.columns.insert(table.columns.end(),
                          {"local_bytes", "remote_bytes", "local_start_offset"});
-  for (TopicInfo& topic : topics)
-    if (const auto added = add_description(call, topic, text, table); !added)
-      call.failed(added.error());
+  const auto described = call.admin->describe_topics(topics);
+  for (std::size_t i = 0; i < topics.size(); ++i) {
+    if (described[i]) add_description(call, topics[i], *described[i], text, table);
+    if (!described[i]) call.failed(described[i].error());
+  }
   return std::max(call.result, call.print(text, table));
 }
 

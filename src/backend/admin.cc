@@ -44,6 +44,11 @@ std::string GroupView::member_names() const {
 Result<PerPartition<LogRange>> Admin::log_ranges(const TopicInfo& topic,
                                                  const Partitions& partitions) {
   TRY_ASSIGN(const auto described, describe_partitions(topic, partitions, false));
+  return ranges_of(topic, described);
+}
+
+PerPartition<LogRange> Admin::ranges_of(const TopicInfo& topic,
+                                        const PerPartition<PartitionDescription>& described) {
   PerPartition<LogRange> out;
   for (const auto& [p, log] : described) {
     if (!log) {
@@ -56,6 +61,69 @@ Result<PerPartition<LogRange>> Admin::log_ranges(const TopicInfo& topic,
       out.emplace(p, *log->range);
     }
   }
+  return out;
+}
+
+std::vector<Result<TopicInfo>> Admin::find_topics(const std::vector<std::string>& names) {
+  std::vector<Result<TopicInfo>> out;
+  for (const std::string& name : names) {
+    const bool down = !out.empty() && !out.back() && out.back().error().code == Errc::kUnreachable;
+    out.push_back(down ? out.back() : find_topic(name));
+  }
+  return out;
+}
+
+std::vector<Result<TopicDescription>> Admin::describe_topics(std::vector<TopicInfo>& topics) {
+  const auto describe = [&](TopicInfo& topic) -> Result<TopicDescription> {
+    TRY(load_config(topic));
+    TRY_ASSIGN(auto logs, describe_partitions(topic, topic.partitions, true));
+    Partitions readable;
+    for (const auto& [p, log] : logs)
+      if (log) readable.push_back(p);
+    return TopicDescription{std::move(logs), list_transactions(topic, readable, false)};
+  };
+  std::vector<Result<TopicDescription>> out;
+  out.reserve(topics.size());
+  for (TopicInfo& topic : topics)
+    out.push_back(describe(topic));
+  return out;
+}
+
+std::vector<Result<PerPartition<LogRange>>> Admin::log_ranges_of(
+    const std::vector<Selection>& topics) {
+  std::vector<Result<PerPartition<LogRange>>> out;
+  out.reserve(topics.size());
+  for (const auto& [topic, partitions] : topics)
+    out.push_back(log_ranges(*topic, partitions));
+  return out;
+}
+
+Result<std::map<TopicPartition, Offset>> Admin::offsets_for_time_of(
+    const std::vector<Selection>& topics, TimestampMs time) {
+  std::map<TopicPartition, Offset> out;
+  for (const auto& [topic, partitions] : topics) {
+    TRY_ASSIGN(auto found, offsets_for_time(*topic, partitions, time));
+    out.merge(found);
+  }
+  return out;
+}
+
+Result<Admin::Groups> Admin::describe_named_groups(const std::set<std::string>& names) {
+  Groups out;
+  for (const std::string& name : names) {
+    auto group = describe_group(name);
+    if (!group && group.error().code != Errc::kDenied) return fail(group.error());
+    if (!group) out.emplace(name, fail(group.error()));
+    if (group && *group) out.emplace(name, std::move(**group));
+  }
+  return out;
+}
+
+std::map<std::string, Result<void>> Admin::alter_offsets_of(
+    const std::map<std::string, OffsetUpdate>& updates) {
+  std::map<std::string, Result<void>> out;
+  for (const auto& [group, update] : updates)
+    out.emplace(group, alter_offsets(group, update));
   return out;
 }
 

@@ -34,6 +34,12 @@ struct PartitionDescription {
   std::int64_t remote_bytes = 0;
 };
 
+struct TopicDescription {
+  PerPartition<PartitionDescription> partitions;
+  /// Of the partitions without an error; unset if they are not available.
+  Result<std::optional<std::vector<OpenTransaction>>> transactions;
+};
+
 struct ClusterDescription {
   enum class Kind : std::uint8_t { kSpool, kKafka, kMember, kCluster };
   Kind kind = Kind::kCluster;
@@ -84,10 +90,15 @@ class Admin {
     bool segment_files = false;  ///< segment counts and sizes are known
     bool force = false;          ///< the members of a group can be fenced
     bool stores_undo = false;    ///< undo points are kept with the offsets, not by each client
+    bool coordinated = false;    ///< changing a group's offsets needs no lock_idle_group()
   };
   using Partitions = std::vector<PartitionId>;
   using Groups = std::map<std::string, Result<GroupView>>;
   using GroupFilter = std::function<bool(const std::string&)>;
+  struct Selection {
+    const TopicInfo* topic = nullptr;
+    Partitions partitions;
+  };
 
   virtual ~Admin() = default;
   [[nodiscard]] virtual Features features() const = 0;
@@ -159,7 +170,24 @@ class Admin {
                                                    const OffsetUpdate& update) = 0;
   [[nodiscard]] virtual Result<void> delete_group(const std::string& group) = 0;
 
+  // The calls above for many topics or groups, in order. A cluster takes a few round trips for all.
+  [[nodiscard]] virtual std::vector<Result<TopicInfo>> find_topics(
+      const std::vector<std::string>& names);
+  /// Also loads the configs.
+  [[nodiscard]] virtual std::vector<Result<TopicDescription>> describe_topics(
+      std::vector<TopicInfo>& topics);
+  [[nodiscard]] virtual std::vector<Result<PerPartition<LogRange>>> log_ranges_of(
+      const std::vector<Selection>& topics);
+  [[nodiscard]] virtual Result<std::map<TopicPartition, Offset>> offsets_for_time_of(
+      const std::vector<Selection>& topics, TimestampMs time);
+  /// Leaves out unknown groups; one that may not be described has an error in its place.
+  [[nodiscard]] virtual Result<Groups> describe_named_groups(const std::set<std::string>& names);
+  [[nodiscard]] virtual std::map<std::string, Result<void>> alter_offsets_of(
+      const std::map<std::string, OffsetUpdate>& updates);
+
  protected:
+  [[nodiscard]] static PerPartition<LogRange> ranges_of(
+      const TopicInfo& topic, const PerPartition<PartitionDescription>& described);
   /// Keeps local processes from joining. A coordinator rejects conflicting changes by itself.
   [[nodiscard]] virtual Result<DirLocks::ByteLock> lock_group(const std::string&) { return {}; }
 };

@@ -8,7 +8,9 @@
 #include <netdb.h>
 #include <set>
 #include <span>
+#include <sys/socket.h>
 #include <thread>
+#include <unistd.h>
 
 #include <fmt/format.h>
 
@@ -134,8 +136,10 @@ bool is_new_warning(const std::string& text) {
 }  // namespace
 
 Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
-               std::string_view message) {
+               std::string_view message, const Permissions& needs) {
   if (code > 0) {
+    if (auto denial = denial_of(static_cast<kafka::ErrorCode>(code), subject, needs))
+      return std::move(*denial);
     // librdkafka adds only the names of its internals to these.
     if (code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
         code == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED ||
@@ -185,11 +189,19 @@ Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view sub
   return {errc, 0, fmt::format("{}: {}", subject, plain_reason(std::move(text)))};
 }
 
+Client::Client(const Rdkafka& rd, Options options, Purpose purpose)
+    : rd_(rd),
+      options_(std::move(options)),
+      watchdog_(
+          rd, purpose == Purpose::kScout ? Watchdog::Lookup() : [this](const std::string& servers) {
+            return ask_scout(servers);
+          }) {}
+
 Result<std::unique_ptr<Client>> Client::open(
     Role role, Options options, const std::function<void(rd_kafka_conf_t*)>& configure) {
   if (options.transport != nullptr) return fail(Errc::kUnsupported, "librdkafka needs sockets");
   TRY_ASSIGN(const Rdkafka* const rd, load_rdkafka());
-  std::unique_ptr<Client> client(new Client(*rd, std::move(options)));
+  std::unique_ptr<Client> client(new Client(*rd, std::move(options), Purpose::kWork));
   TRY(client->start(role, configure));
   return client;
 }
@@ -248,6 +260,8 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
         warn(fmt::format("with the property '{}', SCRAM on Kafka 4 needs librdkafka 2.6.1 or later",
                          *property));
     if (tunnelled) TRY(begin_tunnel(conf));
+    // The first request also waits for the tunnel's connection and login, which have time limits.
+    if (tunnelled) TRY(set("api.version.request.timeout.ms", std::to_string(kAskMs)));
     if (const std::string cas = net::ca_file_for(reinterpret_cast<void*>(rd_.version));
         !cas.empty() && !net::environment_names_cas() && resolved_.find("ssl.ca.pem") == nullptr)
       TRY(set("ssl.ca.location", cas));  // the user's own value follows
@@ -263,10 +277,19 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
   rd_.conf_set_opaque(conf, this);
   rd_.conf_set_error_cb(conf, on_error);
   rd_.conf_set_log_cb(conf, on_log);
+  rd_.conf_set_connect_cb(conf, on_connect);
+  rd_.conf_set_closesocket_cb(conf, [](int socket, void* opaque) {
+    static_cast<Client*>(opaque)->watchdog_.closing(socket);
+    return ::close(socket);
+  });
+  watchdog_.configure(conf);
   if (configure) configure(conf);
   const auto type = role == Role::kProducer ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER;
   handle_ = rd_.new_(type, conf, why.data(), why.size());
-  if (handle_ != nullptr) return {};
+  if (handle_ != nullptr) {
+    watchdog_.start(handle_);
+    return {};
+  }
   rd_.conf_destroy(conf);
   return fail(Errc::kUsage,
               fmt::format("librdkafka rejected the client properties: {}", why.data()));
@@ -296,14 +319,22 @@ Result<void> Client::begin_tunnel(rd_kafka_conf_t* conf) {
   rd_.conf_set_socket_cb(conf, [](int, int, int, void* opaque) {
     return static_cast<Client*>(opaque)->tunnel_->make_socket();
   });
-  rd_.conf_set_connect_cb(conf,
-                          [](int socket, const sockaddr*, int, const char* server, void* opaque) {
-                            return static_cast<Client*>(opaque)->tunnel_->connect(socket, server);
-                          });
   return {};
 }
 
+int Client::on_connect(int socket, const sockaddr* address, int size, const char* server,
+                       void* opaque) {
+  auto* const self = static_cast<Client*>(opaque);
+  self->watchdog_.connecting(socket, server);
+  if (self->tunnel_) return self->tunnel_->connect(socket, server);
+  set_keep_alive(socket, keeps_alive(socket));
+  const bool begun = ::connect(socket, address, static_cast<socklen_t>(size)) == 0;
+  return begun || errno == EINPROGRESS ? 0 : errno;
+}
+
 Client::~Client() {
+  watchdog_.stop();
+  scout_.reset();
   if (tunnel_) tunnel_->end();
   if (handle_ != nullptr) rd_.destroy_flags(handle_, RD_KAFKA_DESTROY_F_NO_CONSUMER_CLOSE);
   tunnel_.reset();  // its threads report to the members that are destroyed before it
@@ -408,7 +439,56 @@ TopicMeta topic_meta(const rd_kafka_metadata_topic_t& raw) {
   return out;
 }
 
+std::set<std::int32_t> out_of_sync(const rd_kafka_metadata_t& raw) {
+  std::set<std::int32_t> out;
+  std::set<std::int32_t> in_sync;
+  for (int i = 0; i < raw.topic_cnt; ++i)
+    for (const PartitionMeta& p : topic_meta(raw.topics[i]).partitions) {
+      out.insert(p.replicas.begin(), p.replicas.end());
+      in_sync.insert(p.in_sync.begin(), p.in_sync.end());
+    }
+  std::erase_if(out, [&](std::int32_t id) { return in_sync.contains(id); });
+  return out;
+}
+
 }  // namespace
+
+void Client::note_topic(const std::string& topic) {
+  const std::lock_guard guard(mutex_);
+  topics_.insert(topic);
+}
+
+std::optional<Watchdog::Cluster> Client::ask_scout(const std::string& servers) {
+  if (servers.empty()) scout_.reset();
+  if (servers.empty()) return std::nullopt;
+  // A failure drops the scout, because its own broker may be the next to fall silent.
+  std::unique_ptr<Client> scout = std::move(scout_);
+  if (!scout) {
+    Options options{options_.settings, {}, {{"group.id", ""}}};
+    options.settings.servers = servers;
+    options.give_up = [this] { return watchdog_.stopping(); };
+    options.reach_ms = options_.reach_ms;
+    scout.reset(new Client(rd_, std::move(options), Purpose::kScout));
+    if (!scout->start(Role::kConsumer, {}) || !scout->reach()) return std::nullopt;
+  }
+  std::vector<rd_kafka_topic_t*> topics;
+  {
+    const std::lock_guard guard(mutex_);
+    for (const std::string& name : topics_)
+      if (auto* const topic = rd_.topic_new(scout->handle_, name.c_str(), nullptr))
+        topics.push_back(topic);
+  }
+  const rd_kafka_metadata_t* raw = nullptr;
+  const auto code = rd_.metadata(scout->handle_, topics.empty() ? 1 : 0, nullptr, &raw,
+                                 scout->request_timeout_ms(kLastTryMs));
+  std::ranges::for_each(topics, rd_.topic_destroy);
+  scout->take_events();
+  if (code != RD_KAFKA_RESP_ERR_NO_ERROR) return std::nullopt;
+  Watchdog::Cluster out{nodes_of(*raw), out_of_sync(*raw)};
+  rd_.metadata_destroy(raw);
+  scout_ = std::move(scout);
+  return out;
+}
 
 int Client::request_timeout_ms(int usual_ms) const {
   return static_cast<int>(std::clamp<std::int64_t>(3 * latency_ms_, usual_ms, kAskMs));
@@ -507,7 +587,9 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
     const rd_kafka_metadata_topic_t& t = raw->topics[i];
     // A partition without a leader is an error of the topic, too, and no reason to know nothing.
     if (t.err != RD_KAFKA_RESP_ERR_NO_ERROR && t.err != RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE) {
-      if (topic) problem = error_of(rd_, t.err, fmt::format("topic '{}'", t.topic));
+      if (topic)
+        problem = error_of(rd_, t.err, fmt::format("topic '{}'", t.topic), {},
+                           {on_topic("DESCRIBE", t.topic)});
       continue;
     }
     out.topics.push_back(topic_meta(t));
@@ -518,6 +600,7 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
   if (problem) return fail(std::move(*problem));
   if (topic && out.topics.empty())
     return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", *topic));
+  if (topic) note_topic(*topic);
   std::sort(out.topics.begin(), out.topics.end(),
             [](const TopicMeta& a, const TopicMeta& b) { return a.name < b.name; });
   std::sort(out.nodes.begin(), out.nodes.end(),
@@ -574,7 +657,11 @@ Result<std::map<TopicPartition, Offset>> Client::list_offsets_once(
   };
   const auto lookup_error = [&](rd_kafka_resp_err_t e, std::string_view subject,
                                 std::string_view message) {
-    if (e != RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR) return error_of(rd_, e, subject, message);
+    std::set<std::string> topics;
+    for (const auto& [at, when] : wanted)
+      topics.insert(at.topic);
+    if (e != RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR)
+      return error_of(rd_, e, subject, message, {on_topics("DESCRIBE", topics)});
     Error error = error_of(rd_, e, subject, "the broker cannot read its disk or tiered storage");
     error.code = Errc::kUnreachable;
     return error;

@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,10 +17,12 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "client/cluster/denial.h"
 #include "client/config/client_options.h"
 #include "group/offset_store.h"
 #include "rdkafka/rdkafka.h"
 #include "rdkafka/tunnel.h"
+#include "rdkafka/watchdog.h"
 
 namespace spool::remote {
 
@@ -39,9 +42,10 @@ struct Metadata {
 };
 
 /// "SUBJECT: REASON" with the exit status that goes with it. Codes of brokers as kafka::error_of
-/// has them; librdkafka's own are mostly that the cluster is not reached.
+/// has them; librdkafka's own are mostly that the cluster is not reached. A denial names the one
+/// of `needs` that is missing.
 [[nodiscard]] Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
-                             std::string_view message = {});
+                             std::string_view message = {}, const Permissions& needs = {});
 
 /// For one thread, but for what librdkafka's threads call.
 class Client {
@@ -85,6 +89,10 @@ class Client {
   [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets(
       const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted);
 
+  [[nodiscard]] bool idle() { return watchdog_.idle(); }
+  /// Adds a topic to those that the watchdog asks about. Without any it asks about all.
+  void note_topic(const std::string& topic);
+
   /// Why the cluster is not reached, where that is certain: refused, unknown, not let in.
   [[nodiscard]] std::optional<Error> refusal();
   /// Errc::kLoginRefused once any login has been refused. librdkafka itself would retry for ever.
@@ -103,7 +111,11 @@ class Client {
   [[nodiscard]] bool gives_up() const { return options_.give_up && options_.give_up(); }
 
  private:
-  Client(const Rdkafka& rd, Options options) : rd_(rd), options_(std::move(options)) {}
+  enum class Purpose : std::uint8_t { kWork, kScout };
+  Client(const Rdkafka& rd, Options options, Purpose purpose);
+  [[nodiscard]] std::optional<Watchdog::Cluster> ask_scout(const std::string& servers);
+  static int on_connect(int socket, const sockaddr* address, int size, const char* server,
+                        void* opaque);
   [[nodiscard]] Result<void> start(Role role,
                                    const std::function<void(rd_kafka_conf_t*)>& configure);
   [[nodiscard]] Result<void> reach_nodes();
@@ -119,6 +131,10 @@ class Client {
   const Rdkafka& rd_;
   const Options options_;
   std::unique_ptr<Tunnel> tunnel_;  ///< or none
+  Watchdog watchdog_;
+  /// Asks other brokers for the watchdog, on its thread: librdkafka itself would ask the silent
+  /// one.
+  std::unique_ptr<Client> scout_;
   rd_kafka_t* handle_ = nullptr;
   bool takes_events_ = true;
   Settings resolved_;
@@ -133,6 +149,7 @@ class Client {
   std::optional<Error> refusal_;
   std::int64_t refusal_from_ms_ = 0;  ///< until then a reconnect may still succeed
   bool told_ = false;
+  std::set<std::string> topics_;  ///< of note_topic()
 };
 
 /// The properties that `librdkafka` knows, as it describes them.

@@ -95,6 +95,10 @@ GroupReader::~GroupReader() {
     ::close(wake_fd_);
 }
 
+Permissions GroupReader::permissions(const rd_kafka_topic_partition_list_t& list) const {
+  return {on_group("READ", group()), on_topics("READ", topics_of(list))};
+}
+
 Result<void> GroupReader::subscribe(const std::vector<std::string>& topics) {
   const std::set<std::string> wanted(topics.begin(), topics.end());
   if (std::exchange(topics_, wanted) != wanted) stable_ = false;
@@ -159,8 +163,8 @@ Result<void> GroupReader::poll(bool released) {
     const Reader::Message message{rd_.consumer_poll(client_->handle(), 0), rd_.message_destroy};
     if (message != nullptr) {
       if (message->err == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED)
-        return fail(error_of(rd_, message->err,
-                             fmt::format("group '{}'", *client_->resolved().find("group.id"))));
+        return fail(error_of(rd_, message->err, fmt::format("group '{}'", group()), {},
+                             {on_group("READ", group())}));
       const Error error = problem_of(rd_, *message);
       // librdkafka reconnects, and reading reports a deleted topic.
       if (error.code != Errc::kUnreachable && error.code != Errc::kDeleted) return fail(error);
@@ -193,14 +197,16 @@ Result<std::map<TopicPartition, Offset>> GroupReader::committed(
     // The cluster ends the transaction of who died in it when its time is up.
     if (!may_pass(code) || code == RD_KAFKA_RESP_ERR__TIMED_OUT || client_->gives_up() ||
         std::chrono::steady_clock::now() > until)
-      return fail(error_of(rd_, code, "cannot fetch the group's committed offsets"));
+      return fail(error_of(rd_, code, "cannot fetch the group's committed offsets", {},
+                           permissions(*list)));
     std::this_thread::sleep_for(kAgainMs);
   }
   std::map<TopicPartition, Offset> out;
   for (int i = 0; i < list->cnt; ++i) {
     const rd_kafka_topic_partition_t& p = list->elems[i];
     if (p.err != RD_KAFKA_RESP_ERR_NO_ERROR)
-      return fail(error_of(rd_, p.err, fmt::format("{}-{}", p.topic, p.partition)));
+      return fail(error_of(rd_, p.err, fmt::format("{}-{}", p.topic, p.partition), {},
+                           {on_group("READ", group()), on_topic("READ", p.topic)}));
     if (p.offset >= 0) out[{p.topic, PartitionId(p.partition)}] = Offset(p.offset);
     if (metadata != nullptr && p.metadata != nullptr)
       metadata->assign(static_cast<const char*>(p.metadata), p.metadata_size);
@@ -257,7 +263,7 @@ Result<void> GroupReader::commit(const std::map<TopicPartition, Offset>& offsets
                   "delivered again");
     if (code == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || !may_pass(code) || client_->gives_up() ||
         std::chrono::steady_clock::now() > until)
-      return fail(error_of(rd_, code, "cannot commit"));
+      return fail(error_of(rd_, code, "cannot commit", {}, permissions(*list)));
     std::this_thread::sleep_for(kAgainMs);
   }
 }

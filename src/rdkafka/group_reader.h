@@ -32,6 +32,8 @@ class GroupReader {
   GroupReader& operator=(const GroupReader&) = delete;
 
   [[nodiscard]] Client& client() { return *client_; }
+  /// What a commit of these partitions needs.
+  [[nodiscard]] Permissions permissions(const rd_kafka_topic_partition_list_t& list) const;
   /// Becomes a member, which shares the partitions of just these topics with the others.
   [[nodiscard]] Result<void> subscribe(const std::vector<std::string>& topics);
   /// Handles what the coordinator has sent, without blocking. A revocation lasts until the caller
@@ -72,6 +74,7 @@ class GroupReader {
   [[nodiscard]] Result<void> done(rd_kafka_error_t* error) const;
   [[nodiscard]] rd_kafka_resp_err_t try_commit(const rd_kafka_topic_partition_list_t& list);
   [[nodiscard]] bool overdue();
+  [[nodiscard]] const std::string& group() const { return *client_->resolved().find("group.id"); }
 
   std::unique_ptr<GroupReader*> self_;  ///< where the callback finds this; null at the end
   std::unique_ptr<Client> client_;

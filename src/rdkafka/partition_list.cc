@@ -14,4 +14,11 @@ Partitions make_list(const Rdkafka& rd, const std::map<TopicPartition, Offset>& 
   return out;
 }
 
+std::set<std::string> topics_of(const rd_kafka_topic_partition_list_t& list) {
+  std::set<std::string> out;
+  for (int i = 0; i < list.cnt; ++i)
+    out.insert(list.elems[i].topic);
+  return out;
+}
+
 }  // namespace spool::remote

@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 
 #include "group/offset_store.h"
 #include "rdkafka/rdkafka.h"
@@ -17,5 +19,6 @@ using Partitions =
 [[nodiscard]] Partitions make_list(const Rdkafka& rd, std::size_t size);
 [[nodiscard]] Partitions make_list(const Rdkafka& rd,
                                    const std::map<TopicPartition, Offset>& offsets);
+[[nodiscard]] std::set<std::string> topics_of(const rd_kafka_topic_partition_list_t& list);
 
 }  // namespace spool::remote

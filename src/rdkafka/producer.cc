@@ -132,13 +132,12 @@ bool is_purged(rd_kafka_resp_err_t code) {
 
 /// After a fatal error every call fails with a generic code, so this reports the cause instead.
 Error produce_error(const Client& client, rd_kafka_resp_err_t code, const std::string& subject,
-                    std::string_view message = {}) {
+                    std::string_view message, const Permissions& needs) {
   std::array<char, 512> why{};
   const auto fatal = client.rd().fatal_error(client.handle(), why.data(), why.size());
-  if (fatal == RD_KAFKA_RESP_ERR_NO_ERROR) return error_of(client.rd(), code, subject, message);
-  // This is how a broker refuses a producer id to a user who may write to no topic.
-  const bool denied = fatal == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED;
-  return error_of(client.rd(), fatal, subject, denied ? "not authorized to produce" : why.data());
+  if (fatal == RD_KAFKA_RESP_ERR_NO_ERROR)
+    return error_of(client.rd(), code, subject, message, needs);
+  return error_of(client.rd(), fatal, subject, why.data(), needs);
 }
 
 /// Runs on a broker's thread once the whole request is written, and so before its response.
@@ -162,8 +161,9 @@ rd_kafka_resp_err_t begin_counting(rd_kafka_t* handle, const rd_kafka_conf_t* /*
 
 }  // namespace
 
-Error transaction_error(const Rdkafka& rd, const rd_kafka_error_t& error, std::string_view what) {
-  Error out = error_of(rd, rd.error_code(&error), what, rd.error_string(&error));
+Error transaction_error(const Rdkafka& rd, const rd_kafka_error_t& error, std::string_view what,
+                        const Permissions& needs) {
+  Error out = error_of(rd, rd.error_code(&error), what, rd.error_string(&error), needs);
   if (rd.error_txn_requires_abort(&error) != 0 &&
       (out.code == Errc::kIo || recovery_of(out.code) == Recovery::kRetry))
     out.code = Errc::kProducerLost;
@@ -230,12 +230,26 @@ void Producer::fail_with(Error error) {
   if (!failure_) failure_ = std::move(error);
 }
 
+Permissions Producer::permissions(const Topic* only) const {
+  std::set<std::string> names;
+  for (const auto& [name, topic] : topics_)
+    if (only == nullptr || only == topic.get()) names.insert(name);
+  // A broker refuses a producer id to a user who may write to no topic; before 2.8, to any user
+  // without the right on the cluster.
+  Permission idempotent = on_cluster("IDEMPOTENT_WRITE");
+  idempotent.text =
+      fmt::format("{}, and before Kafka 2.8 {}", on_topics("WRITE", names).text, idempotent.text);
+  return {on_topics("WRITE", names), on_transactional_id("WRITE", options_.transactional_id),
+          idempotent};
+}
+
 void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp_err_t code,
                        std::string_view message) {
+  if (failed()) return;
   const std::string place = fmt::format("{}-{}", topic.name, partition);
-  Error error = produce_error(*client_, code, place, message);
+  Error error = produce_error(*client_, code, place, message, permissions(&topic));
   error.subject = place;
-  if (!options_.transactional_id.empty() && !failed()) {
+  if (!options_.transactional_id.empty()) {
     unexplained_ =
         (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) && !has_fatal_error(*client_);
     if (unexplained_ || error.code == Errc::kIo) error.code = Errc::kProducerLost;
@@ -248,7 +262,7 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
 void Producer::explain_failed_transaction() {
   rd_kafka_error_t* const error = rd_.begin_transaction(client_->handle());
   if (error == nullptr) return;
-  Error reason = transaction_error(rd_, *error, failure_->subject);
+  Error reason = transaction_error(rd_, *error, failure_->subject, permissions());
   rd_.error_destroy(error);
   reason.subject = failure_->subject;
   failure_ = std::move(reason);

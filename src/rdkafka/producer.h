@@ -35,7 +35,7 @@ struct Delivered {
 /// The error of a transactional call. One that requires an abort is Errc::kProducerLost, unless it
 /// has a kind that another transaction would meet again.
 [[nodiscard]] Error transaction_error(const Rdkafka& rd, const rd_kafka_error_t& error,
-                                      std::string_view what);
+                                      std::string_view what, const Permissions& needs);
 
 /// For one thread. What was added in order to one partition is stored in that order.
 class Producer {
@@ -101,6 +101,8 @@ class Producer {
   /// Readable when poll() has something to do.
   [[nodiscard]] int wake_fd() const { return wake_fd_; }
   void poll();
+  /// What writing needs, to one topic or to all.
+  [[nodiscard]] Permissions permissions(const Topic* only = nullptr) const;
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
   /// Waits until everything is acknowledged or has failed. `give_up` is asked ten times a second;
   /// true ends the wait, and what is not acknowledged by then is given up. The first error there

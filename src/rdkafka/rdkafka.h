@@ -22,11 +22,14 @@ namespace spool::remote {
   X(conf_set_log_cb)                          \
   X(conf_set_socket_cb)                       \
   X(conf_set_connect_cb)                      \
+  X(conf_set_closesocket_cb)                  \
   X(conf_set_resolve_cb)                      \
   X(conf_set_dr_msg_cb)                       \
   X(conf_set_rebalance_cb)                    \
   X(conf_interceptor_add_on_new)              \
   X(interceptor_add_on_request_sent)          \
+  X(interceptor_add_on_response_received)     \
+  X(interceptor_add_on_broker_state_change)   \
   X(destroy_flags)                            \
   X(opaque)                                   \
   X(poll)                                     \

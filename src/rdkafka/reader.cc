@@ -73,7 +73,7 @@ Error problem_of(const Rdkafka& rd, const rd_kafka_message_t& message) {
                   message.rkt == nullptr || message.partition < 0
                       ? topic
                       : fmt::format("{}-{}", topic, message.partition),
-                  text);
+                  text, {on_topic("READ", topic)});
 }
 
 const RecordView& MessageView::of(const rd_kafka_message_t& message, bool with_headers) {
@@ -133,6 +133,7 @@ Result<Reader::Topic*> Reader::topic(const std::string& name) {
     return fail(error_of(rd_, rd_.last_error(), fmt::format("topic '{}'", name)));
   Topic* const out = &topics_.emplace(name, Topic{handle, {}}).first->second;
   by_handle_[handle] = out;
+  client_->note_topic(name);
   return out;
 }
 

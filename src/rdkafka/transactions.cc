@@ -1,5 +1,6 @@
 #include "rdkafka/transactions.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 
@@ -21,7 +22,7 @@ constexpr std::int64_t kShownMs = 5000;
 
 }  // namespace
 
-Result<void> Transactions::until_done(const char* what, const Call& call) {
+Result<void> Transactions::until_done(const char* what, const Call& call, Permissions needs) {
   Client& client = producer_.client();
   const Rdkafka& rd = client.rd();
   for (;;) {
@@ -30,14 +31,15 @@ Result<void> Transactions::until_done(const char* what, const Call& call) {
     const auto code = rd.error_code(error);
     const std::string why = rd.error_string(error);
     const bool again = rd.error_is_retriable(error) != 0;
-    Error failure = transaction_error(rd, *error, what);
+    for (Permission& need : producer_.permissions())
+      if (std::ranges::count(needs, need.denial, &Permission::denial) == 0)
+        needs.push_back(std::move(need));
+    Error failure = transaction_error(rd, *error, what, needs);
     rd.error_destroy(error);
     client.take_events();
     if (client.gives_up()) return fail(Errc::kCancelled, "cancelled");
     if (auto refusal = client.refusal()) return fail(std::move(*refusal));
-    if (code == RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-      return fail(error_of(
-          rd, code, fmt::format("{} as '{}'", what, *client.resolved().find("transactional.id"))));
+    if (failure.code == Errc::kDenied) return fail(std::move(failure));
     if (again) continue;
     if (failure.code != Errc::kFenced && has_moved(code))
       return fail(Errc::kConflict, what + (": " + why));
@@ -77,11 +79,12 @@ Result<void> Transactions::add_offsets(GroupReader& reader,
   const Partitions list = make_list(rd, offsets);
   // Unlike the other calls, this one starts over, so a distant cluster needs a longer try.
   int timeout_ms = kOffsetsFirstTryMs / 2;
-  return until_done("cannot commit the group's offsets", [&](int /*tick_ms*/) {
+  const auto send = [&](int /*tick_ms*/) {
     timeout_ms = std::min(2 * timeout_ms, kOffsetsLongestTryMs);
     return rd.send_offsets_to_transaction(producer_.client().handle(), list.get(), who.get(),
                                           timeout_ms);
-  });
+  };
+  return until_done("cannot commit the group's offsets", send, reader.permissions(*list));
 }
 
 Result<void> Transactions::commit() {

@@ -40,7 +40,7 @@ class Transactions {
 
  private:
   using Call = std::function<rd_kafka_error_t*(int timeout_ms)>;
-  [[nodiscard]] Result<void> until_done(const char* what, const Call& call);
+  [[nodiscard]] Result<void> until_done(const char* what, const Call& call, Permissions needs = {});
 
   Producer& producer_;
 };

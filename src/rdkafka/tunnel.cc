@@ -1,11 +1,30 @@
 #include "rdkafka/tunnel.h"
 
 #include <cerrno>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <utility>
 
 namespace spool::remote {
+
+bool keeps_alive(int socket) {
+  int on = 0;
+  socklen_t size = sizeof on;
+  return ::getsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &on, &size) == 0 && on != 0;
+}
+
+void set_keep_alive(int socket, bool on) {
+  const auto set = [&](int level, int name, int value) {
+    (void)::setsockopt(socket, level, name, &value, sizeof value);
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, on ? 1 : 0);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 10);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 6);
+}
 
 Tunnel::Tunnel(client::Connection::Options connecting, std::function<void(const Error&)> failed)
     : connecting_(std::move(connecting)), failed_(std::move(failed)) {
@@ -32,25 +51,24 @@ int Tunnel::make_socket() {
   return ends[0];
 }
 
+Result<void> Tunnel::carry(int other, const std::string& server, bool keep_alive) const {
+  client::Connection::Options connecting = connecting_;
+  const auto opening = std::make_shared<bool>(true);
+  connecting.give_up = [this, other, opening] {
+    pollfd abandoned{other, 0, 0};
+    return connecting_.give_up() || (*opening && ::poll(&abandoned, 1, 0) > 0);
+  };
+  TRY_ASSIGN(const auto address, net::parse_address(server));
+  TRY_ASSIGN(const auto connection, client::Connection::open(address, std::move(connecting)));
+  *opening = false;
+  set_keep_alive(connection->fd(), keep_alive);
+  return connection->carry(other);
+}
+
 int Tunnel::connect(int socket, std::string_view server) {
-  int other = -1;
-  {
-    const std::lock_guard guard(mutex_);
-    const auto at = other_ends_.find(socket);
-    if (at == other_ends_.end()) return EBADF;
-    other = at->second;
-    other_ends_.erase(at);
-  }
-  auto reached = [&]() -> Result<std::unique_ptr<client::Connection>> {
-    TRY_ASSIGN(const auto address, net::parse_address(server.substr(0, server.rfind('/'))));
-    return client::Connection::open(address, connecting_);
-  }();
-  if (!reached) {
-    ::close(other);
-    if (reached.error().code != Errc::kCancelled) failed_(reached.error());
-    return reached.error().sys_errno != 0 ? reached.error().sys_errno : ECONNREFUSED;
-  }
   const std::lock_guard guard(mutex_);
+  const auto ends = other_ends_.extract(socket);
+  if (!ends) return EBADF;
   // A command may follow a topic for months, and lose its connections many times.
   carriers_.remove_if([](Carrier& carrier) {
     if (!carrier.ended) return false;
@@ -58,8 +76,9 @@ int Tunnel::connect(int socket, std::string_view server) {
     return true;
   });
   Carrier& carrier = carriers_.emplace_back();
-  carrier.thread = std::thread([this, connection = std::move(*reached), other, &carrier] {
-    if (const auto done = connection->carry(other);
+  carrier.thread = std::thread([this, other = ends.mapped(), name = std::string(server),
+                                keep_alive = keeps_alive(socket), &carrier] {
+    if (const auto done = carry(other, name, keep_alive);
         !done && !ending_ && done.error().code != Errc::kCancelled)
       failed_(done.error());
     ::close(other);

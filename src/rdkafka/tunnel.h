@@ -20,10 +20,15 @@
 
 namespace spool::remote {
 
+/// Whether librdkafka has applied socket.keepalive.enable to a socket.
+[[nodiscard]] bool keeps_alive(int socket);
+/// Probes after a minute. The kernel's two hours are longer than gateways remember a connection.
+void set_keep_alive(int socket, bool on);
+
 /// Thread-safe. Outlives the librdkafka instance that uses it.
 class Tunnel {
  public:
-  /// `failed` hears why a server was not reached or did not let us in, on a thread of librdkafka's.
+  /// `failed` hears why a server was not reached or did not let us in, on a thread of its own.
   Tunnel(client::Connection::Options connecting, std::function<void(const Error&)> failed);
   /// Waits for the threads, which end when librdkafka has closed its ends.
   ~Tunnel();
@@ -32,7 +37,8 @@ class Tunnel {
 
   /// librdkafka's callbacks. A descriptor, or -1 with errno.
   [[nodiscard]] int make_socket();
-  /// `server` as librdkafka names it, "HOST:PORT/ID". 0, or an errno.
+  /// `server` is "HOST:PORT". 0, or an errno. It does not wait, because librdkafka holds a lock
+  /// that its other threads need; a failure closes the other end.
   [[nodiscard]] int connect(int socket, std::string_view server);
 
   /// No connection is waited for any more.
@@ -43,6 +49,8 @@ class Tunnel {
     std::atomic<bool> ended{false};
     std::thread thread;
   };
+  [[nodiscard]] Result<void> carry(int other, const std::string& server, bool keep_alive) const;
+
   client::Connection::Options connecting_;
   const std::function<void(const Error&)> failed_;
   std::atomic<bool> ending_{false};

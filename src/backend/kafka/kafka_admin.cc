@@ -20,12 +20,17 @@
 namespace spool {
 namespace {
 
+/// librdkafka asks for the metadata of one topic or of all, which may be megabytes.
+constexpr std::size_t kTopicsOneByOneMax = 4;
+/// librdkafka's cost for a ListOffsets response grows with the square of its partitions.
+constexpr std::size_t kListedPartitionsMax = 2000;
+
 class KafkaAdmin final : public Admin {
  public:
   KafkaAdmin(KafkaBackend& backend, remote::Client& client)
       : backend_(backend), client_(client), requests_(client) {}
 
-  Features features() const override { return {}; }
+  Features features() const override { return {.coordinated = true}; }
 
   Result<ClusterDescription> describe_cluster() override {
     const auto& options = backend_.options();
@@ -60,6 +65,20 @@ class KafkaAdmin final : public Admin {
     return out;
   }
 
+  std::vector<Result<TopicInfo>> find_topics(const std::vector<std::string>& names) override {
+    if (names.size() <= kTopicsOneByOneMax) return Admin::find_topics(names);
+    auto all = list_topics();
+    if (const auto reached = all ? client_.reach_advertised() : fail(all.error()); !reached)
+      return {names.size(), fail(reached.error())};
+    std::vector<Result<TopicInfo>> out;
+    for (const std::string& name : names) {
+      const auto at = std::ranges::lower_bound(*all, name, {}, &TopicInfo::name);
+      // Only a request by name tells a missing topic from a forbidden one.
+      out.push_back(at != all->end() && at->name == name ? *at : find_topic(name));
+    }
+    return out;
+  }
+
   std::map<TopicPartition, std::int64_t> replica_sizes() override {
     std::map<TopicPartition, std::int64_t> out;
     if (!backend_.native_or_warn("sizes are not available")) return out;
@@ -90,13 +109,13 @@ class KafkaAdmin final : public Admin {
   }
 
   Result<void> load_config(TopicInfo& topic) override {
-    const auto configs = requests_.topic_configs(topic.name);
-    if (!configs && configs.error().code == Errc::kDenied) return {};
-    TRY(configs);
-    topic.config_known = true;
-    for (const auto& [name, config] : *configs)
-      if (config.of_topic) topic.config.keep(name, config.value);
-    return {};
+    return keep_configs(requests_.topic_configs(topic.name), topic);
+  }
+
+  std::vector<Result<TopicDescription>> describe_topics(std::vector<TopicInfo>& topics) override {
+    if (topics.size() > 1)
+      if (auto all = describe_together(topics)) return std::move(*all);
+    return Admin::describe_topics(topics);  // finds the topics that fail
   }
 
   Result<void> create_topic(const std::string& name, std::int32_t partitions, std::int32_t replicas,
@@ -133,22 +152,34 @@ class KafkaAdmin final : public Admin {
   Result<PerPartition<PartitionDescription>> describe_partitions(const TopicInfo& topic,
                                                                  const Partitions& partitions,
                                                                  bool) override {
-    TRY_ASSIGN(const auto starts, list_offsets(topic, partitions, remote::kAtStart));
-    TRY_ASSIGN(const auto ends, list_offsets(topic, partitions, remote::kAtEnd));
-    PerPartition<PartitionDescription> out;
-    for (const PartitionId p : partitions)
-      out.try_emplace(p);
-    for (const auto& [at, start] : starts)
-      out.at(at.partition)->range = LogRange{start, std::max(start, ends.at(at))};
+    TRY_ASSIGN(auto logs, describe_logs({{&topic, partitions}}));
+    return std::move(logs.front());
+  }
+
+  std::vector<Result<PerPartition<LogRange>>> log_ranges_of(
+      const std::vector<Selection>& topics) override {
+    const auto logs = describe_logs(topics);
+    if (!logs && topics.size() == 1) return {fail(logs.error())};
+    if (!logs) return Admin::log_ranges_of(topics);  // finds the topics that fail
+    std::vector<Result<PerPartition<LogRange>>> out;
+    out.reserve(topics.size());
+    for (std::size_t i = 0; i < topics.size(); ++i)
+      out.emplace_back(ranges_of(*topics[i].topic, (*logs)[i]));
     return out;
   }
 
   Result<std::map<TopicPartition, Offset>> offsets_for_time(const TopicInfo& topic,
                                                             const Partitions& partitions,
                                                             TimestampMs time) override {
+    return offsets_for_time_of({{&topic, partitions}}, time);
+  }
+
+  Result<std::map<TopicPartition, Offset>> offsets_for_time_of(const std::vector<Selection>& topics,
+                                                               TimestampMs time) override {
     std::vector<TopicPartition> wanted;
-    for (const PartitionId p : partitions)
-      wanted.push_back({topic.name, p});
+    for (const auto& [topic, partitions] : topics)
+      for (const PartitionId p : partitions)
+        wanted.push_back({topic->name, p});
     return remote::with_retries(backend_.options(), [&] {
       return backend_.list_offsets(wanted, std::max<std::int64_t>(time.value(), 0), false);
     });
@@ -222,26 +253,27 @@ class KafkaAdmin final : public Admin {
   }
 
   Result<Groups> describe_groups(const GroupFilter& wanted) override {
-    TRY_ASSIGN(const auto listed, requests_.list_groups());
-    Groups out;
-    for (const auto& [name, state] : listed) {
-      if (!wanted(name)) continue;
-      const auto group = describe(name, state);
-      if (!group && group.error().code != Errc::kDenied) return fail(group.error());
-      if (!group) out.emplace(name, fail(group.error()));
-      if (group && *group) out.emplace(name, **group);
-    }
-    return out;
+    TRY_ASSIGN(auto listed, requests_.list_groups());
+    std::set<std::string> names;
+    for (const auto& [name, state] : listed)
+      if (wanted(name)) names.insert(name);
+    return describe(names, std::move(listed));
+  }
+
+  Result<Groups> describe_named_groups(const std::set<std::string>& names) override {
+    return describe(names, std::nullopt);
   }
 
   Result<std::optional<GroupView>> describe_group(const std::string& group) override {
-    return describe(group, std::nullopt);
+    TRY_ASSIGN(auto found, describe_named_groups({group}));
+    if (found.empty()) return std::nullopt;
+    return std::move(found.begin()->second);
   }
 
   Result<std::optional<GroupRecord>> fetch_offsets(const std::string& group) override {
-    TRY_ASSIGN(const GroupRecord record, requests_.group_offsets(group));
+    TRY_ASSIGN(const GroupRecord record, remote::only_result(requests_.group_offsets({group})));
     if (!record.offsets.empty()) return std::optional(record);
-    TRY_ASSIGN(const auto described, requests_.describe_group(group));
+    TRY_ASSIGN(const auto described, remote::only_result(requests_.describe_groups({group})));
     return described.state == "Dead" ? std::nullopt : std::optional(record);
   }
 
@@ -263,17 +295,39 @@ class KafkaAdmin final : public Admin {
   }
 
   Result<void> alter_offsets(const std::string& group, const OffsetUpdate& update) override {
-    if (update.force) return fail(Errc::kUsage, "cannot fence the members of a cluster's group");
-    std::vector<OffsetChange> set;
-    std::vector<TopicPartition> deleted;
-    for (const OffsetChange& change : update.changes) {
-      if (change.offset) set.push_back(change);
-      if (!change.offset) deleted.push_back(change.at);
+    return alter_offsets_of({{group, update}}).at(group);
+  }
+
+  std::map<std::string, Result<void>> alter_offsets_of(
+      const std::map<std::string, OffsetUpdate>& updates) override {
+    std::map<std::string, std::vector<OffsetChange>> set;
+    std::map<std::string, std::vector<TopicPartition>> deleted;
+    std::map<std::string, Result<void>> out;
+    for (const auto& [group, update] : updates) {
+      if (update.force) {
+        out[group] = fail(Errc::kUsage, "cannot fence the members of a cluster's group");
+        continue;
+      }
+      for (const OffsetChange& change : update.changes) {
+        if (change.offset) set[group].push_back(change);
+        if (!change.offset) deleted[group].push_back(change.at);
+      }
     }
-    if (!set.empty()) TRY(requests_.set_group_offsets(group, set));
-    if (!deleted.empty()) TRY(requests_.delete_group_offsets(group, deleted));
-    TRY_ASSIGN(const GroupRecord stored, requests_.group_offsets(group));
-    return verify_offsets(group, stored, update.changes);
+    if (!set.empty()) out.merge(requests_.set_group_offsets(set));
+    std::set<std::string> changed;
+    for (const auto& [group, update] : updates) {
+      Result<void>& done = out[group];
+      if (done && deleted.contains(group))
+        done = requests_.delete_group_offsets(group, deleted.at(group));
+      if (done) changed.insert(group);
+    }
+    const auto stored = requests_.group_offsets(changed);
+    for (const std::string& group : changed) {
+      const Result<GroupRecord> record = stored ? stored->at(group) : fail(stored.error());
+      out[group] =
+          record ? verify_offsets(group, *record, updates.at(group).changes) : fail(record.error());
+    }
+    return out;
   }
 
   Result<void> delete_group(const std::string& group) override {
@@ -285,6 +339,15 @@ class KafkaAdmin final : public Admin {
   static Result<void> as_usage(Result<void> result) {
     if (!result && result.error().code == Errc::kInvalid) result.error().code = Errc::kUsage;
     return result;
+  }
+
+  static Result<void> keep_configs(const Result<remote::Configs>& configs, TopicInfo& topic) {
+    if (!configs && configs.error().code == Errc::kDenied) return {};
+    TRY(configs);
+    topic.config_known = true;
+    for (const auto& [name, config] : *configs)
+      if (config.of_topic) topic.config.keep(name, config.value);
+    return {};
   }
 
   Result<remote::AdminChannel> open_channel(std::optional<std::int64_t> timeout_ms = {}) {
@@ -321,16 +384,66 @@ class KafkaAdmin final : public Admin {
   }
 
   /// Omits partitions without a leader. librdkafka shares its connections between all topics.
-  Result<std::map<TopicPartition, Offset>> list_offsets(const TopicInfo& topic,
-                                                        const Partitions& partitions,
+  Result<std::map<TopicPartition, Offset>> list_offsets(const std::vector<Selection>& topics,
                                                         std::int64_t when, bool stable = false) {
-    std::vector<std::pair<TopicPartition, std::int64_t>> wanted;
-    for (const PartitionId p : partitions)
-      if (topic.replicas.at(p).leader >= 0)
-        wanted.emplace_back(TopicPartition{topic.name, p}, when);
+    std::vector<std::vector<std::pair<TopicPartition, std::int64_t>>> requests;
+    for (const auto& [topic, partitions] : topics)
+      for (const PartitionId p : partitions) {
+        if (topic->replicas.at(p).leader < 0) continue;
+        if (requests.empty() || requests.back().size() == kListedPartitionsMax)
+          requests.emplace_back();
+        requests.back().emplace_back(TopicPartition{topic->name, p}, when);
+      }
     TRY_ASSIGN(remote::Client* const client, backend_.client(stable));
     TRY(remote::with_retries(backend_.options(), [&] { return client->reach(); }));
-    return remote::with_retries(backend_.options(), [&] { return client->list_offsets(wanted); });
+    std::map<TopicPartition, Offset> out;
+    for (const auto& wanted : requests) {
+      const auto ask = [&] { return client->list_offsets(wanted); };
+      TRY_ASSIGN(auto found, remote::with_retries(backend_.options(), ask));
+      out.merge(found);
+    }
+    return out;
+  }
+
+  Result<std::vector<PerPartition<PartitionDescription>>> describe_logs(
+      const std::vector<Selection>& topics) {
+    TRY_ASSIGN(const auto starts, list_offsets(topics, remote::kAtStart));
+    TRY_ASSIGN(const auto ends, list_offsets(topics, remote::kAtEnd));
+    std::vector<PerPartition<PartitionDescription>> out;
+    for (const auto& [topic, partitions] : topics) {
+      auto& logs = out.emplace_back();
+      for (const PartitionId p : partitions) {
+        PartitionDescription& log = *logs[p];
+        if (const auto start = starts.find({topic->name, p}); start != starts.end())
+          log.range = LogRange{start->second, std::max(start->second, ends.at(start->first))};
+      }
+    }
+    return out;
+  }
+
+  Result<std::vector<Result<TopicDescription>>> describe_together(std::vector<TopicInfo>& topics) {
+    std::set<std::string> names;
+    std::vector<Selection> all;
+    for (const TopicInfo& topic : topics) {
+      names.insert(topic.name);
+      all.push_back({&topic, topic.partitions});
+    }
+    TRY_ASSIGN(const auto configs, requests_.topic_configs(names));
+    for (TopicInfo& topic : topics)
+      TRY(keep_configs(configs.at(topic.name), topic));
+    TRY_ASSIGN(auto logs, describe_logs(all));
+    TRY_ASSIGN(const auto stable, list_offsets(all, remote::kAtEnd, true));
+    std::vector<Result<TopicDescription>> out;
+    for (std::size_t i = 0; i < topics.size(); ++i) {
+      Partitions unstable;
+      for (const auto& [p, log] : logs[i])
+        if (log->range && stable.at({topics[i].name, p}) < log->range->end) unstable.push_back(p);
+      TopicDescription& topic = *out.emplace_back();
+      topic.partitions = std::move(logs[i]);
+      topic.transactions = unstable.empty() ? std::optional(std::vector<OpenTransaction>())
+                                            : list_transactions(topics[i], unstable, false);
+    }
+    return out;
   }
 
   Result<std::vector<OpenTransaction>> describe_producers(
@@ -345,8 +458,8 @@ class KafkaAdmin final : public Admin {
   /// DescribeProducers needs the right to read, so it is sent only where a transaction is open.
   Result<std::vector<OpenTransaction>> unstable_producers(const TopicInfo& topic,
                                                           const Partitions& partitions) {
-    TRY_ASSIGN(const auto ends, list_offsets(topic, partitions, remote::kAtEnd));
-    TRY_ASSIGN(const auto stable, list_offsets(topic, partitions, remote::kAtEnd, true));
+    TRY_ASSIGN(const auto ends, list_offsets({{&topic, partitions}}, remote::kAtEnd));
+    TRY_ASSIGN(const auto stable, list_offsets({{&topic, partitions}}, remote::kAtEnd, true));
     Partitions unstable;
     for (const auto& [at, end] : ends)
       if (stable.at(at) < end) unstable.push_back(at.partition);
@@ -355,44 +468,67 @@ class KafkaAdmin final : public Admin {
     return describe_producers(topic, unstable, backend_.options().reach_ms);
   }
 
-  /// DescribeGroups reports a group of the consumer protocol (KIP-848) as Dead. If its members
-  /// cannot be described, ListGroups has its real state.
-  Result<std::optional<GroupView>> describe(const std::string& name,
-                                            std::optional<std::string> listed_state) {
-    TRY_ASSIGN(const auto described, requests_.describe_group(name));
-    GroupView out{name, {}, {}};
-    TRY_ASSIGN(out.record, requests_.group_offsets(name));
-    for (const remote::GroupMember& member : described.members) {
-      std::map<std::string, std::set<std::int32_t>> assignment;
-      for (const TopicPartition& at : member.assigned)
-        assignment[at.topic].insert(at.partition.value());
-      out.add_member(member.id, member.client_id, member.host, assignment);
-      out.broker_state = described.state;
+  /// `listed` has the states that ListGroups reports, if it was sent already.
+  Result<Groups> describe(const std::set<std::string>& names,
+                          std::optional<std::map<std::string, std::string>> listed) {
+    TRY_ASSIGN(const auto described, requests_.describe_groups(names));
+    std::set<std::string> permitted;
+    for (const auto& [name, group] : described)
+      if (group) permitted.insert(name);
+    TRY_ASSIGN(auto records, requests_.group_offsets(permitted));
+    Groups out;
+    std::set<std::string> dead;
+    for (const auto& [name, group] : described) {
+      Result<GroupRecord> record = group ? std::move(records.at(name)) : fail(group.error());
+      if (!record && record.error().code != Errc::kDenied) return fail(record.error());
+      if (!record) {
+        out.emplace(name, fail(record.error()));
+        continue;
+      }
+      GroupView& view = *out.emplace(name, GroupView{name, std::move(*record), {}}).first->second;
+      for (const remote::GroupMember& member : group->members) {
+        std::map<std::string, std::set<std::int32_t>> assignment;
+        for (const TopicPartition& at : member.assigned)
+          assignment[at.topic].insert(at.partition.value());
+        view.add_member(member.id, member.client_id, member.host, assignment);
+        view.broker_state = group->state;
+      }
+      if (group->state == "Dead" && (!listed || listed->at(name) != "Empty")) dead.insert(name);
     }
-    if (described.state != "Dead") return std::optional(out);
-    if (listed_state != "Empty" && !add_consumer_members(out)) {
-      if (!listed_state)
-        if (const auto listed = requests_.list_groups(); listed && listed->contains(name))
-          listed_state = listed->at(name);
-      if (listed_state && listed_state != "Empty" && listed_state != "Dead")
-        out.broker_state = *listed_state;
-    }
-    return out.active() || has_begun(out.record) ? std::optional(out) : std::nullopt;
+    // DescribeGroups reports a group of the consumer protocol (KIP-848) as Dead. If its members
+    // cannot be described, ListGroups has its real state.
+    add_consumer_members(dead, out);
+    if (!dead.empty() && !listed)
+      listed = requests_.list_groups().value_or(std::map<std::string, std::string>());
+    for (const std::string& name : dead)
+      if (const auto state = listed->find(name);
+          state != listed->end() && state->second != "Empty" && state->second != "Dead")
+        out.at(name)->broker_state = state->second;
+    std::erase_if(out, [&](const auto& entry) {
+      const auto& [name, group] = entry;
+      return group && described.at(name)->state == "Dead" && !group->active() &&
+             !has_begun(group->record);
+    });
+    return out;
   }
 
-  /// False for another type of group, without the native client, or if ACLs hide its topics.
-  bool add_consumer_members(GroupView& group) {
-    if (!backend_.capabilities().native()) return false;
-    const auto described = remote::describe_consumer_group(backend_.options(), group.name);
-    if (!described || !*described) return false;
-    group.broker_state = (*described)->members.empty() ? "" : (*described)->state;
-    for (const client::ToldMember& member : (*described)->members) {
-      std::map<std::string, std::set<std::int32_t>> assignment;
-      for (const auto& [topic, partitions] : member.share)
-        assignment[topic] = {partitions.begin(), partitions.end()};
-      group.add_member(member.member_id, member.client_id, member.host, assignment);
+  /// Leaves in `names` the other types of group, those whose topics ACLs hide, and all without the
+  /// native client.
+  void add_consumer_members(std::set<std::string>& names, Groups& groups) {
+    if (names.empty() || !backend_.capabilities().native()) return;
+    const auto described = remote::describe_consumer_groups(backend_.options(), names);
+    if (!described) return;
+    for (const client::ToldGroup& told : *described) {
+      if (names.erase(told.name) == 0) continue;
+      GroupView& group = *groups.at(told.name);
+      group.broker_state = told.members.empty() ? "" : told.state;
+      for (const client::ToldMember& member : told.members) {
+        std::map<std::string, std::set<std::int32_t>> assignment;
+        for (const auto& [topic, partitions] : member.share)
+          assignment[topic] = {partitions.begin(), partitions.end()};
+        group.add_member(member.member_id, member.client_id, member.host, assignment);
+      }
     }
-    return true;
   }
 
   KafkaBackend& backend_;

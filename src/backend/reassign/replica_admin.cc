@@ -12,6 +12,7 @@
 #include "backend/kafka/kafka_backend.h"
 #include "base/text_file.h"
 #include "client/cluster/admin_channel.h"
+#include "client/cluster/denial.h"
 #include "kafka/errors.h"
 #include "kafka/messages/configs.h"
 #include "kafka/messages/metadata.h"
@@ -36,15 +37,18 @@ constexpr Sides kThrottledReplicas{"leader.replication.throttled.replicas",
 constexpr Sides kThrottledRate{"leader.replication.throttled.rate",
                                "follower.replication.throttled.rate"};
 
-Result<void> check_code(ErrorCode code, std::string_view subject, std::string_view message = {}) {
+Result<void> check_code(ErrorCode code, std::string_view subject, std::string_view message = {},
+                        const remote::Permissions& needs = {remote::on_cluster("ALTER")}) {
   if (code == ErrorCode::kNone) return {};
+  if (auto denial = remote::denial_of(code, subject, needs)) return fail(std::move(*denial));
   Error error = kafka::error_of(code, subject, message);
   if (error.code == Errc::kTimeout) error.code = Errc::kUnreachable;
   return fail(std::move(error));
 }
 
-Result<void> check_part(const auto& part, std::string_view subject) {
-  return check_code(part.error_code, subject, part.error_message.value_or(""));
+Result<void> check_part(const auto& part, std::string_view subject,
+                        const remote::Permissions& needs = {remote::on_cluster("ALTER")}) {
+  return check_code(part.error_code, subject, part.error_message.value_or(""), needs);
 }
 
 std::vector<Assignment> in_requests(const Assignment& all) {
@@ -191,7 +195,9 @@ class BrokerReplicaAdmin final : public ReplicaAdmin {
 
  private:
   Result<ClusterState> reassignments() {
-    const auto check = [](const auto& r) { return check_part(r, "cannot list reassignments"); };
+    const auto check = [](const auto& r) {
+      return check_part(r, "cannot list reassignments", {remote::on_cluster("DESCRIBE")});
+    };
     TRY_ASSIGN(const auto reply, channel_.call<kafka::ListPartitionReassignmentsResponse>(
                                      kafka::ListPartitionReassignmentsRequest{}, check));
     ClusterState out;
@@ -225,8 +231,9 @@ class BrokerReplicaAdmin final : public ReplicaAdmin {
     }
     const auto check = [&](const kafka::IncrementalAlterConfigsResponse& r) -> Result<void> {
       for (const auto& part : r.responses)
-        TRY(check_part(part, fmt::format("cannot change the throttle of {} {}",
-                                         node ? "node" : "topic", name)));
+        TRY(check_part(
+            part, fmt::format("cannot change the throttle of {} {}", node ? "node" : "topic", name),
+            {remote::on_cluster("ALTER_CONFIGS"), remote::on_topic("ALTER_CONFIGS", name)}));
       return {};
     };
     TRY(channel_.call<kafka::IncrementalAlterConfigsResponse>(request, check, node));

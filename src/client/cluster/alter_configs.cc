@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "client/cluster/denial.h"
 #include "kafka/errors.h"
 #include "kafka/messages/configs.h"
 
@@ -33,8 +34,10 @@ Result<void> alter_topic_configs(AdminChannel& channel, const std::string& topic
       if (r.error_code == kafka::ErrorCode::kNone) continue;
       if (r.error_code == kafka::ErrorCode::kUnknownTopicOrPartition)
         return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", topic));
-      return fail(kafka::error_of(r.error_code, fmt::format("topic '{}'", topic),
-                                  r.error_message.value_or(std::string_view())));
+      const std::string subject = fmt::format("topic '{}'", topic);
+      return fail(denial_of(r.error_code, subject, {on_topic("ALTER_CONFIGS", topic)})
+                      .value_or(kafka::error_of(r.error_code, subject,
+                                                r.error_message.value_or(std::string_view()))));
     }
     return {};
   };

@@ -1,6 +1,8 @@
 #include "client/cluster/consumer_groups.h"
 
 #include <cstdint>
+#include <map>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -9,27 +11,58 @@
 #include "kafka/messages/coordinator.h"
 
 namespace spool::remote {
+namespace {
 
-Result<std::optional<client::ToldGroup>> describe_consumer_group(const ClientOptions& options,
-                                                                 const std::string& group) {
-  constexpr std::int16_t kSingleKeyVersion = 3;
+using GroupsByCoordinator =
+    std::map<std::pair<std::string, std::uint16_t>, std::vector<std::string>>;
+
+Result<GroupsByCoordinator> find_coordinators(client::Connection& server,
+                                              const std::set<std::string>& groups) {
+  // Every broker with the consumer protocol takes many keys in one request.
+  GroupsByCoordinator out;
+  if (server.version_of(kafka::ApiKey::kConsumerGroupDescribe) < 0) return out;
+  kafka::FindCoordinatorRequest request;
+  request.coordinator_keys.assign(groups.begin(), groups.end());
+  TRY_ASSIGN(const auto found, server.call<kafka::FindCoordinatorResponse>(request));
+  for (const auto& c : found.coordinators) {
+    if (c.error_code == kafka::ErrorCode::kGroupAuthorizationFailed) continue;
+    if (c.error_code != kafka::ErrorCode::kNone)
+      return fail(kafka::error_of(c.error_code, fmt::format("group '{}'", c.key)));
+    out[{std::string(c.host), static_cast<std::uint16_t>(c.port)}].emplace_back(c.key);
+  }
+  return out;
+}
+
+Result<void> add_described(client::Connection& coordinator, const std::vector<std::string>& names,
+                           std::vector<client::ToldGroup>& out) {
+  const auto groups = client::describe_consumer_groups(coordinator, names);
+  if (groups) out.insert(out.end(), groups->begin(), groups->end());
+  if (groups) return {};
+  if (groups.error().code == Errc::kConflict)  // NOT_COORDINATOR
+    return fail(Errc::kUnreachable, groups.error().message());
+  if (groups.error().code != Errc::kDenied) return fail(groups.error());
+  // One denial fails the whole call.
+  for (std::size_t i = 0; names.size() > 1 && i < names.size(); ++i)
+    TRY(add_described(coordinator, {names[i]}, out));
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<client::ToldGroup>> describe_consumer_groups(
+    const ClientOptions& options, const std::set<std::string>& groups) {
   TRY_ASSIGN(auto connecting, own_connections(options, "describing a consumer group"));
   connecting.timeout_ms = options.reach_ms;
-  return with_retries(options, [&]() -> Result<std::optional<client::ToldGroup>> {
+  return with_retries(options, [&]() -> Result<std::vector<client::ToldGroup>> {
     TRY_ASSIGN(const auto any, connect_any(options.settings, connecting));
-    kafka::FindCoordinatorRequest request;
-    request.key = group;
-    TRY(any->send(request, kSingleKeyVersion));
-    TRY_ASSIGN(const auto found, any->receive<kafka::FindCoordinatorResponse>());
-    if (found.error_code != kafka::ErrorCode::kNone)
-      return fail(kafka::error_of(found.error_code, fmt::format("group '{}'", group)));
-    const net::Address address{std::string(found.host), static_cast<std::uint16_t>(found.port)};
-    TRY_ASSIGN(const auto coordinator, client::Connection::open(address, connecting));
-    const auto groups = client::describe_consumer_groups(*coordinator, {group});
-    if (!groups && groups.error().code == Errc::kConflict)  // NOT_COORDINATOR
-      return fail(Errc::kUnreachable, groups.error().message());
-    TRY(groups);
-    return groups->empty() ? std::nullopt : std::optional(groups->front());
+    TRY_ASSIGN(const auto coordinators, find_coordinators(*any, groups));
+    std::vector<client::ToldGroup> out;
+    for (const auto& [at, names] : coordinators) {
+      TRY_ASSIGN(const auto coordinator,
+                 client::Connection::open({at.first, at.second}, connecting));
+      TRY(add_described(*coordinator, names, out));
+    }
+    return out;
   });
 }
 
