@@ -51,6 +51,21 @@ DENIED = [
     ("reader", "groups export g", "GROUP"), ("member", "groups delete-offsets g -t t", "GROUP"),
     ("viewer", "reset-offsets -g g -t t --to-latest --execute", "GROUP"),
 ]
+# User, command, and the missing ACL that the error names without the fast paths.
+NAMED = [
+    ("nobody", "consume t", "DESCRIBE on topic 't'"), ("viewer", "consume t -f", "READ on topic 't'"),
+    ("reader", "consume t -g g", "READ on group 'g'"), ("reader", "produce t", "IDEMPOTENT_WRITE on the cluster"),
+    ("atomic", "produce t", "WRITE on topic 't'"), ("atomic", "produce t --transaction", "WRITE on topic 't'"),
+    ("writer", "produce out --transaction", "WRITE on transactional id 'spool-"),
+    ("reader", "topics create x", "CREATE on topic 'x'"), ("reader", "topics delete t -y", "DELETE on topic 't'"),
+    ("reader", "topics trim t -o 1 -y", "DELETE on topic 't'"), ("reader", "topics alter t -p 2", "ALTER on topic 't'"),
+    ("reader", "topics alter t -c retention.ms=1", "ALTER_CONFIGS on topic 't'"),
+    ("reader", "groups describe g", "DESCRIBE on group 'g'"), ("reader", "groups export g", "DESCRIBE on group 'g'"),
+    ("member", "groups delete g", "DELETE on group 'g'"),
+    ("member", "groups delete-offsets g -t t", "DELETE on group 'g'"),
+    ("viewer", "reset-offsets -g g -t t --to-latest --execute", "READ on group 'g'"),
+    ("viewer", "reset-offsets -g own -t t --to-latest --execute", "READ on topic 't'"),
+]
 
 
 def local(line):
@@ -138,6 +153,8 @@ def main():
             expect(command(broker, user, line), 0, text)
         for user, line, resource in DENIED:
             expect(command(broker, user, line), 1, resource + "_AUTHORIZATION_FAILED")
+        for user, line, acl in NAMED:
+            expect(["env", "SPOOL_NATIVE_CLIENT=minimal", *command(broker, user, line)], 1, acl)
         assert local("consume t") == b"1\n2\n"
         forward_with_own_login(broker)
         for line in ("replay t -f --to-dir copy", "consume t -f", "consume t -g g", "produce t", "topics list",
