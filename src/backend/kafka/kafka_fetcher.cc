@@ -362,6 +362,7 @@ Result<void> KafkaFetcher::open_native() {
                   reading == Reading::kInTurns ? until_ : std::min(until_, last_stable),
                   reads_.options_.few_records ? kFirstFetchBytes : remote::RawBatches::kBytes,
                   reads_.options_.read_committed, reading);
+  if (client_ == Client::kNativeOptional) native_->distrust_gaps();
   return {};
 }
 

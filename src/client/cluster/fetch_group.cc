@@ -21,6 +21,8 @@ constexpr std::int32_t kRefetchMs = 100;
 /// Beyond its own wait, so long a request may go unanswered before its owners look into that.
 constexpr std::int64_t kOverdueMs = 1500;
 constexpr std::int64_t kBrokenLinkMs = 5000;
+/// Requests grow only while a response would take less.
+constexpr std::int64_t kResponseMs = 1400;
 /// Chunks that are not taken for this long make way for other partitions.
 constexpr std::int64_t kEvictMs = 200;
 constexpr std::int16_t kFetchByNameLast = 12;
@@ -105,8 +107,12 @@ Result<void> FetchGroup::ask(Stream* first, std::optional<std::int32_t> needed_a
   };
   if (needed_at) by_node[*needed_at].streams.push_back(first);
   if (!needed_at && first != nullptr) consider(*first);
-  for (Stream* s : streams_)
+  std::int32_t backlogs = 0;
+  for (Stream* s : streams_) {
     if (s != first) consider(*s);
+    if (s->next < s->until && (s->stable < Offset(0) || s->next < s->stable)) ++backlogs;
+  }
+  share_bytes_ = kRequestBytesMax / std::max(backlogs, 1);
   may_ask_ = queued_bytes_ >= kReadAheadBytes;
   for (const auto& [node, wanted] : by_node) {
     Link& link = links_[node];
@@ -130,10 +136,6 @@ Result<void> FetchGroup::send(std::int32_t node, const std::vector<Stream*>& str
                               std::int32_t wait_ms) {
   Link& link = links_.at(node);
   const Stream& first = *streams.front();
-  const auto backlogs = std::ranges::count_if(
-      streams, [](const Stream* s) { return s->stable < Offset(0) || s->next < s->stable; });
-  const auto share =
-      static_cast<std::int32_t>(kRequestBytesMax / std::max<std::int64_t>(backlogs, 1));
   kafka::FetchRequest request;
   request.max_wait_ms = wait_ms;
   request.min_bytes = 1;
@@ -152,9 +154,9 @@ Result<void> FetchGroup::send(std::int32_t node, const std::vector<Stream*>& str
     auto& partition = topic.partitions.emplace_back();
     partition.partition = s->at.partition.value();
     partition.fetch_offset = s->next.value();
-    partition.partition_max_bytes =
-        std::max(s->bytes_least,
-                 std::min(s->bytes_max, s->reading == Reading::kInOrder ? INT32_MAX : share));
+    partition.partition_max_bytes = std::max(
+        s->bytes_least,
+        std::min(s->bytes_max, s->reading == Reading::kInOrder ? INT32_MAX : share_bytes_));
   }
   link.first = &first;
   if (!link.connection) {
@@ -165,6 +167,7 @@ Result<void> FetchGroup::send(std::int32_t node, const std::vector<Stream*>& str
 }
 
 Result<void> FetchGroup::receive(Link& link) {
+  const std::int64_t began = steady_ms();
   TRY_ASSIGN(const auto reply, link.connection->receive<kafka::FetchResponse>());
   std::size_t bytes = 0;
   for (const auto& topic : reply.responses)
@@ -192,8 +195,10 @@ Result<void> FetchGroup::receive(Link& link) {
         deliver(link, *asked->second, row, bytes);
     }
   }
-  if (bytes >= static_cast<std::size_t>(request_bytes_ / 2))
-    request_bytes_ = std::min(4 * request_bytes_, kRequestBytesMax);
+  if (bytes >= static_cast<std::size_t>(request_bytes_ / 2)) {
+    const auto growth = std::clamp<std::int64_t>(kResponseMs / (steady_ms() - began + 1), 1, 4);
+    request_bytes_ = std::min(static_cast<std::int32_t>(growth) * request_bytes_, kRequestBytesMax);
+  }
   for (const auto& [at, s] : std::exchange(link.asked, {})) {
     if (s == nullptr) continue;
     s->asked_at.reset();
@@ -208,7 +213,9 @@ void FetchGroup::deliver(Link& link, Stream& s, const kafka::FetchResponse::Part
   s.error = row.error_code;
   if (s.error != ErrorCode::kNone) return;
   s.high_watermark = Offset(row.high_watermark);
-  s.stable = s.read_committed ? Offset(row.last_stable_offset) : s.high_watermark;
+  const Offset stable = s.read_committed ? Offset(row.last_stable_offset) : s.high_watermark;
+  // Earlier responses prove nothing about the offsets that are new.
+  if (std::exchange(s.stable, stable) < stable) s.empty_replies = 0;
   const Bytes records = records_of(row);
   const Offset end = end_of(records, s.next);
   // A broker returns the first batch of a response whole, whatever the limits.

@@ -106,6 +106,7 @@ class FetchGroup {
   std::list<Stream*> streams_;  ///< in the order in which they get a response's space
   std::map<std::int32_t, Link> links_;
   std::size_t queued_bytes_ = 0;
+  std::int32_t share_bytes_ = 0;  ///< for each stream that is read together with others
   std::int32_t request_bytes_ = std::int32_t{256} << 10;  ///< grows, as a few records may do
   std::int64_t taken_ms_ = 0;
   bool may_ask_ = false;  ///< a stream or a link has become free since ask()

@@ -124,11 +124,13 @@ void NativeProducer::stop() {
 void NativeProducer::begin(const kafka::TxnProducer& producer) {
   const std::lock_guard guard(mutex_);
   CHECK(!sending_ && acknowledged_ == added_ && producer != producer_);
-  producer_ = producer;
+  const bool same_id = std::exchange(producer_, producer).id == producer.id;
   in_transaction_.clear();
   for (const auto& topic : topics_)
-    for (auto& [id, partition] : topic->partitions)
+    for (auto& [id, partition] : topic->partitions) {
       partition.epoch = -1;
+      if (!same_id) partition.acknowledged_ms.reset();
+    }
 }
 
 NativeProducer::Topic& NativeProducer::add_topic(const std::string& name,
@@ -168,7 +170,9 @@ std::size_t NativeProducer::batch_limit(const Topic& topic) const {
 std::optional<NativeProducer::Taken> NativeProducer::add_delimited(
     Topic& topic, PartitionId partition, TimestampMs timestamp, std::string_view text,
     char delimiter, std::size_t piece_max, Mark first) {
-  if (failed()) return std::nullopt;
+  if (failed() ||
+      (unflushed_bytes_ > window_.bytes() / 2 && !hand_over_all(options_.client.give_up)))
+    return std::nullopt;
   Partition& to = partition_of(topic, partition);
   BatchBuilder& batch = open_batch(to, first);
   const std::size_t limit = batch_limit(topic);

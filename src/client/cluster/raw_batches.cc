@@ -33,14 +33,15 @@ bool RawBatches::has_news() const {
          stream_.empty_replies > explained_replies_;
 }
 
-/// False if the topic's configs cannot be read.
-bool RawBatches::tiered() {
-  if (tiered_) return *tiered_;
+/// nullopt if the topic's configs cannot be read.
+std::optional<bool> RawBatches::tiered() {
+  if (tiered_) return tiered_;
+  const auto set = topic_.configs();
+  if (!set) return std::nullopt;
   TopicConfig config;
-  if (const auto set = topic_.configs())
-    for (const auto& [name, value] : *set)
-      config.keep(name, value);
-  return tiered_.emplace(config.remote_storage());
+  for (const auto& [name, value] : *set)
+    config.keep(name, value);
+  return tiered_ = config.remote_storage();
 }
 
 /// On return there are records, or the leader has none for now.
@@ -49,7 +50,7 @@ Result<void> RawBatches::fetch() {
   TRY_ASSIGN(const ErrorCode code, topic_.session().retry([&]() -> Result<ErrorCode> {
     if (stream_.error == ErrorCode::kNone) TRY(group_.fetch(stream_));
     const ErrorCode got = std::exchange(stream_.error, ErrorCode::kNone);
-    store_failed_ = got == ErrorCode::kKafkaStorageError && tiered();
+    store_failed_ = got == ErrorCode::kKafkaStorageError && tiered().value_or(false);
     if (is_passing(got) && !store_failed_) TRY(check_code(got, place));
     return got;
   }));
@@ -71,12 +72,14 @@ Result<void> RawBatches::explain_empty_replies() {
                                                            : stream_.until;
   const bool reaches = stream_.stable >= goal;
   // Kafka also answers without records while it waits for its remote store.
-  if (empty >= kEmptyRepliesCompacted && reaches && !tiered()) {
+  const bool gap = empty >= kEmptyRepliesCompacted && reaches;
+  const std::optional<bool> remote = gap ? tiered() : std::nullopt;
+  if (gap && !remote.value_or(!trusts_gaps_)) {
     position_ = stream_.next = std::max(position_, goal);
     explained_replies_ = stream_.empty_replies = 0;
     return {};
   }
-  if (empty <= kEmptyRepliesMax) return {};
+  if (empty <= kEmptyRepliesMax && (!gap || remote.has_value())) return {};
   if (reaches)
     return fail(Errc::kUnreachable, fmt::format("{}: the broker returns no records at offset {}",
                                                 name_of(stream_.at), position_.value()));

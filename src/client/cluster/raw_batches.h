@@ -38,13 +38,16 @@ class RawBatches {
   [[nodiscard]] const FetchGroup::Stream& stream() const { return stream_; }
   /// In turns: whether next() has something to do.
   [[nodiscard]] bool has_news() const;
+  /// Offsets without records may be compacted, or in a slow remote store. Where the topic's configs
+  /// cannot be read to tell, next() then fails instead of passing over them.
+  void distrust_gaps() { trusts_gaps_ = false; }
   /// Whether the last error was the broker's failure to read its remote store.
   [[nodiscard]] bool store_failed() const { return store_failed_; }
 
  private:
   [[nodiscard]] Result<void> fetch();
   [[nodiscard]] Result<void> explain_empty_replies();
-  [[nodiscard]] bool tiered();
+  [[nodiscard]] std::optional<bool> tiered();
 
   RawTopic topic_;
   FetchGroup& group_;
@@ -54,6 +57,7 @@ class RawBatches {
   std::set<std::int64_t> aborting_;  ///< producers in an aborted transaction
   int explained_replies_ = 0;
   std::optional<bool> tiered_;
+  bool trusts_gaps_ = true;
   bool store_failed_ = false;
 };
 

@@ -129,7 +129,8 @@ Result<std::unique_ptr<client::Connection>> Session::take_connection(std::int32_
 /// connection, so it changes nothing but `witness_`.
 bool Session::is_superseded(const net::Address& silent) {
   std::vector<net::Address> others = addresses();
-  std::erase_if(others, std::bind_front(same_address, silent));
+  // Metadata says nothing about another name of a broker, such as a load balancer's.
+  if (std::erase_if(others, std::bind_front(same_address, silent)) == 0) return false;
   if (!witness_ || same_address(witness_->address(), silent)) {
     client::Connection::Options connecting = connecting_;
     connecting.timeout_ms = kWitnessMs;
