@@ -249,6 +249,9 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   const std::string place = fmt::format("{}-{}", topic.name, partition);
   Error error = produce_error(*client_, code, place, message, permissions(&topic));
   error.subject = place;
+  if (code == RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE ||
+      code == RD_KAFKA_RESP_ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT)
+    error.context += "; try another compression, as with -X compression.type=gzip";
   if (!options_.transactional_id.empty()) {
     unexplained_ =
         (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) && !has_fatal_error(*client_);

@@ -376,7 +376,10 @@ Result<void> NativeProducer::prepare() {
     request.transactional_id.reset();
     request.transaction_timeout_ms = kTransactionTimeoutMs;
     TRY_ASSIGN(const auto told, session_->call_any<kafka::InitProducerIdResponse>(request));
-    TRY(check_code(told.error_code, "cannot get a producer id"));
+    const Permission write = on_topic("WRITE", ready_.front().partition->at.topic);
+    // Before Kafka 2.8 it takes IDEMPOTENT_WRITE on the cluster instead.
+    TRY(check_code(told.error_code, "cannot get a producer id",
+                   {{ErrorCode::kClusterAuthorizationFailed, write.text}}));
     producer_ = {told.producer_id, told.producer_epoch};
     return {};
   }
@@ -508,7 +511,9 @@ Result<void> NativeProducer::receive() {
         options_.transactional_id.empty())
       return restart_sequence(*batch.partition);
     if (out || out.error().code == Errc::kUnreachable)
-      out = check_code(batch.error, name_of(batch.partition->at), "WRITE");
+      out = check_code(batch.error, name_of(batch.partition->at),
+                       {on_topic("WRITE", batch.partition->at.topic),
+                        on_transactional_id("WRITE", options_.transactional_id)});
   }
   TRY(out);
   in_flight_.pop_front();

@@ -36,8 +36,10 @@ Result<Response> NativeTransactions::call(const Request& request, std::int16_t v
       TRY_ASSIGN(auto response, coordinator->receive<Response>());
       const auto [code, what] = check(response);
       if (code != ErrorCode::kConcurrentTransactions || waited > kTellAfterMs) {
-        const bool of_id = code == ErrorCode::kTransactionalIdAuthorizationFailed;
-        TRY(check_code(code, of_id ? fmt::format("{} as '{}'", what, id_) : std::string(what)));
+        const std::string subject(what);  // a partition, if a topic is denied
+        TRY(check_code(code, subject,
+                       {on_transactional_id("WRITE", id_),
+                        on_topic("WRITE", subject.substr(0, subject.rfind('-')))}));
         return response;
       }
       const std::int64_t pause = std::clamp<std::int64_t>(waited / 2, 1, kMarkersPauseMaxMs);

@@ -62,7 +62,8 @@ Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted,
       for (const auto& topic : told.topics)
         for (const auto& p : topic.partitions) {
           const TopicPartition at{std::string(topic.name), PartitionId(p.partition_index)};
-          TRY(check_code(p.error_code, name_of(at)));
+          if (p.error_code != kafka::ErrorCode::kNone)
+            return check_code(p.error_code, name_of(at), {on_topic("DESCRIBE", at.topic)});
           out[at] = Offset(p.offset);
           if (epochs != nullptr) (*epochs)[at] = Epoch(p.leader_epoch);
         }

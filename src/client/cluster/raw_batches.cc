@@ -62,7 +62,7 @@ Result<void> RawBatches::fetch() {
   if (code == ErrorCode::kOffsetOutOfRange)
     return fail(Errc::kOutOfRange, fmt::format("{}: offset {} was deleted before it was read",
                                                place, position_.value()));
-  return check_code(code, place, "READ");
+  return check_code(code, place, {on_topic("READ", stream_.at.topic)});
 }
 
 /// Passes over an end that compaction has emptied, and gives up on a log that stays short.

@@ -40,12 +40,10 @@ bool is_passing(ErrorCode code) {
          code == ErrorCode::kInconsistentTopicId || code == ErrorCode::kConcurrentTransactions;
 }
 
-Result<void> check_code(ErrorCode code, const std::string& subject, std::string_view operation) {
+Result<void> check_code(ErrorCode code, const std::string& subject, const Permissions& needs) {
   if (code == ErrorCode::kNone) return {};
-  Error error = kafka::error_of(code, subject);
+  Error error = denial_of(code, subject, needs).value_or(kafka::error_of(code, subject));
   if (is_passing(code)) error.code = Errc::kUnreachable;
-  if (error.code == Errc::kDenied && !operation.empty())
-    error.context += fmt::format("; this needs the {} operation on it", operation);
   error.subject = subject;
   return fail(std::move(error));
 }
@@ -205,7 +203,8 @@ Result<void> Session::take_topic(const kafka::MetadataResponse::Topic& topic) {
     return fail(Errc::kUnreachable, fmt::format("no broker has metadata for topic '{}'", name));
   }
   if (topic.error_code != ErrorCode::kNone && !kafka::is_retriable(topic.error_code))
-    return fail(kafka::error_of(topic.error_code, fmt::format("topic '{}'", name)));
+    return check_code(topic.error_code, fmt::format("topic '{}'", name),
+                      {on_topic("DESCRIBE", name)});
   const auto id = topic.topic_id == Uuid() ? std::nullopt : std::optional(topic.topic_id);
   if (topic.partitions.empty() ||
       (topic.error_code != ErrorCode::kNone && found && known->second.id && !id))
@@ -253,8 +252,8 @@ Result<client::Connection*> Session::coordinator(const std::string& transactiona
   find.coordinator_keys.push_back(transactional_id);
   TRY_ASSIGN(const auto found, call_any<kafka::FindCoordinatorResponse>(find));
   const auto open = [&](const auto& node) -> Result<client::Connection*> {
-    TRY(check_code(node.error_code,
-                   fmt::format("cannot initialize transactions as '{}'", transactional_id)));
+    TRY(check_code(node.error_code, "cannot initialize transactions",
+                   {on_transactional_id("WRITE", transactional_id)}));
     brokers_[node.node_id].address = {std::string(node.host),
                                       static_cast<std::uint16_t>(node.port)};
     return broker(coordinator_.emplace(node.node_id));

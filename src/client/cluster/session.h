@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/uuid.h"
+#include "client/cluster/denial.h"
 #include "client/config/client_options.h"
 #include "client/connection.h"
 #include "group/offset_store.h"
@@ -130,10 +131,10 @@ class Session {
 
 /// Whether another try is due, perhaps at another broker.
 [[nodiscard]] bool is_passing(kafka::ErrorCode code);
-/// Success for kNone, and Errc::kUnreachable for a code that is_passing(). A denial names the ACL
-/// `operation`.
+/// Success for kNone, and Errc::kUnreachable for a code that is_passing(). A denial names which of
+/// `needs` is missing.
 [[nodiscard]] Result<void> check_code(kafka::ErrorCode code, const std::string& subject,
-                                      std::string_view operation = {});
+                                      const Permissions& needs = {});
 /// "TOPIC-PARTITION".
 [[nodiscard]] std::string name_of(const TopicPartition& at);
 
