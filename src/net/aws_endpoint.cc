@@ -32,7 +32,7 @@ bool is_container_url(const std::string& url) {
 Result<std::optional<AwsCredentialsEndpoint>> aws_credentials_endpoint(
     const AwsVariables& variable) {
   using Kind = AwsCredentialsEndpoint::Kind;
-  const std::string url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+  std::string url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI");
   // No host is contacted unless the environment names it.
   if (url.empty() && !variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").empty())
     return fail(Errc::kUsage,
