@@ -44,6 +44,8 @@ bool Restarts::absorb(const Error& error) {
 bool Restarts::absorb_refusal(Producer& producer, const Error& error) {
   const auto record = producer.refused();
   if (!record || producer.resume_file() == nullptr) return false;
+  if (producer.resume_file()->options.at_least_once)
+    say_once("warning: without transactions, a refused record makes others be stored twice");
   refusals.try_emplace({record->source, record->offset}, error);
   again();
   return true;

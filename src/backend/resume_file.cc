@@ -17,6 +17,7 @@ namespace spool {
 namespace {
 
 constexpr std::uint32_t kResumeMode = 0644;
+constexpr const char* kTempSuffix = ".tmp";
 
 /// Far from the producer ids of brokers and of other files.
 std::int64_t first_source_id() {
@@ -43,7 +44,9 @@ ResumeFile::ResumeFile(ResumeOptions given, Notice notice)
       notice_(notice ? std::move(notice) : [](const std::string& /*text*/) {}) {}
 
 ResumeFile::~ResumeFile() {
-  if (created_ && locked_) (void)fs_.unlink(real_path_);
+  if (!created_ || !locked_) return;
+  (void)fs_.unlink(real_path_ + kTempSuffix);
+  (void)fs_.unlink(real_path_);
 }
 
 Result<std::optional<ResumeState>> ResumeFile::read(Fs& fs, const std::string& path,
@@ -66,6 +69,8 @@ Result<void> ResumeFile::lock() {
   const LongWait waiting(fmt::format("another process that uses '{}'", options.path));
   for (;;) {
     created_ = !fs_.stat(real_path_);
+    // Tells the empty file of a run that is killed now from one that has lost its contents.
+    if (created_) (void)fs_.open(real_path_ + kTempSuffix, OpenMode::kCreate, kResumeMode);
     TRY_ASSIGN(auto file, fs_.open(real_path_, OpenMode::kCreate, kResumeMode));
     TRY(file->lock(LockKind::kExclusive, 0, 0));
     TRY_ASSIGN(const FileStat held, file->stat());
@@ -96,14 +101,17 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
                                                         : "a cluster, not a directory"));
   state.kind = kind;
   const std::string& prefix = out->options.transactional_prefix;
-  if (to_cluster && !saved)
+  // Runs without transactions have not used the id.
+  const bool unused = !state.legacy && !state.pending && !state.commits && state.producer_id < 0;
+  if (to_cluster && (!saved || (unused && !state.transactional_id.starts_with(prefix))))
     state.transactional_id =
         prefix + (kind == ResumeKind::kReplay ? "spool-replay-" : "spool-") + Uuid::random().text();
   if (to_cluster && !state.transactional_id.starts_with(prefix))
     out->notice(
         fmt::format("warning: transactional.id does not apply, because '{}' has the id '{}'",
                     out->options.path, state.transactional_id));
-  if (!saved && !out->created_ && out->options.is_users)
+  if (!saved && !out->created_ && out->options.is_users &&
+      !out->fs_.stat(out->real_path_ + kTempSuffix))
     out->notice(
         fmt::format("'{}' is empty, so this run starts from the beginning", out->options.path));
   if (!to_cluster && state.next_producer_id == 0) state.next_producer_id = first_source_id();
@@ -112,7 +120,7 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
 }
 
 Result<void> ResumeFile::save(const ResumeState& saved) {
-  const std::string temp = real_path_ + ".tmp";
+  const std::string temp = real_path_ + kTempSuffix;
   const auto replace = [&]() -> Result<void> {
     TRY_ASSIGN(auto file, fs_.open(temp, OpenMode::kReplace, mode_));
     file->give_to_owner_of(real_path_);

@@ -118,6 +118,9 @@ def test_transactions_by_prefix_or_not_at_all(root):
                 status, _, err = run(address, *load, *how)
                 assert status == 0, err
                 equal(spool(hub, "consume", topic), lines(count))
+            text.write_bytes(lines(12))
+            equal(run(address, *load, "-X", "transactional.id=shop.a")[0], 0)
+            equal(spool(hub, "consume", topic), lines(12))
 
 
 if __name__ == "__main__":

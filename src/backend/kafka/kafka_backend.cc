@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/cluster/fetch_group.h"
 #include "client/cluster/offset_finder.h"
 #include "client/cluster/servers.h"
 
@@ -84,6 +85,9 @@ Result<std::shared_ptr<remote::Session>> KafkaBackend::session() {
     if (native_required_) options_.tell_outage(text);
   };
   options.give_up = [this] {
+    // librdkafka would be no faster over a slow link or under a quota.
+    if (!native_required_ && session_ && session_->fetches().progressing())
+      native_deadline_ms_ = steady_ms() + kNativePatienceMs;
     return (options_.give_up && options_.give_up()) || steady_ms() > native_deadline_ms_;
   };
   TRY_ASSIGN(session_, remote::Session::open(options));

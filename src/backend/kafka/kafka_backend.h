@@ -6,6 +6,7 @@
 /// but it supports fewer properties.
 
 #include <array>
+#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
@@ -91,7 +92,7 @@ class KafkaBackend final : public Backend {
   std::array<std::unique_ptr<remote::Client>, 2> clients_;  ///< by read_committed
   std::shared_ptr<remote::Session> session_;
   std::set<std::string> warned_;
-  std::int64_t native_deadline_ms_ = 0;
+  std::atomic<std::int64_t> native_deadline_ms_ = 0;  ///< threads that connect read it
   std::int64_t native_retry_ms_ = 0;  ///< after a failure, librdkafka is asked until then
   bool native_required_ = false;
 };

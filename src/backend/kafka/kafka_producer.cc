@@ -217,7 +217,8 @@ KafkaProducer::~KafkaProducer() {
 
 std::string KafkaProducer::transactional_prefix() const {
   const std::string* const given = backend_.options().settings.find("transactional.id");
-  return given == nullptr || given->empty() ? std::string() : *given + "-";
+  if (given == nullptr || given->empty()) return {};
+  return given->ends_with('-') ? *given : *given + "-";
 }
 
 Result<void> KafkaProducer::open() {

@@ -168,7 +168,11 @@ Result<void> FetchGroup::send(std::int32_t node, const std::vector<Stream*>& str
 
 Result<void> FetchGroup::receive(Link& link) {
   const std::int64_t began = steady_ms();
-  TRY_ASSIGN(const auto reply, link.connection->receive<kafka::FetchResponse>());
+  receiving_ = link.connection.get();
+  const auto received = link.connection->receive<kafka::FetchResponse>();
+  receiving_ = nullptr;
+  TRY(received);
+  const kafka::FetchResponse& reply = *received;
   std::size_t bytes = 0;
   for (const auto& topic : reply.responses)
     for (const auto& row : topic.partitions)
@@ -251,8 +255,11 @@ Result<void> FetchGroup::fetch(Stream& stream) {
     TRY_ASSIGN(const std::int32_t node, leader_of(stream));
     Link& link = links_[node];
     if (!link.asked.empty()) TRY(receive(link));
-    if (link.connection)
-      TRY(back_off(link.not_before_ms - steady_ms(), session_.options().give_up));
+    throttled_ = link.connection != nullptr;
+    auto paused =
+        back_off(throttled_ ? link.not_before_ms - steady_ms() : 0, session_.options().give_up);
+    throttled_ = false;
+    TRY(paused);
     link.not_before_ms = 0;
     TRY(ask(&stream, node));
   }

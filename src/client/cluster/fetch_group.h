@@ -72,6 +72,10 @@ class FetchGroup {
   /// Session::recover().
   [[nodiscard]] Result<void> fetch(Stream& stream);
   [[nodiscard]] Chunk take(Stream& stream);
+  /// For a give_up callback: whether a response is arriving, or a quota's pause is being kept.
+  [[nodiscard]] bool progressing() const {
+    return throttled_ || (receiving_ != nullptr && receiving_->readable());
+  }
 
   /// Takes the responses that have come, and sends the requests that are due. A failure becomes the
   /// error of the streams that it concerns.
@@ -107,7 +111,9 @@ class FetchGroup {
   std::map<std::int32_t, Link> links_;
   std::size_t queued_bytes_ = 0;
   std::int32_t share_bytes_ = 0;  ///< for each stream that is read together with others
-  std::int32_t request_bytes_ = std::int32_t{256} << 10;  ///< grows, as a few records may do
+  std::int32_t request_bytes_ = std::int32_t{64} << 10;  ///< grows, as a few records may do
+  const client::Connection* receiving_ = nullptr;
+  bool throttled_ = false;
   std::int64_t taken_ms_ = 0;
   bool may_ask_ = false;  ///< a stream or a link has become free since ask()
 };
