@@ -255,6 +255,10 @@ void KafkaFetcher::stop_fetching() {
   native_.reset();
   error_.reset();
   at_eof_ = false;
+  if (reads_.sequential_ != this) return;
+  reads_.sequential_ = nullptr;
+  for (const auto& [number, f] : reads_.open_)
+    f->ready = true;
 }
 
 void KafkaFetcher::close() {
@@ -366,7 +370,13 @@ Result<void> KafkaFetcher::open_native() {
   return {};
 }
 
+bool KafkaFetcher::must_wait() const {
+  return access_ == Access::kSequential && reads_.sequential_ != nullptr &&
+         reads_.sequential_ != this;
+}
+
 KafkaFetcher::MaybeBatch KafkaFetcher::fetch_native() {
+  if (access_ == Access::kSequential) reads_.sequential_ = this;
   if (!native_) TRY(open_native());
   set_patience();
   TRY_ASSIGN(const auto batch,
@@ -419,7 +429,7 @@ KafkaFetcher::MaybeBatch KafkaFetcher::next_batch(Offset end) {
     } else if (client_ == Client::kNativeOptional && !reads_.fast_path_) {
       stop_fetching();
       client_ = Client::kLibrdkafka;
-    } else if (fetched_ >= last_stable && access_ != Access::kInterleaved) {
+    } else if ((fetched_ >= last_stable && access_ != Access::kInterleaved) || must_wait()) {
       return std::nullopt;
     } else if (auto batch = fetch_native()) {
       if (*batch) return batch;

@@ -62,6 +62,8 @@ class KafkaReads {
   std::map<int, KafkaFetcher*> open_;  ///< by the number that messages come with
   int next_number_ = 0;
   bool fast_path_;  ///< until it fails once
+  /// Is being read to its end. The others wait, or each would hold a response's worth of memory.
+  KafkaFetcher* sequential_ = nullptr;
   /// The native client's, once it has read a partition in turns.
   std::shared_ptr<remote::Session> in_turns_;
   std::set<KafkaFetcher*> scanned_;  ///< whose scans are yet to be widened
@@ -108,6 +110,7 @@ class KafkaFetcher final : public Fetcher {
 
   [[nodiscard]] MaybeBatch next_batch(Offset end);
   [[nodiscard]] Client client_for(Access access) const;
+  [[nodiscard]] bool must_wait() const;
   void set_patience();
   [[nodiscard]] Result<void> open_native();
   [[nodiscard]] MaybeBatch fetch_native();
