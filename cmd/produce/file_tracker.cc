@@ -355,7 +355,11 @@ void FileTracker::apply(Look& look, const FoundFiles& later) {
     while (used.contains(source))
       ++source;
     file.source = source++;
-    place(files_.emplace_back(std::move(file)), *found);
+    // A rotation is older than the file at its home, even if that was seen first, while empty.
+    const auto newer = std::ranges::find_if(files_, [&file = file](const TrackedFile& f) {
+      return file.rotated() && f.home == file.home && !f.rotated() && f.stored.bytes == 0;
+    });
+    place(*files_.insert(newer, std::move(file)), *found);
   }
 }
 

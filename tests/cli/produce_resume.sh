@@ -194,6 +194,18 @@ loaded 'head a b c head d e' 'log*'
 load 'log*' -q
 expect_err_has 'were not stored and are lost'
 
+# A rotation stays before the file that was seen first, while that was empty.
+scene order
+: >log
+loaded '' 'log*'
+printf 'a\nb\n' >log.1
+loaded a 'log*' -c 1
+echo c >>log
+mv log.1 log.2
+mv log log.1
+: >log
+loaded 'a b c' 'log*'
+
 scene glob
 loaded '' '*'
 expect_err_has "no file matches"
