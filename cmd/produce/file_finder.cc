@@ -52,8 +52,9 @@ Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, Foun
   for (const Argument& a : arguments_) {
     folders_.insert(folder_name(a.absolute));
     const auto names = a.glob ? expand_file_glob(a.text) : std::vector{a.text};
-    const bool none =
-        names.empty() || (a.glob && names.size() == 1 && real_name(names[0]) == state_);
+    const bool none = std::ranges::all_of(names, [&](const std::string& name) {
+      return a.glob && (real_name(name) == state_ || real_name(name) == state_ + ".tmp");
+    });
     if (none && warned_.insert(a.text).second && !quiet_)
       say(fmt::format("no file matches '{}'{}", a.text, follow_ ? " yet" : ""));
     if (a.glob) warned_.insert(a.text);
