@@ -67,6 +67,7 @@ Result<void> Tunnel::carry(int other, const std::string& server, bool keep_alive
 
 int Tunnel::connect(int socket, std::string_view server) {
   const std::lock_guard guard(mutex_);
+  if (ending_) return ECONNREFUSED;
   const auto ends = other_ends_.extract(socket);
   if (!ends) return EBADF;
   // A command may follow a topic for months, and lose its connections many times.
