@@ -356,8 +356,8 @@ void FileTracker::apply(Look& look, const FoundFiles& later) {
       ++source;
     file.source = source++;
     // A rotation is older than the file at its home, even if that was seen first, while empty.
-    const auto newer = std::ranges::find_if(files_, [&file = file](const TrackedFile& f) {
-      return file.rotated() && f.home == file.home && !f.rotated() && f.stored.bytes == 0;
+    const auto newer = std::ranges::find_if(files_, [&fresh = file](const TrackedFile& f) {
+      return fresh.rotated() && f.home == fresh.home && !f.rotated() && f.stored.bytes == 0;
     });
     place(*files_.insert(newer, std::move(file)), *found);
   }
