@@ -28,8 +28,6 @@ constexpr std::int64_t kThrottledBackoffMaxMs = 6400;
 constexpr std::int64_t kSliceMs = 100;
 constexpr std::int64_t kSilenceMs = 1000;
 /// Gateways forget a connection after a few idle minutes, and the kernel's default is two hours.
-constexpr int kKeepAliveIdleSeconds = 60;
-constexpr int kKeepAliveProbeSeconds = 10;
 constexpr std::int64_t kRenewalGraceMs = 2000;
 /// A login waits behind the earlier requests, such as a long fetch.
 constexpr std::int64_t kRenewalWaitMs = 60'000;
@@ -61,6 +59,16 @@ Result<sockaddr_un> local_address(const std::string& path, int& folder) {
 
 }  // namespace
 
+void set_keep_alive(int socket, bool on) {
+  const auto set = [&](int level, int name, int value) {
+    (void)::setsockopt(socket, level, name, &value, sizeof value);
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, on ? 1 : 0);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 10);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 6);
+}
+
 Result<std::unique_ptr<Connection>> Connection::open(const net::Address& address, Options options) {
   // MSK closes the connection after it refuses a login above its rate limit.
   for (std::int64_t backoff_ms = 100;; backoff_ms *= 2) {
@@ -72,7 +80,7 @@ Result<std::unique_ptr<Connection>> Connection::open(const net::Address& address
     const Result<void> session = options.login ? out->begin_session() : Result<void>();
     out->options_.timeout_ms = options.timeout_ms;
     if (session) return out;
-    if (backoff_ms > kThrottledBackoffMaxMs || !is_login_throttled(session.error().context))
+    if (backoff_ms > kThrottledBackoffMaxMs || session.error().subject != kLoginThrottled)
       return fail(session.error());
     out.reset();
     TRY(remote::back_off(backoff_ms, options.give_up));
@@ -247,13 +255,9 @@ Result<void> Connection::connect() {
   }
   ::freeaddrinfo(found);
   TRY(done);
-  const auto set = [&](int level, int name, int value) {
-    ::setsockopt(fd_, level, name, &value, sizeof value);
-  };
-  set(IPPROTO_TCP, TCP_NODELAY, 1);
-  set(SOL_SOCKET, SO_KEEPALIVE, options_.keep_alive ? 1 : 0);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, kKeepAliveIdleSeconds);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, kKeepAliveProbeSeconds);
+  const int yes = 1;
+  ::setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
+  set_keep_alive(fd_, options_.keep_alive);
   return {};
 }
 

@@ -42,6 +42,9 @@ struct Route {
   bool bootstrap = false;  ///< `actual` is a bootstrap address, and stands for `advertised` in TLS
 };
 
+/// Probes after a minute. The kernel's two hours are longer than gateways remember a connection.
+void set_keep_alive(int socket, bool on);
+
 /// One thread at a time. Errc::kUnreachable when the server cannot be reached or has gone: nothing
 /// is known then of requests without a reply, and the connection is of no use any more.
 class Connection {

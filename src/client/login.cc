@@ -39,9 +39,14 @@ const Mechanism* find_mechanism(std::string_view name) {
 }
 
 tl::unexpected<Error> refused(const Connection& server, std::string_view why) {
-  return fail(is_login_throttled(why) ? Errc::kUnreachable : Errc::kLoginRefused,
+  Error error{Errc::kLoginRefused, 0,
               fmt::format("SASL authentication with the broker at {} failed: {}",
-                          net::format_address(server.address()), why));
+                          net::format_address(server.address()), why)};
+  if (is_login_throttled(why)) {
+    error.code = Errc::kUnreachable;
+    error.subject = kLoginThrottled;
+  }
+  return fail(std::move(error));
 }
 
 std::string listed(const std::vector<std::string_view>& names) {

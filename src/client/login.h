@@ -30,6 +30,8 @@ struct Login {
 /// MSK rejects logins above its rate limit with the error code of wrong credentials, so only the
 /// broker's message tells the two apart.
 [[nodiscard]] bool is_login_throttled(std::string_view reply);
+/// The Error::subject of such a login.
+inline constexpr std::string_view kLoginThrottled = "login rate";
 
 /// Comes right after ApiVersions. Returns the session's lifetime in milliseconds; 0 for no limit.
 /// Errc::kLoginRefused if the broker or the issuer refuses, Errc::kUnreachable if a retry may work.

@@ -45,8 +45,9 @@ constexpr int kAskOnceMs = 3000;
 
 /// librdkafka's "NAME/ID: REASON (after 3ms in state CONNECT)" without what only it needs.
 std::string plain_reason(std::string text) {
-  const std::size_t tail = text.rfind(" (after ");
-  if (tail != std::string::npos) text.resize(tail);
+  // The second is librdkafka's guess at why a broker is silent.
+  for (const std::string_view tail : {" (after ", ": probably due to broker version"})
+    text.resize(std::min(text.size(), text.rfind(tail)));
   const std::size_t node = text.find("/bootstrap: ");
   if (node != std::string::npos) text.erase(node, std::string_view("/bootstrap").size());
   while (text.ends_with('.') || text.ends_with('\n'))
@@ -327,7 +328,7 @@ int Client::on_connect(int socket, const sockaddr* address, int size, const char
   auto* const self = static_cast<Client*>(opaque);
   self->watchdog_.connecting(socket, server);
   if (self->tunnel_) return self->tunnel_->connect(socket, server);
-  set_keep_alive(socket, keeps_alive(socket));
+  client::set_keep_alive(socket, keeps_alive(socket));
   const bool begun = ::connect(socket, address, static_cast<socklen_t>(size)) == 0;
   return begun || errno == EINPROGRESS ? 0 : errno;
 }

@@ -16,16 +16,6 @@ bool keeps_alive(int socket) {
   return ::getsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &on, &size) == 0 && on != 0;
 }
 
-void set_keep_alive(int socket, bool on) {
-  const auto set = [&](int level, int name, int value) {
-    (void)::setsockopt(socket, level, name, &value, sizeof value);
-  };
-  set(SOL_SOCKET, SO_KEEPALIVE, on ? 1 : 0);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, 10);
-  set(IPPROTO_TCP, TCP_KEEPCNT, 6);
-}
-
 Tunnel::Tunnel(client::Connection::Options connecting, std::function<void(const Error&)> failed)
     : connecting_(std::move(connecting)), failed_(std::move(failed)) {
   connecting_.give_up = [this, asked = std::move(connecting_.give_up)] {
@@ -61,7 +51,7 @@ Result<void> Tunnel::carry(int other, const std::string& server, bool keep_alive
   TRY_ASSIGN(const auto address, net::parse_address(server));
   TRY_ASSIGN(const auto connection, client::Connection::open(address, std::move(connecting)));
   *opening = false;
-  set_keep_alive(connection->fd(), keep_alive);
+  client::set_keep_alive(connection->fd(), keep_alive);
   return connection->carry(other);
 }
 

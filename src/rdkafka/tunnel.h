@@ -22,8 +22,6 @@ namespace spool::remote {
 
 /// Whether librdkafka has applied socket.keepalive.enable to a socket.
 [[nodiscard]] bool keeps_alive(int socket);
-/// Probes after a minute. The kernel's two hours are longer than gateways remember a connection.
-void set_keep_alive(int socket, bool on);
 
 /// Thread-safe. Outlives the librdkafka instance that uses it.
 class Tunnel {

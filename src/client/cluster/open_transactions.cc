@@ -42,8 +42,7 @@ Result<void> add_open(RawTopic& topic, PartitionId partition, std::vector<OpenTr
                }
                return row.error_code;
              }));
-  if (code != ErrorCode::kNone) return fail(kafka::error_of(code, topic.place(partition)));
-  return {};
+  return check_code(code, topic.place(partition), {on_topic("READ", topic.name())});
 }
 
 /// Of a transactional id whose coordinator is asked: which of the transactions are its.

@@ -36,9 +36,11 @@ Result<std::vector<std::pair<std::string, std::string>>> RawTopic::configs(bool 
   TRY_ASSIGN(const auto told, with_retries(session_->options(), once));
   std::vector<std::pair<std::string, std::string>> out;
   for (const auto& result : told.results) {
+    const std::string subject = fmt::format("configs of topic '{}'", name_);
     if (result.error_code != ErrorCode::kNone)
-      return fail(kafka::error_of(result.error_code, fmt::format("configs of topic '{}'", name_),
-                                  result.error_message.value_or(std::string_view())));
+      return fail(denial_of(result.error_code, subject, {on_topic("DESCRIBE_CONFIGS", name_)})
+                      .value_or(kafka::error_of(result.error_code, subject,
+                                                result.error_message.value_or(""))));
     for (const auto& config : result.configs)
       if ((defaults || config.config_source == kSetForTopic) && config.value)
         out.emplace_back(config.name, *config.value);
