@@ -12,6 +12,7 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kRetryDoublingsMax = 5;
+constexpr std::int64_t kCaughtUpCommitMs = 10;
 constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
 
 FramingOptions framing_of_outputs(const ConsumeOptions& options, std::size_t record_bytes_max) {
@@ -236,7 +237,9 @@ void Results::complete(int id, Offset next) {
 }
 
 bool Results::due() const {
-  return !notices_.empty() || steady_ms() - committed_ms_ >= Committer::kTickMs;
+  const std::int64_t ms = steady_ms() - committed_ms_;
+  return !notices_.empty() || ms >= Committer::kTickMs ||
+         (ms >= kCaughtUpCommitMs && !context_.has_input());
 }
 
 void Results::committed() {

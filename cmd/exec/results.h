@@ -51,7 +51,8 @@ class Results {
   [[nodiscard]] bool has(int id) const { return staged_.contains(id); }
   [[nodiscard]] bool empty() const { return staged_.empty(); }
 
-  /// Whether enough time has passed since the last commit.
+  /// Whether enough time has passed since the last commit. Less is enough once the input is caught
+  /// up, because consumers of the results are waiting for them.
   [[nodiscard]] bool due() const;
   /// Commits, unless the group is rebalancing or a followed cluster is away; empty() tells. If one
   /// of the partitions was lost, the others are assigned anew, and start at their committed

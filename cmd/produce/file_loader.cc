@@ -16,7 +16,7 @@ using Save = Producer::Save;
 constexpr std::int64_t kCheckpointMs = 500;
 /// A cluster shows records only once they are committed, so a follower that has caught up commits
 /// this soon after the last time.
-constexpr std::int64_t kCaughtUpCheckpointMs = 50;
+constexpr std::int64_t kCaughtUpCheckpointMs = 10;
 /// Between looks: at least, while a record waits for a timeout, and at most with inotify.
 constexpr std::int64_t kLookRestMs = 10;
 constexpr std::int64_t kLookTimedMs = 200;
