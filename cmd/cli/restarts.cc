@@ -46,7 +46,10 @@ bool Restarts::absorb_refusal(Producer& producer, const Error& error) {
   if (!record || producer.resume_file() == nullptr) return false;
   if (producer.resume_file()->options.at_least_once)
     say_once("warning: without transactions, a refused record makes others be stored twice");
-  refusals.try_emplace({record->source, record->offset}, error);
+  if (record->source == RecordOrigin::kUntraced)
+    traces_refusal_ = true;
+  else
+    refusals.try_emplace({record->source, record->offset}, error);
   again();
   return true;
 }

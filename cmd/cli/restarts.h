@@ -50,7 +50,9 @@ class Restarts {
   /// Records were stored, or none are left to store.
   void note_working();
   /// Before an attempt: the user's answers were for the doubts at the start, not for later ones.
-  void expire_answers(std::optional<ResumeOptions>& resume) const {
+  /// Also passes on what the last attempt has learnt.
+  void prepare(std::optional<ResumeOptions>& resume) const {
+    if (resume) resume->traces_refusal = traces_refusal_;
     if (resume && worked_) resume->resend_doubtful = resume->skip_doubtful = false;
   }
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
@@ -69,6 +71,7 @@ class Restarts {
   const std::string activity_;
   Next next_ = Next::kExit;
   bool worked_ = false;
+  bool traces_refusal_ = false;
   int failures_ = 0;  ///< since note_working()
   std::atomic<std::int64_t> outage_since_ms_{-1};
   std::mutex mutex_;  ///< guards `said_`

@@ -618,7 +618,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (!options_.resume) {
     // The input after a bad record does not count as read.
     say_counts(pumped ? count_rest() : 0, closing_failed);
-  } else if (!done && done.error().code != Errc::kConflict) {
+  } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
     say("run the same command again to store the rest");
   }
   if (skipped > 0 && !common_.quiet)
@@ -755,7 +755,7 @@ int produce_at(const Endpoint& given, const Args& args) {
   const int result = run.restarts.run([&] {
     const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
     if (!backend) return not_opened(backend.error());
-    run.restarts.expire_answers(options->producer.resume);
+    run.restarts.prepare(options->producer.resume);
     const auto producer = (*backend)->producer(options->producer);
     if (!producer) return not_opened(producer.error());
     if (std::exchange(used, true)) {

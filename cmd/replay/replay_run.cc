@@ -211,7 +211,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   if (options_.to_target()) {
     ends.to = to_ ? destination.get() : ends.from;
     ProducerOptions writing;
-    run_.restarts.expire_answers(options_.resume);
+    run_.restarts.prepare(options_.resume);
     writing.resume = options_.resume;
     writing.copy =
         options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;

@@ -40,6 +40,9 @@ class ReplayWriter;
 
 /// Where a record comes from.
 struct RecordOrigin {
+  /// The source of a refusal that only another attempt can trace to its record.
+  static constexpr std::int32_t kUntraced = -2;
+
   std::int32_t source = -1;  ///< as ResumeFile::add_source() numbers it
   Offset offset;
   Codec codec = Codec::kNone;  ///< of its batch, which a copy in a directory keeps

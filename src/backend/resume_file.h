@@ -28,6 +28,7 @@ struct ResumeOptions {
   bool skip_doubtful = false;
   bool at_least_once = false;             ///< on a cluster: without transactions
   std::string transactional_prefix = {};  ///< of a new file's id
+  bool traces_refusal = false;            ///< an earlier attempt met RecordOrigin::kUntraced
 };
 
 /// The Error::subject of a cluster's refusal to give this user transactions.

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/text_file.h"
+#include "client/cluster/native_producer.h"
 #include "client/config/java_config.h"
 #include "kafka/api.h"
 
@@ -71,7 +72,6 @@ void configure_delivery(const Producer::Options& o, Client::Options& client) {
     forced.push_back({"enable.idempotence", "true", "transactions need idempotence"});
     return;
   }
-  forced.push_back({"transactional.id", "", "use produce --transaction to write a transaction"});
   if (o.acks) forced.push_back({"acks", *o.acks});
   if (given("retries") == 0) client.presets.emplace_back("enable.idempotence", "false");
   const Settings chosen = resolve(client.presets, client.settings, forced).settings;
@@ -252,6 +252,8 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   if (code == RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE ||
       code == RD_KAFKA_RESP_ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT)
     error.context += "; try another compression, as with -X compression.type=gzip";
+  else if (met_refusal_)
+    error.context += "; a whole batch was refused, and with --resume spool finds the record";
   if (!options_.transactional_id.empty()) {
     unexplained_ =
         (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) && !has_fatal_error(*client_);
@@ -495,12 +497,16 @@ void Producer::report(const Kept& kept) {
 void Producer::refuse(const rd_kafka_message_t& message) {
   Topic& topic = *topics_.at(rd_.topic_name(message.rkt));
   ++topic.refused;
+  if (message.err > 0 && refuses_contents(static_cast<kafka::ErrorCode>(message.err)))
+    met_refusal_ = true;
   // librdkafka also purges by itself, after a fatal error and when a transaction fails.
   if (is_purged(message.err) && given_up_ && !has_fatal_error(*client_)) return;
-  fail_on(topic, message.partition, message.err,
-          message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
-              ? "no acknowledgement in time: " + client_->last_problem()
-              : std::string());
+  std::string why;
+  if (message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT) {
+    why = client_->last_problem();
+    why.insert(0, why.empty() ? "no acknowledgement in time" : "no acknowledgement in time: ");
+  }
+  fail_on(topic, message.partition, message.err, why);
 }
 
 Result<void> Producer::finish(const std::function<bool()>& give_up) {

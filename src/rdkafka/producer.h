@@ -104,6 +104,8 @@ class Producer {
   /// What writing needs, to one topic or to all.
   [[nodiscard]] Permissions permissions(const Topic* only = nullptr) const;
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
+  /// Whether a broker has refused a batch for its codec, its size or one of its records.
+  [[nodiscard]] bool met_refusal() const { return met_refusal_; }
   /// Waits until everything is acknowledged or has failed. `give_up` is asked ten times a second;
   /// true ends the wait, and what is not acknowledged by then is given up. The first error there
   /// was; Errc::kCancelled where only that is wrong.
@@ -173,6 +175,7 @@ class Producer {
   std::deque<Kept> reports_;  ///< from record `reported_` + 1 on
   std::int64_t reported_ = 0;
   bool said_some_ = false;
+  bool met_refusal_ = false;
   bool given_up_ = false;     ///< finish() has purged the records
   bool unexplained_ = false;  ///< `failure_` is only the symptom of a failed transaction
 };

@@ -38,7 +38,7 @@ def numbers(directory, topic):
 
 def test_a_refused_record_is_named_and_loses_no_other(root):
     address, hub = broker(root), f"{root}/hub"
-    for seed in range(3):
+    for seed, client in enumerate([[], [], BY_LIBRDKAFKA]):
         rng = random.Random(seed)
         count = rng.randrange(100, 3000)
         wrong = sorted(rng.sample(range(count), 3))
@@ -54,7 +54,7 @@ def test_a_refused_record_is_named_and_loses_no_other(root):
         assert status == 5 and b"record %d: " % (wrong[0] + 1) in err, err
         equal(numbers(hub, plain), list(range(wrong[0])))
 
-        load = ["produce", loaded, "-J", text, "--resume", f"{root}/{loaded}.state"]
+        load = ["produce", loaded, "-J", text, "--resume", f"{root}/{loaded}.state", *client]
         status, _, err = run(address, *load)
         assert status == 5 and b"line %d: " % (wrong[0] + 1) in err, err
         equal(numbers(hub, loaded), list(range(wrong[0])))
@@ -62,7 +62,7 @@ def test_a_refused_record_is_named_and_loses_no_other(root):
         equal(numbers(hub, loaded), good)
 
         copy = ["replay", source, "--speed", "max", "--to-topic", copied, "--to-bootstrap-server", address,
-                "--resume", f"{root}/{copied}.state"]
+                "--resume", f"{root}/{copied}.state", *client]
         spool(root, *copy, status=5)
         equal(numbers(hub, copied), list(range(wrong[0])))
         spool(root, *copy, "--dead-letter", f"dead{seed}")
@@ -76,12 +76,17 @@ def test_the_broker_judges_sizes_that_may_not_be_described(root):
     hub = f"{root}/hub"
     spool(hub, "topics", "create", "low", "-c", "max.message.bytes=5000")
     spool(hub, "topics", "create", "high", "-c", "max.message.bytes=9000000")
-    address = broker(root, "--producer --topic low,high")
+    address = broker(root, "--producer --topic low,high", "--operation all --transactional-id t "
+                     "--resource-pattern-type prefixed")
     rng = random.Random(0)
     for topic, sizes in ("low", [60] * 5000), ("high", [10, 2_000_000, 10]):
         text = b"".join(base64.b64encode(rng.randbytes(size)) + b"\n" for size in sizes)
         equal(run(address, "produce", topic, stdin=text)[0], 0)
         equal(spool(hub, "consume", topic), text)
+    pathlib.Path(root, "short").write_bytes(short := lines(20_000))
+    equal(run(address, "produce", "low", f"{root}/short", "--resume", f"{root}/state", *BY_LIBRDKAFKA,
+              "-X", "transactional.id=t", "-z", "none")[0], 0)
+    equal(spool(hub, "consume", "low", "-n", "20000"), short)
     status, _, err = run(address, "produce", "low", stdin=text)
     assert status == 5 and b"record 2: low-0" in err and b"MESSAGE_TOO_LARGE" in err, err
 
@@ -121,6 +126,18 @@ def test_transactions_by_prefix_or_not_at_all(root):
             text.write_bytes(lines(12))
             equal(run(address, *load, "-X", "transactional.id=shop.a")[0], 0)
             equal(spool(hub, "consume", topic), lines(12))
+
+
+def test_a_copy_at_least_once_needs_no_transactions(root):
+    hub = f"{root}/hub"
+    spool(hub, "topics", "create", "t")
+    copy = ["replay", "t", "--speed", "max", "--to-bootstrap-server", broker(root, "--producer --topic t"),
+            "--resume", f"{root}/state"]
+    for rounds in 1, 2:
+        spool(root, "produce", "t", input=lines(5))
+        spool(root, *copy, status=1)
+        spool(root, *copy, "--at-least-once")
+        equal(spool(hub, "consume", "t"), lines(5) * rounds)
 
 
 if __name__ == "__main__":

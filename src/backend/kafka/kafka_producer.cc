@@ -28,7 +28,10 @@ constexpr std::int64_t kKnownTopicMs = 3000;
 constexpr std::int64_t kFirstConnectMs = 3000;
 /// A copy does not flush librdkafka, because waiting for it would disturb the pace.
 constexpr std::string_view kCopyLingerMs = "5";
+/// The open batches of a transaction's partitions share kHeldOpenBytes, within these limits.
 constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
+constexpr std::size_t kHeldBatchBytesMin = std::size_t{8} << 10;
+constexpr std::size_t kHeldOpenBytes = std::size_t{2} << 20;
 /// A group waits this long for the offsets of a member that died in a transaction.
 constexpr std::string_view kOffsetsTransactionMs = "15000";
 
@@ -149,7 +152,7 @@ class KafkaProducer::Topic final : public TopicProducer {
     held.topic = this;
     held.partition = partition;
     held.builder.add(r.timestamp, r.key, r.value, r.headers);
-    if (held.builder.size() < kHeldBatchBytes) return true;
+    if (held.builder.size() < owner_.held_batch_bytes()) return true;
     rotate();
     if (owner_.status_) owner_.status_ = owner_.seal(at->second);
     return owner_.status_.has_value();
@@ -412,6 +415,8 @@ void KafkaProducer::poll() {
 }
 
 std::optional<RecordOrigin> KafkaProducer::refused() {
+  if (resume_ && native_ && rdkafka_ && rdkafka_->met_refusal())
+    return RecordOrigin{RecordOrigin::kUntraced, {}};
   const auto mark = native_ ? native_->refused() : std::nullopt;
   return mark ? std::optional(RecordOrigin{mark->source, mark->offset}) : std::nullopt;
 }
@@ -455,13 +460,17 @@ Result<void> KafkaProducer::finish() {
   return status_;
 }
 
+std::size_t KafkaProducer::held_batch_bytes() const {
+  return std::clamp(kHeldOpenBytes / held_partitions_.size(), kHeldBatchBytesMin, kHeldBatchBytes);
+}
+
 Result<void> KafkaProducer::seal(std::size_t index) {
   BatchBuilder& builder = held_partitions_[index].builder;
   if (builder.empty()) return {};
   TRY_ASSIGN(const MutableBytes batch, builder.seal(Codec::kNone, nullptr));
   TRY(held_.add(index, batch));
   builder.reset();
-  builder.shrink(4 * kHeldBatchBytes);
+  builder.shrink(2 * held_batch_bytes());
   return {};
 }
 
@@ -482,6 +491,15 @@ Result<void> KafkaProducer::send_held() {
   return sent;
 }
 
+Result<void> KafkaProducer::initialize() {
+  if (initialized_) return {};
+  auto done = remote::Transactions(*rdkafka_).init();
+  if (!done && done.error().code == Errc::kDenied)
+    done.error().context += "; -X transactional.id=PREFIX chooses the id";
+  initialized_ = done.has_value();
+  return done;
+}
+
 Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets) {
   if (!status_) return status_;
   sending_ = true;
@@ -492,8 +510,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
   TRY_ASSIGN(const bool replaced, replace_if_unsafe());
   if (replaced) initialized_ = false;
   remote::Transactions transaction(*rdkafka_);
-  if (!initialized_) TRY(transaction.init());
-  initialized_ = true;
+  TRY(initialize());
   TRY(transaction.begin());
   auto done = send_held();
   if (done && offsets != nullptr) done = offsets->add_remote(transaction);
@@ -521,9 +538,7 @@ Result<void> KafkaProducer::abort_transaction() {
   discard();
   if (initialized_ || options_.transactional_name.empty()) return {};
   const LongWait waiting("the cluster to end the transaction of an earlier run");
-  TRY(remote::Transactions(*rdkafka_).init());
-  initialized_ = true;
-  return {};
+  return initialize();
 }
 
 Result<void> KafkaProducer::close() {

@@ -81,8 +81,10 @@ class KafkaProducer : public Producer {
   [[nodiscard]] Result<void> open_native(std::int64_t within_ms);
   [[nodiscard]] bool pace_librdkafka(std::size_t bytes);
   [[nodiscard]] Result<TopicInfo> metadata(remote::Client& client, const std::string& name) const;
+  [[nodiscard]] std::size_t held_batch_bytes() const;
   [[nodiscard]] Result<void> seal(std::size_t index);
   [[nodiscard]] Result<void> send_held();
+  [[nodiscard]] Result<void> initialize();
 
   std::size_t batch_bytes_max_ = remote::Producer::kBatchBytesMax;  ///< that every topic accepts
   std::vector<std::unique_ptr<Topic>> open_;

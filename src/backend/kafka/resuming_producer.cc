@@ -20,6 +20,7 @@
 #include "backend/kafka/resume_checks.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "client/cluster/servers.h"
 
 namespace spool {
 namespace {
@@ -85,7 +86,15 @@ Result<void> ResumingProducer::open() {
   if (!options.at_least_once) config_.transactional_id = resume_->state.transactional_id;
   config_.client.write_patience_ms =
       backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
-  native_only_ = may_send_natively();
+  // The native client's transaction timeout is taken: it counts the commits.
+  native_only_ =
+      may_send_natively() && config_.client.settings.find("transaction.timeout.ms") == nullptr;
+  if (!native_only_ && options.traces_refusal) {
+    native_only_ = true;
+    if (const auto names = remote::librdkafka_only_properties(config_.client.settings);
+        !names.empty() && options_.notice)
+      options_.notice("a broker has refused a batch; sending it again in parts, without " + names);
+  }
   // Older releases counted no commits, so any that the coordinator has counted are later ones.
   if (resume_->state.legacy && native_only_) resume_->state.commits = 0;
   if (backend_.capabilities().native()) TRY(connect_natively());

@@ -45,12 +45,6 @@ bool refuses_size(ErrorCode code) {
   return code == ErrorCode::kMessageTooLarge || code == ErrorCode::kRecordListTooLarge;
 }
 
-/// Nothing of such a batch is stored, and it would be refused again.
-bool refuses_contents(ErrorCode code) {
-  return refuses_codec(code) || refuses_size(code) || code == ErrorCode::kInvalidRecord ||
-         code == ErrorCode::kInvalidTimestamp;
-}
-
 NativeProducer::Mark mark_at(const auto& marks, std::int32_t index) {
   const auto run = std::prev(
       std::ranges::upper_bound(marks, index, {}, [](const auto& entry) { return entry.first; }));
@@ -65,6 +59,11 @@ void add_mark(auto& marks, std::int32_t index, NativeProducer::Mark mark) {
 }
 
 }  // namespace
+
+bool refuses_contents(ErrorCode code) {
+  return refuses_codec(code) || refuses_size(code) || code == ErrorCode::kInvalidRecord ||
+         code == ErrorCode::kInvalidTimestamp;
+}
 
 class NativeProducer::Topic {
  public:
@@ -612,7 +611,8 @@ void NativeProducer::acknowledge(Batch batch, Offset base) {
   p.acknowledged_ms = steady_ms();
   acknowledged_bytes_ += batch.bytes;
   batch.builder->reset();
-  batch.builder->shrink(4 * kNativeBatchBytesMax);
+  // The next batch may be a small one of another partition, and stay open for long.
+  batch.builder->shrink(std::min(4 * batch.bytes, 4 * kNativeBatchBytesMax));
   const std::lock_guard guard(mutex_);
   acknowledged_ += records;
   p.topic->acknowledged += records;

@@ -29,6 +29,9 @@
 
 namespace spool::remote {
 
+/// Nothing of a batch with this error is stored, and it would be refused again.
+[[nodiscard]] bool refuses_contents(kafka::ErrorCode code);
+
 /// For one thread.
 class NativeProducer {
  public:

@@ -17,11 +17,12 @@ namespace spool::remote {
 namespace {
 
 constexpr std::string_view kDefaultPort = ":9092";
-/// Group members always use librdkafka, and spool itself chooses offsets and transactional ids.
+/// Group members and their transactions always use librdkafka, and spool itself chooses offsets and
+/// transactional ids.
 constexpr auto kPropertiesOfNoClient = std::to_array<std::string_view>(
     {"auto.offset.reset", "client.id", "group.instance.id", "group.protocol",
      "heartbeat.interval.ms", "max.poll.interval.ms", "partition.assignment.strategy",
-     "session.timeout.ms", "transactional.id"});
+     "session.timeout.ms", "transaction.timeout.ms", "transactional.id"});
 /// With librdkafka's ranges, so that it reports any other value.
 struct NumberProperty {
   std::string_view name;
