@@ -102,12 +102,16 @@ Result<void> Transactions::abort() {
   });
 }
 
-void wait_until_shown(const Client::Options& options, const std::string& id) {
+void wait_until_shown(const Client::Options& options, const std::string& id, bool id_is_random) {
   const std::int64_t end = steady_ms() + kShownMs;
   Client::Options asking = options;
   asking.give_up = [&] { return steady_ms() > end || (options.give_up && options.give_up()); };
-  if (const auto session = Session::open(asking, 0))
-    NativeTransactions(**session, id).wait_until_visible();
+  const auto session = Session::open(asking, 0);
+  if (!session) return;
+  NativeTransactions transactions(**session, id);
+  transactions.wait_until_visible([&] {
+    if (id_is_random) (void)transactions.init(kTransactionTimeoutMs);  // it fences nobody
+  });
 }
 
 }  // namespace spool::remote

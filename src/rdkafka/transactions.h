@@ -48,6 +48,6 @@ class Transactions {
 /// After a commit(): waits until readers are shown what it brought, which a cluster does a moment
 /// after it has said that the transaction is committed; for a few seconds at most, and not where
 /// our own connections cannot ask. `id`: the transactional id.
-void wait_until_shown(const Client::Options& options, const std::string& id);
+void wait_until_shown(const Client::Options& options, const std::string& id, bool id_is_random);
 
 }  // namespace spool::remote

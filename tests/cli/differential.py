@@ -46,7 +46,7 @@ def metadata(text):
         if row.get("topic_id"):
             row["topic_id"] = "random"
         for field in (
-            "leader", "replicas",  # a directory has no broker IDs
+            "leader", "replicas", "replication_factor",  # a directory has no brokers
             "segments", "bytes", "open_transactions",  # read from the log files; sizes also depend on batching
             "generation",  # counts the rebalances of a broker, and DescribeGroups does not return it
         ):
@@ -196,7 +196,7 @@ def main():
                         default="1-8" if os.environ.get("SPOOL_SANITIZE") else "1-40")
     parser.add_argument("--steps", type=int, default=6, help="minimum commands per seed (default 6)")
     parser.add_argument("--jobs", type=int, default=3, help="seeds to run at a time (default 3)")
-    parser.add_argument("--kafka", metavar="HOST:PORT", help="a single-broker test cluster for the -b modes")
+    parser.add_argument("--kafka", metavar="HOST:PORT", help="a test cluster for the -b modes")
     parser.add_argument("--keep-going", action="store_true", help="continue after a seed fails")
     options = parser.parse_args()
     if "SPOOL" not in os.environ:

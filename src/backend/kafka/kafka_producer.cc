@@ -544,7 +544,8 @@ Result<void> KafkaProducer::abort_transaction() {
 Result<void> KafkaProducer::close() {
   if (committed_ && backend_.native_or_warn(
                         "the transaction is committed, but may take a moment to become visible"))
-    remote::wait_until_shown(backend_.options(), config_.transactional_id);
+    remote::wait_until_shown(backend_.options(), config_.transactional_id,
+                             options_.transactional_name.empty());
   return {};
 }
 

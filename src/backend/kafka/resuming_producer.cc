@@ -349,7 +349,9 @@ Result<void> ResumingProducer::close() {
       (void)native_->transactions().init(timeout_after(*resume_->state.commits), producer_);
     }
   } else if (committed_ && status_ && native_) {
-    native_->transactions().wait_until_visible();
+    native_->transactions().wait_until_visible([&] {
+      if (native_only_) (void)native_->transactions().end(producer_, true);
+    });
   }
   return {};
 }

@@ -131,10 +131,11 @@ Result<std::optional<NativeTransactions::Latest>> NativeTransactions::describe()
   return std::nullopt;
 }
 
-void NativeTransactions::wait_until_visible() {
+void NativeTransactions::wait_until_visible(const std::function<void()>& without_describe) {
   for (const std::int64_t end = steady_ms() + kVisibleMs; steady_ms() < end;) {
     const auto latest = describe().value_or(std::nullopt);
-    if (!latest || latest->state != TxnState::kPrepareCommit) return;
+    if (!latest) return without_describe();
+    if (latest->state != TxnState::kPrepareCommit) return;
     if (!back_off(kVisiblePollMs, session_.options().give_up)) return;
   }
 }

@@ -45,8 +45,9 @@ class NativeTransactions {
   };
   /// nullopt if the id has expired, or the broker does not tell (Kafka before 3.0).
   [[nodiscard]] Result<std::optional<Latest>> describe();
-  /// Waits a few seconds at most until consumers can see the last commit.
-  void wait_until_visible();
+  /// Waits a few seconds at most until consumers can see the last commit. Where describe() does not
+  /// tell, the caller has to make a request that the coordinator holds off until then.
+  void wait_until_visible(const std::function<void()>& without_describe);
 
  private:
   template <class Response, class Request>
