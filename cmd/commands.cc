@@ -97,7 +97,10 @@ std::string unknown_command_hint(const CommandLine& line) {
 int run_program(int argc, char** argv) {
   keep_standard_descriptors();
   raise_file_limit();
-  before_signal_exit = compact_what_was_kept;
+  before_signal_exit = [] {
+    Account::end();
+    compact_what_was_kept();
+  };
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may grow no more is an error like a full disk
   const std::vector<std::string> args(argv + 1, argv + argc);
   if (!args.empty() && args.front() == "__complete")
@@ -112,7 +115,9 @@ int run_program(int argc, char** argv) {
     if (parsed->has("version")) return print_out(version_text(parsed->has("verbose")));
     if (parsed->has("help")) return print_out(program_help());
     if (asks_for_properties(*parsed)) return print_properties();
-    return usage_error("", Error{Errc::kUsage, 0, "no command"});
+    const int result = usage_error("", Error{Errc::kUsage, 0, "no command"});
+    (void)write_all(STDERR_FILENO, '\n' + command_list());
+    return result;
   }
   if (line.command == "help") {
     const auto about = help_about(line.rest);
@@ -133,7 +138,7 @@ int run_program(int argc, char** argv) {
   const int result = run_command(command->name, *parsed);
   if (result == status::kNotFound)
     if (const std::string hint = format_word_hint(*parsed); !hint.empty()) say(hint);
-  compact_what_was_kept();
+  before_signal_exit();
   return result;
 }
 

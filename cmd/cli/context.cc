@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <mutex>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -103,6 +104,13 @@ void show_status(std::string_view text) {
   if (text.empty() && !status_shown) return;
   status_shown = !text.empty();
   write_stderr(fmt::format("{}{}", kWipeLine, text));
+}
+
+std::optional<std::size_t> terminal_columns(int fd) {
+  constexpr std::size_t kUsualColumns = 80;
+  winsize size{};
+  if (::ioctl(fd, TIOCGWINSZ, &size) != 0) return std::nullopt;
+  return size.ws_col == 0 ? kUsualColumns : size.ws_col;
 }
 
 int report_fatal(const Error& error) {

@@ -10,6 +10,7 @@
 #include "backend/signals.h"
 #include "base/clock.h"
 #include "base/result.h"
+#include "cli/account.h"
 #include "cli/options.h"
 #include "store/store.h"
 
@@ -36,6 +37,8 @@ void set_color(std::string_view when);
 /// A line on stderr that the next message, the next such line or an empty one replaces.
 /// Thread-safe.
 void show_status(std::string_view text);
+/// The width of the terminal at a descriptor; nullopt if there is none.
+[[nodiscard]] std::optional<std::size_t> terminal_columns(int fd);
 /// Says the error and gives its status.
 [[nodiscard]] int report_error(const Error& error);
 /// The same without colour, which needs no memory.
@@ -53,6 +56,9 @@ struct Common {
   bool quiet = false;
   bool verbose = false;
   std::optional<std::int64_t> timeout_ms;
+  std::shared_ptr<Account> account = std::make_shared<Account>();  ///< copies share it
+  /// Says where a topic was created as a side effect, if that may surprise the user.
+  std::function<void(const std::string& topic)> on_created = {};
   // A simulator's, instead of the real ones: for log directories and state files, and for clusters.
   Fs* fs = nullptr;
   client::Transport* transport = nullptr;

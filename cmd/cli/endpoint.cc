@@ -1,6 +1,7 @@
 #include "cli/endpoint.h"
 
 #include <algorithm>
+#include <unistd.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -112,6 +113,10 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
         Errc::kUsage,
         "no broker address: give -b HOST:PORT, or set bootstrap.servers in the config file");
   TRY(remote::resolve_servers(settings));
+  if (!out.common.quiet && ::isatty(STDERR_FILENO) == 1)
+    out.common.on_created = [servers = settings.servers](const std::string& topic) {
+      say(fmt::format("created topic '{}' on the cluster at {}", topic, servers));
+    };
   auto translated = remote::translate_java_config(settings);
   if (!translated) return fail(settings.locate(translated.error()));
   translated->settings.origins = settings.origins;
@@ -145,7 +150,17 @@ std::size_t erase_registry_properties(remote::Settings& settings) {
 }
 
 Result<Endpoint> directory_endpoint(const Args& args) {
-  TRY_ASSIGN(const Common common, read_common(args));
+  TRY_ASSIGN(Common common, read_common(args));
+  if (!common.quiet && !args.has("dir"))
+    common.on_created = [dir = common.dir](const std::string& topic) {
+      remote::Settings unused;
+      const bool brokers = read_settings_file({}, {}, unused) && !unused.servers.empty();
+      if (brokers || ::isatty(STDERR_FILENO) == 1)
+        say(fmt::format(
+            "created topic '{}' in the directory '{}'{}", topic, dir,
+            brokers ? fmt::format("; for the config file's cluster, give -b {}", unused.servers)
+                    : ""));
+    };
   return Endpoint{common, std::nullopt, args.value("isolation-level") != "read_uncommitted"};
 }
 

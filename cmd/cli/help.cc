@@ -13,6 +13,7 @@ namespace spool {
 namespace {
 
 constexpr std::size_t kHelpColumn = 30;
+constexpr std::size_t kHelpWidth = 80;
 
 struct Summary {
   std::string_view command;
@@ -64,7 +65,8 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"produce", "input options",
      "value delimiter null whole lines key-delimiter format json null-marker on-bad count "
      "max-record-bytes input separator skip-lines record-start"},
-    {"produce", "file options", "resume complete follow source-header"},
+    {"produce", "file options",
+     "resume resend-doubtful skip-doubtful at-least-once complete follow source-header"},
     {"produce", "record options",
      "key key-from header tombstone timestamp timestamp-from partition partitioner"},
     {"produce", "delivery options", "compression acks fsync linger batch-bytes transaction rate"},
@@ -80,21 +82,25 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"replay", "target options",
      "to-topic to-dir to-bootstrap-server to-profile to-command-config timestamps partitions "
      "origin-headers verbatim"},
-    {"replay", "forwarding options", "follow resume groups backlog"},
+    {"replay", "forwarding options",
+     "follow resume resend-doubtful skip-doubtful at-least-once dead-letter groups backlog"},
     {"replay", "pacing options", "speed"},
-    {"consume replay", "filter options", "key header grep ignore-case invert-match where"},
+    {"consume replay", "filter options",
+     "key header grep ignore-case fixed-strings invert-match where"},
+    {"produce consume replay", "accounting options", "strict summary"},
     {"consume", "output options",
-     "format json embed-json pretty csv delimiter null key-delimiter null-marker control "
+     "format json embed-json pretty csv no-formula-guard delimiter null key-delimiter null-marker "
+     "control "
      "unbuffered raw"},
     {"replay", "output options (without a target)",
      "format json embed-json delimiter null key-delimiter null-marker unbuffered raw"},
     {"topics", "topic options", "partitions replication-factor config delete-config"},
     {"topics", "selection options",
-     "regex internal cluster offset start-offset at if-exists if-not-exists if-due"},
+     "topic regex internal cluster offset start-offset at if-exists if-not-exists if-due"},
     {"topics", "reassignment options", "drain leaders-only from-file status cancel throttle"},
     {"topics", "histogram options", "histogram from until"},
     {"groups reset-offsets", "selection options", "group topic all-groups all-topics regex"},
-    {"groups", "monitoring options", "watch max-lag until-caught-up"},
+    {"groups", "monitoring options", "watch max-lag max-lag-time until-caught-up"},
     {"reset-offsets", "new offset options",
      "to-earliest to-latest to-current to-offset shift-by to-datetime by-duration from-file "
      "to-group to undo"},
@@ -107,7 +113,7 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"users acls quotas", "execution options", "if-exists if-not-exists dry-run yes"},
     {"topics reset-offsets", "execution options", "execute yes dry-run strict force"},
     {"topics groups reset-offsets users acls quotas", "output options",
-     "members state offsets export export-current format print-data-log"},
+     "members state offsets export export-current long format json print-data-log"},
     {"serve", "broker options", "listen advertise config properties"},
     {"serve", "security options", "tls-cert tls-key tls-client-ca sasl"},
     {"serve", "cluster options",
@@ -174,11 +180,11 @@ constexpr auto kHelpExamples = std::to_array<HelpExamples>({
      {"spool groups copy billing billing-v2", "spool groups copy billing billing-v2 -t events"}},
     {"reset-offsets",
      {"spool reset-offsets -g billing -t events --to-earliest",
-      "spool reset-offsets -g billing --all-topics --to-datetime yesterday --execute",
+      "spool reset-offsets -g billing --all-topics --to yesterday --execute",
       "spool reset-offsets -g billing --undo --execute"}},
     {"replay",
      {"spool replay events --from 1h --speed 10",
-      "spool replay events --speed max --to-dir copy --resume copy.state --groups billing",
+      "spool replay events --speed max --to-dir copy --resume copy.state",
       "spool replay events --to-dir backup --verbatim"}},
     {"serve",
      {"spool serve --listen 127.0.0.1:9092",
@@ -195,7 +201,7 @@ constexpr auto kHelpExamples = std::to_array<HelpExamples>({
     {"serve users delete",
      {"spool serve users delete alice --dry-run", "spool serve users delete alice --yes"}},
     {"serve acls",
-     {"spool serve acls create --allow-principal alice --consumer -t events -g billing",
+     {"spool serve acls create --allow-principal bob --consumer -t events -g audit",
       "spool serve acls list"}},
     {"serve acls list",
      {"spool serve acls list --principal alice",
@@ -225,10 +231,19 @@ std::string_view summary_of(std::string_view command, std::string_view action) {
   return {};
 }
 
+/// Breaks a text that starts in column `indent` between words, and indents its further lines.
+std::string wrapped(std::string_view text, std::size_t indent) {
+  std::string out;
+  const std::size_t room = kHelpWidth - indent;
+  for (std::size_t end = 0; text.size() > room && (end = text.rfind(' ', room)) != text.npos;
+       text.remove_prefix(end + 1))
+    out += fmt::format("{}\n{:{}}", text.substr(0, end), "", indent);
+  return out.append(text) + '\n';
+}
+
 std::string line(std::string left, std::string_view right) {
-  if (left.size() + 2 > kHelpColumn)
-    return fmt::format("{}\n{:{}}{}\n", left, "", kHelpColumn, right);
-  return fmt::format("{:<{}}{}\n", left, kHelpColumn, right);
+  if (left.size() + 2 > kHelpColumn) left += '\n' + std::string(kHelpColumn, ' ');
+  return fmt::format("{:<{}}{}", left, kHelpColumn, wrapped(right, kHelpColumn));
 }
 
 std::string option_line(const OptionDef& o) {
@@ -326,9 +341,11 @@ std::vector<ActionDef> actions_of(const CommandDef& command) {
 
 std::string command_help(const CommandDef& command) {
   const auto actions = actions_of(command);
+  const std::string usage = fmt::format("usage: spool {} ", command.name);
   std::string out =
-      fmt::format("usage: spool {} {}\n\n{}.\n", command.name,
-                  actions.empty() ? command.synopsis : "ACTION [OPTIONS]", command.summary);
+      fmt::format("{}{}\n{}.\n", usage,
+                  wrapped(actions.empty() ? command.synopsis : "ACTION [OPTIONS]", usage.size()),
+                  command.summary);
   if (!actions.empty()) out += "\nactions:\n";
   for (const ActionDef& a : actions)
     out +=
@@ -342,13 +359,19 @@ std::string command_help(const CommandDef& command) {
   return out + manual_line(command) + example_lines(command.name);
 }
 
-std::string program_help() {
-  std::string out =
-      "usage: spool COMMAND [OPTIONS]\n\n"
-      "Read and write Kafka topics in a local directory, or on a cluster with -b.\n\ncommands:\n";
+std::string command_list() {
+  constexpr std::size_t kSummaryColumn = 17;
+  std::string out = "commands:\n";
   for (const CommandDef& c : commands())
-    out += fmt::format("  {:<15}{}\n", c.name, c.summary);
-  return out + common_lines() +
+    out +=
+        fmt::format("  {:<{}}{}", c.name, kSummaryColumn - 2, wrapped(c.summary, kSummaryColumn));
+  return out;
+}
+
+std::string program_help() {
+  return "usage: spool COMMAND [OPTIONS]\n\n"
+         "Read and write Kafka topics in a local directory, or on a cluster with -b.\n\n" +
+         command_list() + common_lines() +
          "\n'spool COMMAND --help' lists a command's options; the manual is spool(1).\n" +
          example_lines("");
 }

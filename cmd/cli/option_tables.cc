@@ -50,6 +50,12 @@ constexpr OptionDef kSkipUndecodableOption{"skip-undecodable", '\0', kFlag, "",
                                            "report and skip records that the schema cannot decode"};
 
 constexpr OptionDef kIgnoreCaseOption{"ignore-case", 'i', kFlag, "", "--grep ignores case"};
+constexpr OptionDef kFixedStringsOption{"fixed-strings", '\0', kFlag, "",
+                                        "--grep takes plain text, not a regex"};
+constexpr OptionDef kStrictOption{"strict", '\0', kFlag, "",
+                                  "stop at the first record or file that is skipped or lost"};
+constexpr OptionDef kSummaryOption{"summary", '\0', kFlag, "",
+                                   "print the counts of records as JSON at exit and on SIGUSR1"};
 constexpr OptionDef kInvertMatchOption{"invert-match", '\0', kFlag, "",
                                        "only records whose value matches no --grep"};
 constexpr OptionDef kExactTimesOption{"exact-times", '\0', kFlag, "",
@@ -95,6 +101,8 @@ constexpr auto kProduce = std::to_array<OptionDef>({
     {"register", '\0', kFlag, "", "register the schema file if the registry lacks it"},
     {"on-bad", '\0', kValue, "WHAT", "how to handle a malformed record: stop, skip, keyless",
      "stop,skip,keyless"},
+    kStrictOption,
+    kSummaryOption,
     {"partition", 'p', kValue, "N", "write every record to partition N"},
     {"partitioner", '\0', kValue, "NAME", "murmur2 (Java's), crc32, xxh3, rr, sticky, random",
      "murmur2,crc32,xxh3,rr,sticky,random"},
@@ -134,8 +142,8 @@ constexpr auto kConsume = std::to_array<OptionDef>({
     {"count", 'c', kValue, "N", "stop after N records", "", "max-messages,num"},
     {"offset", 'o', kList, "SPEC",
      "start offset or range, such as 100:200; P=SPEC for one partition", "", "", "", "start,end"},
-    {"from", '\0', kValue, "X", "start at an offset or a time; 1h means an hour ago", "", "", "",
-     "now,today,yesterday"},
+    {"from", '\0', kValue, "X", "start at an offset or a time; 1h means an hour ago", "", "since",
+     "", "now,today,yesterday"},
     {"until", '\0', kValue, "X", "stop before an offset or a time; 1h means an hour ago", "", "",
      "", "now,today,yesterday"},
     {"last-per-key", '\0', kFlag, "", "print only the newest record of each key that exists"},
@@ -143,7 +151,8 @@ constexpr auto kConsume = std::to_array<OptionDef>({
     {"partition", 'p', kValue, "LIST", "only these partitions, such as 0,2,4-7"},
     {"group", 'g', kValue, "G", "join consumer group G and resume from its committed offsets"},
     {"reset", '\0', kValue, "WHERE",
-     "where to start without a committed offset: earliest, latest, error", "earliest,latest,error"},
+     "where to start without a committed offset: earliest, latest, error, or a time", "", "", "",
+     "earliest,latest,error"},
     {"commit", '\0', kValue, "WHEN", "when to commit offsets: written (default), end, never",
      "written,end,never"},
     {"exec", '\0', kValue, "CMD", "pipe each record to sh -c CMD, and commit if it succeeds"},
@@ -170,7 +179,10 @@ constexpr auto kConsume = std::to_array<OptionDef>({
     {"json", 'J', kFlag, "", "print one JSON record per line"},
     kEmbedJsonOption,
     {"pretty", '\0', kFlag, "", "print records for a person, with indented JSON"},
-    {"csv", '\0', kValue, "COLUMNS", "print CSV with these columns, such as .user,key,timestamp"},
+    {"csv", '\0', kValue, "COLUMNS",
+     "print CSV with these columns, such as .user,key,timestamp; '*' for all fields"},
+    {"no-formula-guard", '\0', kFlag, "",
+     "with --csv: leave cells that look like formulas as they are"},
     {"delimiter", 'D', kValue, "S", "record delimiter (default \\n)"},
     {"null", '0', kFlag, "", "end each record with a NUL byte"},
     {"key-delimiter", 'K', kValue, "S", "print the key, S, then the value"},
@@ -192,6 +204,9 @@ constexpr auto kConsume = std::to_array<OptionDef>({
      "only JSON values that satisfy EXPR, such as '.amount > 100'; see spool-json(7); repeatable"},
     {"isolation-level", '\0', kValue, "LEVEL", "read_committed (default), read_uncommitted",
      "read_committed,read_uncommitted"},
+    kFixedStringsOption,
+    kStrictOption,
+    kSummaryOption,
     {"control", '\0', kFlag, "", "print transaction markers too"},
     {"unbuffered", 'u', kFlag, "", "flush the output after each record"},
     {"fail-empty", '\0', kFlag, "", "exit with status 1 if no record was printed"},
@@ -199,7 +214,14 @@ constexpr auto kConsume = std::to_array<OptionDef>({
     {"raw", '\0', kFlag, "", "do not escape control characters on a terminal"},
 });
 
+constexpr std::string_view kTopicsTableActions =
+    "list describe alter reassign delete trim offsets verify repair compact abort dump tier "
+    "restore";
+
 constexpr auto kTopics = std::to_array<OptionDef>({
+    {"topic", 't', kList, "T", "a topic, as an argument would name it; repeatable", "", "",
+     "create alter describe delete trim offsets verify repair compact abort reassign dump offload",
+     "", "ARGUMENT"},
     {"partitions", 'p', kValue, "N",
      "partition count for create (default 1) and alter; else a list: 0,2-4", "", "",
      "create alter trim offsets compact abort offload"},
@@ -232,8 +254,8 @@ constexpr auto kTopics = std::to_array<OptionDef>({
     {"cluster", '\0', kFlag, "", "describe the cluster or directory instead of topics", "", "",
      "describe"},
     {"histogram", '\0', kFlag, "", "draw the number of records over time", "", "", "describe"},
-    {"from", '\0', kValue, "TIME", "with --histogram: start at TIME; 1h means an hour ago", "", "",
-     "describe", "now,today,yesterday"},
+    {"from", '\0', kValue, "TIME", "with --histogram: start at TIME; 1h means an hour ago", "",
+     "since", "describe", "now,today,yesterday"},
     {"until", '\0', kValue, "TIME", "with --histogram: stop before TIME", "", "", "describe",
      "now,today,yesterday"},
     {"if-not-exists", '\0', kFlag, "", "succeed if the topic already exists", "", "", "create"},
@@ -252,9 +274,8 @@ constexpr auto kTopics = std::to_array<OptionDef>({
     {"internal", '\0', kFlag, "", "include internal topics", "", "",
      "list describe alter reassign delete trim offsets verify repair compact"},
     {"format", '\0', kValue, "F", "output format: text (default), json, jsonl, tsv, csv",
-     "text,json,jsonl,tsv,csv", "",
-     "list describe alter reassign delete trim offsets verify repair compact abort dump tier "
-     "restore"},
+     "text,json,jsonl,tsv,csv", "", kTopicsTableActions},
+    json_table_option(kTopicsTableActions),
     {"print-data-log", '\0', kFlag, "", "also print the records in each batch", "", "", "dump"},
     {"roll", '\0', kFlag, "", "first close the active segments, so that all records are offloaded",
      "", "", "offload"},
@@ -265,6 +286,9 @@ constexpr auto kTopics = std::to_array<OptionDef>({
 });
 
 constexpr auto kGroups = std::to_array<OptionDef>({
+    {"group", 'g', kList, "G", "a group, as an argument would name it; repeatable", "", "",
+     "describe delete delete-offsets export", "", "ARGUMENT"},
+    {"long", 'l', kFlag, "", "add the age of the oldest unread record", "", "", "describe"},
     {"members", '\0', kFlag, "", "show the members and their assigned partitions", "", "",
      "describe"},
     {"state", '\0', kFlag, "", "show the state, members and generation of each group", "", "",
@@ -274,16 +298,19 @@ constexpr auto kGroups = std::to_array<OptionDef>({
     {"all-groups", '\0', kFlag, "", "describe all groups (the default if none is named)", "", "",
      "describe"},
     {"topic", 't', kList, "T[:P]", "only this topic, or these partitions of it; repeatable", "", "",
-     "describe delete-offsets export copy"},
+     "list describe delete-offsets export copy"},
     {"regex", '\0', kFlag, "", "treat names as extended regular expressions", "", "",
      "list describe"},
-    {"watch", 'w', kOptional, "SECS", "refresh every SECS seconds (default 2) and show rates", "",
-     "", "describe"},
+    {"watch", 'w', kOptional, "SECS",
+     "refresh every SECS seconds (default 2), with rates and the time left", "", "", "describe"},
     {"max-lag", '\0', kValue, "N", "exit with status 1 if a group's lag exceeds N records", "", "",
      "describe"},
+    {"max-lag-time", '\0', kValue, "DUR",
+     "exit with status 1 if an unread record is older than DUR", "", "", "describe"},
     {"until-caught-up", '\0', kFlag, "", "wait until the lag is zero", "", "", "describe"},
     {"format", '\0', kValue, "F", "output format: text (default), json, jsonl, tsv, csv",
      "text,json,jsonl,tsv,csv", "", "list describe"},
+    json_table_option("list describe"),
 });
 
 constexpr auto kResetOffsets = std::to_array<OptionDef>({
@@ -310,6 +337,7 @@ constexpr auto kResetOffsets = std::to_array<OptionDef>({
     {"force", '\0', kFlag, "", "reset even if the group has active members, and fence them"},
     {"format", '\0', kValue, "F", "output format: text (default), json, jsonl, tsv, csv",
      "text,json,jsonl,tsv,csv"},
+    json_table_option(""),
 });
 
 constexpr auto kReplay = std::to_array<OptionDef>({
@@ -326,7 +354,7 @@ constexpr auto kReplay = std::to_array<OptionDef>({
     {"backlog", '\0', kFlag, "", "only print how many offsets are still to be copied; -J for JSON"},
     {"offset", 'o', kList, "SPEC",
      "start offset or range, such as 100:200; P=SPEC for one partition"},
-    {"from", '\0', kValue, "X", "start at an offset or a time; 1h means an hour ago"},
+    {"from", '\0', kValue, "X", "start at an offset or a time; 1h means an hour ago", "", "since"},
     {"until", '\0', kValue, "X", "stop before an offset or a time; 1h means an hour ago"},
     {"partition", 'p', kValue, "LIST", "only these partitions, such as 0,2,4-7"},
     {"count", 'c', kValue, "N", "stop after N records"},
@@ -354,6 +382,9 @@ constexpr auto kReplay = std::to_array<OptionDef>({
      "read_committed,read_uncommitted"},
     {"skip-damaged", '\0', kFlag, "", "skip damaged data and continue; the exit status is still 6"},
     {"fail-empty", '\0', kFlag, "", "exit with status 1 if no record was replayed"},
+    kFixedStringsOption,
+    kStrictOption,
+    kSummaryOption,
     {"format", 'F', kValue, "FMT", "output format, such as '%p %o %v\\n'"},
     {"json", 'J', kFlag, "", "print one JSON record per line"},
     kEmbedJsonOption,

@@ -125,6 +125,7 @@ OptionWord read_option_word(const CommandDef* command, const std::string& word) 
 }
 
 const CommandDef* find_command(std::string_view name) {
+  if (name == "topic" || name == "group") return find_command(std::string(name) + 's');
   const std::size_t blank = name.find(' ');
   for (const CommandDef& c :
        blank == std::string_view::npos ? commands() : subcommands_of(name.substr(0, blank)))
@@ -228,8 +229,15 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
     if (def->kind == OptionKind::kFlag) given.clear();
     TRY(check_choice(*def, given));
     if (def->kind == OptionKind::kOptional && given.back() == "true") given.clear();
+    if (def->means == "ARGUMENT" && !out.words_.empty())  // after the action
+      out.words_.insert(out.words_.end(), given.begin(), given.end());
     out.values_[std::string(def->name)] = std::move(given);
   }
+  for (const OptionDef& o : command.options)
+    if (const auto meant = split(o.means, '='); meant.size() == 2 && out.has(o.name)) {
+      TRY(exclusive(out, {o.name, meant.front()}));
+      out.values_[std::string(meant.front())] = {std::string(meant.back())};
+    }
   return out;
 }
 

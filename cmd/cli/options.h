@@ -36,7 +36,18 @@ struct OptionDef {
                                ///< separated; empty: all
   std::string_view hints{};    ///< comma separated: what completions offer where other values are
                                ///< taken too
+  /// What it is another spelling of: "ARGUMENT", or "OPTION=VALUE".
+  std::string_view means{};
 };
+
+/// -J for the actions that print a table.
+[[nodiscard]] constexpr OptionDef json_table_option(std::string_view actions) {
+  return {.name = "json",
+          .letter = 'J',
+          .help = "the same as --format json",
+          .actions = actions,
+          .means = "format=json"};
+}
 
 [[nodiscard]] inline bool takes_value(const OptionDef& o) {
   return o.kind == OptionKind::kValue || o.kind == OptionKind::kList;
@@ -104,6 +115,8 @@ struct OptionWord {
 /// Text of --help for one command, and for the program.
 [[nodiscard]] std::string command_help(const CommandDef& command);
 [[nodiscard]] std::string program_help();
+/// The part of it that names the commands.
+[[nodiscard]] std::string command_list();
 
 /// Errc::kUsage when more than one of these were given.
 [[nodiscard]] Result<void> exclusive(const Args& args,

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -15,15 +14,16 @@ namespace {
 
 constexpr std::int64_t kFirstMs = 1000;
 constexpr std::int64_t kEveryMs = 200;
-
-/// Columns of the terminal on stderr: a longer line would wrap, and could not be wiped.
-std::size_t columns() {
-  winsize size{};
-  if (::ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_col == 0) return 80;
-  return size.ws_col;
-}
+constexpr std::int64_t kLineEveryMs = 10'000;
 
 }  // namespace
+
+std::string human_count(std::int64_t count) {
+  std::string text = std::to_string(count);
+  for (auto at = std::ssize(text) - 3; at > (count < 0 ? 1 : 0); at -= 3)
+    text.insert(static_cast<std::size_t>(at), 1, ',');
+  return text;
+}
 
 std::string human_bytes(std::int64_t bytes) {
   constexpr std::array<const char*, 5> kUnits{"B", "KiB", "MiB", "GiB", "TiB"};
@@ -34,13 +34,14 @@ std::string human_bytes(std::int64_t bytes) {
   return unit == 0 ? fmt::format("{} B", bytes) : fmt::format("{:.1f} {}", value, kUnits[unit]);
 }
 
-Progress::Progress(const Args& args, bool fits) {
+Progress::Progress(const Args& args, bool fits, bool in_lines) : in_lines_(in_lines) {
   const std::string when = args.value("progress").value_or("auto");
-  enabled_ = when == "always" ||
-             (when == "auto" && fits && !args.has("quiet") && ::isatty(STDERR_FILENO) == 1);
+  forced_ = when == "always";
+  enabled_ =
+      forced_ || (when == "auto" && fits && !args.has("quiet") && ::isatty(STDERR_FILENO) == 1);
   if (!enabled_) return;
   begin_ms_ = steady_ms();
-  next_ms_ = begin_ms_ + (when == "always" ? 0 : kFirstMs);
+  next_ms_ = begin_ms_ + (forced_ ? 0 : kFirstMs);
 }
 
 Progress::~Progress() {
@@ -50,12 +51,15 @@ Progress::~Progress() {
 std::string progress_line(std::int64_t bytes, std::int64_t records, const Progress::Part& part,
                           std::int64_t elapsed_ms) {
   const double seconds = static_cast<double>(std::max<std::int64_t>(elapsed_ms, 1)) / 1000;
-  std::string text = fmt::format("{} records, {}", records, human_bytes(bytes));
+  std::string text = fmt::format("{} records", records);
+  if (part.matched) text += fmt::format(", {} matched", *part.matched);
+  if (bytes > 0) text += ", " + human_bytes(bytes);
   const bool known = part.total > 0 && part.done <= part.total;  // a file may have grown
   const double done = known ? static_cast<double>(part.done) / static_cast<double>(part.total) : 0;
   if (known) text += fmt::format(", {}%", static_cast<int>(done * 100));
-  text += fmt::format(", {}/s",
-                      human_bytes(static_cast<std::int64_t>(static_cast<double>(bytes) / seconds)));
+  const double rate = static_cast<double>(bytes > 0 ? bytes : records) / seconds;
+  text += bytes > 0 ? fmt::format(", {}/s", human_bytes(static_cast<std::int64_t>(rate)))
+                    : fmt::format(", {:.{}f}/s", rate, rate < 10 ? 1 : 0);
   if (part.backlog) text += fmt::format(", backlog {}", *part.backlog);
   if (known && done > 0)
     text += fmt::format(
@@ -67,10 +71,19 @@ void Progress::update(std::int64_t bytes, std::int64_t records, const Part& part
   if (!enabled_) return;
   const std::int64_t now = steady_ms();
   if (now < next_ms_) return;
-  next_ms_ = now + kEveryMs;
+  next_ms_ = now + (in_lines_ ? kLineEveryMs : kEveryMs);
   std::string text = progress_line(bytes, records, part, now - begin_ms_);
-  text.resize(std::min(text.size(), columns() - 1));
+  if (in_lines_) return say(text);
+  // A longer line would wrap, and could not be wiped.
+  text.resize(std::min(text.size(), terminal_columns(STDERR_FILENO).value_or(SIZE_MAX) - 1));
   show_status(text);
+}
+
+void Progress::make_way(bool for_good) {
+  if (!enabled_ || forced_) return;
+  clear();
+  next_ms_ = steady_ms() + kFirstMs;
+  enabled_ = !for_good;
 }
 
 void Progress::clear() {

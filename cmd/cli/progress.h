@@ -15,8 +15,9 @@ namespace spool {
 class Progress {
  public:
   /// `fits`: there is something to show by itself (a file is read or written); --progress always
-  /// shows it anyway.
-  Progress(const Args& args, bool fits);
+  /// shows it anyway. With `in_lines`, other programs write to the terminal, so that no line can be
+  /// replaced; a few are printed instead.
+  Progress(const Args& args, bool fits, bool in_lines = false);
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
@@ -26,22 +27,30 @@ class Progress {
     std::int64_t done = 0;
     std::int64_t total = 0;                    ///< 0: not known
     std::optional<std::int64_t> backlog = {};  ///< for work without an end
+    std::optional<std::int64_t> matched = {};  ///< by filters, of the records
   };
   /// Cheap when nothing is shown.
   void update(std::int64_t bytes, std::int64_t records, const Part& part);
   [[nodiscard]] bool enabled() const { return enabled_; }
   /// Takes the line away.
   void clear();
+  /// Before output that would share the line: clears it for a second, or for good if it is not
+  /// known when that output reaches the terminal.
+  void make_way(bool for_good);
 
  private:
   bool enabled_ = false;
+  bool forced_ = false;
+  const bool in_lines_;
   std::int64_t begin_ms_ = 0;
   std::int64_t next_ms_ = 0;
 };
 
 /// "12.3 MiB".
 [[nodiscard]] std::string human_bytes(std::int64_t bytes);
-/// The line after `elapsed_ms`.
+/// "30,000".
+[[nodiscard]] std::string human_count(std::int64_t count);
+/// The line after `elapsed_ms`. Without bytes, its rate is in records.
 [[nodiscard]] std::string progress_line(std::int64_t bytes, std::int64_t records,
                                         const Progress::Part& part, std::int64_t elapsed_ms);
 

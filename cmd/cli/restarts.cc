@@ -54,6 +54,18 @@ bool Restarts::absorb_refusal(Producer& producer, const Error& error) {
   return true;
 }
 
+void Restarts::count_stored(Producer& producer, Account& account) {
+  std::int64_t stored = 0;
+  if (const ResumeFile* const file = producer.resume_file()) {
+    stored = std::max(file->state.done.count, producer.stored_before());
+    if (!stored_at_start_) stored_at_start_ = stored;
+  } else {
+    for (const auto& [name, topic] : producer.topics())
+      stored += topic->acknowledged();
+  }
+  account.set_written(stored - stored_at_start_.value_or(0));
+}
+
 int Restarts::run(const std::function<int()>& attempt, const std::function<void()>& waiting) {
   for (;;) {
     next_ = Next::kExit;

@@ -55,6 +55,9 @@ class Restarts {
     if (resume) resume->traces_refusal = traces_refusal_;
     if (resume && worked_) resume->resend_doubtful = resume->skip_doubtful = false;
   }
+  /// Sets the account's written records to what the target has from this command. Call it once the
+  /// topics are open, and again when the producer has finished.
+  void count_stored(Producer& producer, Account& account);
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
   /// Says what an earlier attempt has not said already. Any thread.
   void say_once(const std::string& message);
@@ -72,7 +75,8 @@ class Restarts {
   Next next_ = Next::kExit;
   bool worked_ = false;
   bool traces_refusal_ = false;
-  int failures_ = 0;  ///< since note_working()
+  std::optional<std::int64_t> stored_at_start_;  ///< by earlier commands with the resume file
+  int failures_ = 0;                             ///< since note_working()
   std::atomic<std::int64_t> outage_since_ms_{-1};
   std::mutex mutex_;  ///< guards `said_`
   std::set<std::string> said_;

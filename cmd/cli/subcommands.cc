@@ -36,6 +36,7 @@ constexpr auto kServeUsers = std::to_array<OptionDef>({
      "delete"},
     {"yes", 'y', OptionKind::kFlag, "", "do not ask for confirmation", "", "", "delete"},
     table_format_option("list delete"),
+    json_table_option("list delete"),
 });
 
 constexpr auto kServeAcls = std::to_array<OptionDef>({
@@ -71,6 +72,7 @@ constexpr auto kServeAcls = std::to_array<OptionDef>({
     {"yes", 'y', OptionKind::kFlag, "", "do not ask for confirmation", "", "force,no-confirm",
      "delete"},
     table_format_option(""),
+    json_table_option(""),
 });
 
 constexpr auto kServeQuotas = std::to_array<OptionDef>({
@@ -89,6 +91,7 @@ constexpr auto kServeQuotas = std::to_array<OptionDef>({
      "alter delete"},
     {"yes", 'y', OptionKind::kFlag, "", "do not ask for confirmation", "", "", "delete"},
     table_format_option(""),
+    json_table_option(""),
 });
 
 constexpr auto kServeCommands = std::to_array<CommandDef>({

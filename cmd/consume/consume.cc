@@ -30,6 +30,7 @@ constexpr std::int64_t kGroupTurnBytes = std::int64_t{256} << 10;
 constexpr std::size_t kUnparkedMax = 32;
 constexpr int kDirectoryRetryMs = 250;
 constexpr int kCommitFailurePollMs = 1000;
+constexpr int kProgressPollMs = 200;
 /// The member is reported as blocked after stdout stalls this long.
 constexpr std::int64_t kBlockedMs = 1000;
 /// At the end, a pipe's reader that has not begun to read is waited for this long.
@@ -46,14 +47,17 @@ class ConsumeLoop {
       : consumer_(consumer),
         options_(options),
         group_(options.group),
-        decoder_(std::move(serdes), printer, options.skip_undecodable),
+        decoder_(std::move(serdes), printer, options.skip_undecodable, *common.account),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.raw && !options.pretty),
         delivery_(output_),
-        progress_(args, !options.follow && !group_.exec && !group_.to && stdout_is_file()),
+        shares_stdout_(!group_.to && !stdout_is_file()),
+        progress_(args, !options.follow && (!shares_stdout_ || group_.exec || printer.filters()),
+                  shares_stdout_ && group_.exec),
         committer_(group_.rule(), delivery_,
                    [this](const auto& commits) { return subscription_.commit(commits); }),
         subscription_(consumer, options, committer_),
-        context_{options, common, printer, output_, delivery_, committer_, subscription_} {
+        context_{options, common, printer, output_, delivery_, committer_, subscription_},
+        last_per_key_(*common.account) {
     if (options.pid) process_.emplace(*options.pid);
   }
   ~ConsumeLoop() { committer_.stop(); }
@@ -79,7 +83,7 @@ class ConsumeLoop {
            !context_.counted() && sink_->accepts(p);
   }
   Result<void> apply_tail(const std::string& topic);
-  bool skips(const ConsumedPartition& p);
+  bool skips(ConsumedPartition& p);
   void deliver(ConsumedPartition& p, bool bulk);
   Result<void> read_turn(ConsumedPartition& p);
   Result<void> read_round();
@@ -102,6 +106,7 @@ class ConsumeLoop {
   std::optional<Error> decode_error_;
   Output output_;
   Delivery delivery_;
+  const bool shares_stdout_;  ///< what is printed may reach the terminal of the progress line
   Progress progress_;
   Committer committer_;
   Subscription subscription_;
@@ -153,8 +158,13 @@ Result<void> ConsumeLoop::apply_tail(const std::string& topic) {
   return {};
 }
 
-bool ConsumeLoop::skips(const ConsumedPartition& p) {
-  if (options_.last_per_key) return !last_per_key_.selects(p, p.original);
+bool ConsumeLoop::skips(ConsumedPartition& p) {
+  if (options_.last_per_key) {
+    const auto selected = last_per_key_.selects(p, p.original, p.counted);
+    if (!selected) decode_error_ = selected.error();
+    if (!selected) stop_ = true;
+    return !selected.value_or(false);
+  }
   const auto found = skips_.find(p.at().topic);
   if (found == skips_.end()) return false;
   Skip& skip = found->second;
@@ -165,10 +175,12 @@ bool ConsumeLoop::skips(const ConsumedPartition& p) {
 }
 
 void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk) {
-  if (const auto record = decoder_.select(p); !record) {
+  if (const auto record = decoder_.select(p, p.counted); !record) {
     decode_error_ = record.error();
     stop_ = true;
   } else if (*record != nullptr) {
+    if (progress_.enabled() && shares_stdout_ && !group_.exec)
+      progress_.make_way(delivery_.is_pipe());
     if (!sink_->deliver(p, **record, bulk)) stop_ = true;
   } else if (group_.commits_printed()) {
     committer_.mark_skipped(p.id, p.record().offset + 1);
@@ -177,10 +189,19 @@ void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk) {
 
 Result<void> ConsumeLoop::read_turn(ConsumedPartition& p) {
   const bool bulk = !options_.count && skips_.empty() && !options_.last_per_key;
-  bool active = bulk && sink_->deliver_segments(p);
+  // Filters see the first record by themselves, as a sample for explain_empty().
+  bool active = bulk && (!context_.printer.filters() || context_.account().has_taken()) &&
+                sink_->deliver_segments(p);
   const std::int64_t turn_end = p.bytes() + (group_.commits() ? kGroupTurnBytes : kTurnBytes);
   for (bool more = !active; more;) {
-    TRY_ASSIGN(more, p.next());
+    auto next = p.next();
+    // The sink completes the records before a loss that --strict does not pass.
+    if (!next && next.error().code == Errc::kOutOfRange && context_.account().strict()) {
+      decode_error_ = next.error();
+      stop_ = true;
+      break;
+    }
+    TRY_ASSIGN(more, std::move(next));
     if (!more) break;
     active = true;
     if (bulk || !skips(p)) deliver(p, bulk);
@@ -226,6 +247,7 @@ Result<void> ConsumeLoop::step() {
   TRY(read_round());
   if (stopping()) return {};
   TRY(sink_->poll());
+  if (group_.exec) show_progress();
   if (const auto failure = committer_.failure()) return fail(*failure);
   if (std::ranges::count(partitions, ConsumedPartition::State::kRevoking,
                          &ConsumedPartition::state) > 0) {
@@ -261,6 +283,7 @@ void ConsumeLoop::wait() {
   if (process_) wait.add(process_->fd());
   if (process_ && process_->fd() < 0) wait.at_most(ProcessWatch::kPollMs);
   if (group_.commits()) wait.at_most(kCommitFailurePollMs);
+  if (progress_.enabled() && sink_->working()) wait.at_most(kProgressPollMs);
   subscription_.prepare_wait(wait);
   sink_->prepare_wait(wait);
   wait.wait();
@@ -302,9 +325,6 @@ Result<void> ConsumeLoop::run(Backend& backend) {
   committer_.start();
   while (!stopping())
     TRY(step());
-  if (const std::int64_t n = last_per_key_.keyless(); n > 0)
-    context_.notice(
-        fmt::format("--last-per-key skipped {} record{} without a key", n, n == 1 ? "" : "s"));
   const bool complete = subscription_.all_finished() && !context_.counted() && !options_.follow;
   if (const std::int64_t n = last_per_key_.missed();
       n > 0 && complete && !output_.failed() && !decode_error_)
@@ -325,9 +345,15 @@ void ConsumeLoop::show_progress() {
       break;
     }
     part.total += std::max(p.limit(), p.start) - p.start;
-    part.done += std::max(p.position(), p.start) - p.start;
+    part.done +=
+        std::max(p.in_flight() && group_.exec ? p.processed : p.position(), p.start) - p.start;
   }
-  progress_.update(output_.bytes(), context_.records, part);
+  const bool searches = context_.printer.filters() && !group_.exec;
+  if (searches) part.matched = context_.records;
+  // Matches are few, so they must not wait in the buffer, where they would come out mid-line.
+  if (searches && shares_stdout_) flush();
+  progress_.update(searches || group_.exec ? 0 : output_.bytes(), context_.account().totals().read,
+                   part);
 }
 
 void ConsumeLoop::report_blocked() {
@@ -413,6 +439,12 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     }
   const Result<void> left_group = consumer_.close();
   if (!context_.common.quiet) context_.printer.report_failures();
+  if (done) {
+    std::vector<const Fetcher*> logs;
+    for (const ConsumedPartition& p : subscription_.partitions())
+      logs.push_back(p.fetcher.get());
+    explain_empty(options_, context_.common, context_.printer, logs);
+  }
 
   const int signal = pending_signal();
   if (!done || !committed) {
@@ -474,6 +506,7 @@ void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions
 int consume_at(const Endpoint& endpoint, const Args& args) {
   auto options = read_consume_options(args, SystemClock().now());
   if (!options) return usage_error("consume", options.error());
+  endpoint.common.account->begin(args);
   options->read_committed = endpoint.read_committed;
   apply_offset_reset(args, endpoint, options->group);
   if (const auto* const id =

@@ -119,6 +119,9 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   out.pretty = args.has("pretty");
   out.color = wants_color(args.value("color").value_or("auto"), STDOUT_FILENO);
   out.csv = args.value("csv");
+  out.formula_guard = !args.has("no-formula-guard");
+  if (!out.formula_guard && !out.csv)
+    return fail(Errc::kUsage, "--no-formula-guard requires --csv");
   if (args.has("null")) out.delimiter = std::string(1, '\0');
   if (const auto d = args.value("delimiter")) {
     TRY_ASSIGN(out.delimiter, parse_delimiter(*d));
@@ -139,10 +142,11 @@ Result<void> read_filters(const Args& args, ConsumeOptions& out) {
     out.headers.push_back({h.substr(0, equals), h.substr(equals + 1)});
   }
   out.greps = args.list("grep");
-  for (const std::string_view name : {"ignore-case", "invert-match"})
+  for (const std::string_view name : {"ignore-case", "invert-match", "fixed-strings"})
     if (args.has(name) && out.greps.empty())
       return fail(Errc::kUsage, fmt::format("--{} requires --grep", name));
   out.ignore_case = args.has("ignore-case");
+  out.fixed_strings = args.has("fixed-strings");
   out.invert_match = args.has("invert-match");
   for (const std::string_view name : {"tail", "group", "offsets-file", "control"})
     TRY(exclusive(args, {"last-per-key", name}));
@@ -211,7 +215,7 @@ Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
   out.schemas = {args.has("key-schema"), args.has("value-schema")};
   out.skip_undecodable = args.has("skip-undecodable");
   out.raw = args.has("raw");
-  TRY(read_group_options(args, out.group));
+  TRY(read_group_options(args, now, out.group));
   return out;
 }
 

@@ -38,6 +38,7 @@ struct ConsumeOptions {
   bool pretty = false;
   bool color = false;  ///< of standard output
   std::optional<std::string> csv;
+  bool formula_guard = true;
   std::string delimiter = "\n";
   std::optional<std::string> key_delimiter;
   std::string null_marker;
@@ -45,6 +46,7 @@ struct ConsumeOptions {
   std::vector<HeaderFilter> headers;
   std::vector<std::string> greps;  ///< any of them
   bool ignore_case = false;
+  bool fixed_strings = false;
   bool invert_match = false;
   /// With --exact-times; `until` is then unset.
   std::optional<TimestampMs> not_before;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/endpoint.h"
+#include "cli/offset_spec.h"
 #include "cli/values.h"
 #include "group/offset_records.h"
 #include "produce/produce_options.h"
@@ -35,6 +36,12 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   if (args.has("to-value-schema") && !(out.to && out.exec))
     return fail(Errc::kUsage, "--to-value-schema requires --exec and --to");
   if (!out.to) return {};
+  if (const auto bound = parse_bound(*out.to, SystemClock().now())) {
+    if (!out.name || !check_topic_name(*out.to))
+      return fail(Errc::kUsage, std::string(kUntilAdvice));
+    out.to_may_be_time = args.has("from") || args.has("offset") ||
+                         (bound->kind == Bound::Kind::kTime && out.to->find('-') == 4);
+  }
   if (!out.name) return fail(Errc::kUsage, "--to requires -g");
   for (const std::string_view other : {"offsets-file", "ack-fd", "commit"})
     TRY(exclusive(args, {"to", other}));
@@ -115,7 +122,7 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
 
 }  // namespace
 
-Result<void> read_group_options(const Args& args, GroupOptions& out) {
+Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions& out) {
   out.name = args.value("group");
   if (out.name && (out.name->empty() || out.name->size() > kClassicStringMax))
     return fail(Errc::kUsage, fmt::format("--group needs a name of 1 to {} bytes, not '{}'",
@@ -134,9 +141,19 @@ Result<void> read_group_options(const Args& args, GroupOptions& out) {
   TRY(exclusive(args, {"exec", "commit"}));
   TRY(exclusive(args, {"ack-fd", "commit"}));
   const std::string reset = args.value("reset").value_or("earliest");
-  out.reset = reset == "latest"  ? ResetPolicy::kLatest
-              : reset == "error" ? ResetPolicy::kError
-                                 : ResetPolicy::kEarliest;
+  out.reset = reset == "earliest" ? ResetPolicy::kEarliest
+              : reset == "error"  ? ResetPolicy::kError
+                                  : ResetPolicy::kLatest;
+  if (out.reset == ResetPolicy::kLatest && reset != "latest") {
+    const auto time = parse_bound(reset, now);
+    if (!time || time->kind != Bound::Kind::kTime)
+      return fail(Errc::kUsage,
+                  fmt::format("--reset takes earliest, latest, error or a time such as 1h, "
+                              "2026-01-31 or @1769860800, not '{}'",
+                              reset));
+    if (!args.has("quiet")) report_time(*time);
+    out.reset_time = TimestampMs(time->value);
+  }
   const std::string commit = args.value("commit").value_or("written");
   out.commit = commit == "end"     ? CommitRule::kEnd
                : commit == "never" ? CommitRule::kNever

@@ -19,6 +19,7 @@ struct GroupOptions {
   std::optional<std::string> offsets_file;
   bool stored = false;  ///< -o stored
   ResetPolicy reset = ResetPolicy::kEarliest;
+  std::optional<TimestampMs> reset_time;  ///< with kLatest: stands for the end of the log
   CommitRule commit = CommitRule::kWritten;
   std::optional<std::string> exec;
   std::int64_t batch = 1;
@@ -29,6 +30,7 @@ struct GroupOptions {
   std::optional<std::int64_t> grace_ms;
   std::optional<int> ack_fd;
   std::optional<std::string> to;  ///< the topic that gets what the commands print, or a copy
+  bool to_may_be_time = false;    ///< --to was probably meant as --until
   std::int64_t retries = 0;       ///< attempts after the first
   std::int64_t retry_delay_ms = 1000;
   std::optional<std::int64_t> exec_timeout_ms;
@@ -46,7 +48,10 @@ struct GroupOptions {
 };
 
 /// Errc::kUsage for what contradicts itself.
-[[nodiscard]] Result<void> read_group_options(const Args& args, GroupOptions& out);
+[[nodiscard]] Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions& out);
+/// For a --to that is a time or an offset.
+inline constexpr std::string_view kUntilAdvice =
+    "--to names the topic that gets the records; to end a range, use --until";
 /// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails
 /// before any command runs.
 [[nodiscard]] Result<void> open_result_encoder(const schema::SerdeOptions& schemas,

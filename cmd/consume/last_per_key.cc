@@ -4,6 +4,7 @@
 #include <deque>
 
 #define XXH_INLINE_ALL
+#include <fmt/format.h>
 #include <xxhash.h>
 
 #include "backend/signals.h"
@@ -59,9 +60,18 @@ class KeyTable {
 
 }  // namespace
 
+Result<void> LastPerKey::skip_keyless(const PartitionReader& reader) {
+  account_.take();
+  return account_.skip(Account::Cause::kKeyless,
+                       {Errc::kInvalid, 0,
+                        fmt::format("{} offset {}: --last-per-key: the record has no key",
+                                    reader.name(), reader.record().offset.value())});
+}
+
 Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers, const Printer& printer,
                               bool raw_keys) {
   KeyTable table;
+  std::int64_t passed_over = 0;
   for (PartitionReader* reader : readers)
     reader->fetcher->expect(reader->start, std::min(reader->until, reader->fetcher->last_stable),
                             Access::kScan);
@@ -74,10 +84,12 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers, cons
       if (reader->between_batches() && pending_signal() != 0)
         return fail(Errc::kCancelled, "cancelled");
       const RecordView& record = reader->record();
-      if (!record.key || !printer.wants_time(record) || (raw_keys && !printer.wants_key(record))) {
-        keyless_ += record.key ? 0 : 1;
+      if (!record.key) {
+        TRY(skip_keyless(*reader));
         continue;
       }
+      ++passed_over;
+      if (!printer.wants_time(record) || (raw_keys && !printer.wants_key(record))) continue;
       KeyEntry& entry = table.at(*record.key);
       if (entry.reader < 0 || entry.reader == number || record.timestamp >= entry.timestamp)
         entry = {entry.hash, record.offset, record.timestamp, number, !record.value};
@@ -94,15 +106,21 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers, cons
     std::vector<Offset>& offsets = partitions_[reader].offsets;
     std::ranges::sort(offsets);
     if (!offsets.empty()) reader->start = offsets.front();
+    passed_over -= std::ssize(offsets);
   }
+  account_.take(passed_over);
+  account_.filter(passed_over);
   return {};
 }
 
-bool LastPerKey::selects(const PartitionReader& reader, bool scanned) {
+Result<bool> LastPerKey::selects(const PartitionReader& reader, bool scanned, Offset& counted) {
   const RecordView& record = reader.record();
   const auto found = scanned ? partitions_.find(&reader) : partitions_.end();
   if (found == partitions_.end() || record.offset >= found->second.end) {
-    keyless_ += record.key ? 0 : 1;
+    if (!record.key && record.offset >= counted) {
+      TRY(skip_keyless(reader));
+      counted = record.offset + 1;
+    }
     return record.key.has_value();
   }
   Current& c = found->second;

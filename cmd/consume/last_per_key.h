@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "backend/partition_reader.h"
+#include "cli/account.h"
 #include "format/printer.h"
 
 namespace spool {
@@ -13,6 +14,9 @@ namespace spool {
 /// Keeps a hash of each key during scan(), and afterwards only an offset.
 class LastPerKey {
  public:
+  /// The records that are not selected are settled here.
+  explicit LastPerKey(Account& account) : account_(account) {}
+
   /// Reads the range of each partition of one topic, and moves its start to the first record to
   /// print. A key that is in several partitions counts where its timestamp is newest.
   /// `raw_keys`: the printer's key filter applies to keys as they are stored.
@@ -20,9 +24,9 @@ class LastPerKey {
                                   const Printer& printer, bool raw_keys);
   /// Whether the reader's record is the current one of its key, or a change after the scan.
   /// `scanned` is false for a partition that was created, or created again, since.
-  [[nodiscard]] bool selects(const PartitionReader& reader, bool scanned);
+  /// `counted` is as for RecordDecoder::select().
+  [[nodiscard]] Result<bool> selects(const PartitionReader& reader, bool scanned, Offset& counted);
 
-  [[nodiscard]] std::int64_t keyless() const { return keyless_; }
   /// Records that the scan found, and that were gone when their turn came.
   [[nodiscard]] std::int64_t missed() const;
 
@@ -33,8 +37,10 @@ class LastPerKey {
     std::size_t selected = 0;
     Offset end;  ///< of the scan
   };
+  [[nodiscard]] Result<void> skip_keyless(const PartitionReader& reader);
+
+  Account& account_;
   std::map<const PartitionReader*, Current> partitions_;
-  std::int64_t keyless_ = 0;
 };
 
 }  // namespace spool

@@ -34,7 +34,8 @@ constexpr int kPauseTurns = 32;
 struct Reached {
   std::int64_t position = 0;
   Offset next;
-  std::int64_t records = 0;
+  std::int64_t records = 0;  ///< that were printed
+  std::int64_t read = 0;
 };
 
 /// What both threads share, each at its turn.
@@ -97,7 +98,7 @@ class PrintHand {
     formatted_.clear();
     complete_ = 0;
     done_ = begin_;
-    done_.records = 0;
+    done_.records = done_.read = 0;
     Bytes left = in_.bytes();
     for (sound_ = true; sound_ && !left.empty();) {
       sound_ = print_batch(left);
@@ -112,6 +113,7 @@ class PrintHand {
       if (!run_.output.write_through(text().substr(0, complete_))) return false;
     }
     done_.records += run_.printed.records;
+    done_.read += run_.printed.read;
     run_.printed = done_;
     return sound_;
   }
@@ -147,6 +149,7 @@ class PrintHand {
     done_.position += batch.header.size();
     done_.next = batch.header.next_offset();
     done_.records += count;
+    done_.read += batch.header.count;
     return true;
   }
 
@@ -178,7 +181,7 @@ class PrintHand {
         }
         if (found >= value + record->value->size()) continue;
       }
-      if (!printer_.wants(*record)) continue;
+      if (printer_.judge(*record) != Printer::Verdict::kWanted) continue;
       if (formatted_.size() > kFormattedMax ||
           content_bytes(record->key, record->value, *record->headers) > kFormattedRecordMax)
         return false;
@@ -216,11 +219,11 @@ PrintRun::PrintRun(const ConsumeOptions& options, const Printer& printer, Output
       options.group.ack_fd || options.schemas.any() || options.pretty)
     return;
   for (int i = 0; i < 2; ++i)
-    if (auto own = Printer::make(options)) printers_.push_back(std::move(*own));
+    if (auto own = printer.for_thread(options)) printers_.push_back(std::move(*own));
 }
 
-std::optional<std::int64_t> PrintRun::print(RecordStream& stream, const TopicPartition& at,
-                                            Offset limit) {
+std::optional<PrintRun::Counts> PrintRun::print(RecordStream& stream, const TopicPartition& at,
+                                                Offset limit) {
   if (pause_ > 0) {
     --pause_;
     return std::nullopt;
@@ -241,7 +244,7 @@ std::optional<std::int64_t> PrintRun::print(RecordStream& stream, const TopicPar
   if (end.position == place->position) return std::nullopt;
   stream.go_on(end.position, end.next, end.position - place->position);
   pause_ = 0;
-  return end.records;
+  return Counts{end.read, end.records};
 }
 
 }  // namespace spool

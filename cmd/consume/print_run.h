@@ -30,11 +30,14 @@ class PrintRun {
   /// Whether print() can be used with these options.
   [[nodiscard]] bool supported() const { return printers_.size() == 2; }
 
-  /// Prints what there is of a long run below `limit`, and lets the stream go on behind it;
-  /// gives the records printed, nullopt where there is no such run. False ends up in
-  /// output.failed().
-  [[nodiscard]] std::optional<std::int64_t> print(RecordStream& stream, const TopicPartition& at,
-                                                  Offset limit);
+  struct Counts {
+    std::int64_t read = 0;
+    std::int64_t printed = 0;  ///< the others were filtered out
+  };
+  /// Prints what there is of a long run below `limit`, and lets the stream go on behind it; nullopt
+  /// where there is no such run. False ends up in output.failed().
+  [[nodiscard]] std::optional<Counts> print(RecordStream& stream, const TopicPartition& at,
+                                            Offset limit);
 
  private:
   std::vector<Printer> printers_;  ///< one for each thread; their failure counts are not reported

@@ -3,11 +3,17 @@
 
 #include <cstdint>
 
+#include "backend/consumer.h"
 #include "cli/context.h"
 #include "consume/consume_options.h"
 #include "format/output.h"
+#include "format/printer.h"
 
 namespace spool {
+
+/// On a terminal: says why no record of these partitions was delivered, if that is so.
+void explain_empty(const ConsumeOptions& options, const Common& common, const Printer& printer,
+                   const std::vector<const Fetcher*>& logs);
 
 /// For an output whose finish() was false.
 [[nodiscard]] inline int report_unwritten(Output& output) {

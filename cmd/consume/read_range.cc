@@ -28,8 +28,8 @@ Offset offset_of(const Bound& bound, const Fetcher& log, const OffsetsByTime& by
   return bound.offset_in(log.log_start, log.last_stable);
 }
 
-void set_range(Consumer& consumer, const ConsumeOptions& options, const OffsetSpec& bounds,
-               const OffsetsByTime& by_time, PartitionReader& reader) {
+Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const OffsetSpec& bounds,
+                       const OffsetsByTime& by_time, PartitionReader& reader) {
   const Fetcher& log = *reader.fetcher;
   const auto& notice = consumer.options.notice;
   if (bounds.until) {
@@ -43,8 +43,8 @@ void set_range(Consumer& consumer, const ConsumeOptions& options, const OffsetSp
         notice(fmt::format("{}: the requested end is offset {}{}", log.name(), stop.value(), hint));
     }
   }
-  reader.start =
-      retained_from(consumer, log, offset_of(bounds.from.value_or(Bound{}), log, by_time));
+  TRY_ASSIGN(reader.start,
+             retained_from(consumer, log, offset_of(bounds.from.value_or(Bound{}), log, by_time)));
   // A follower can wait for records that an open transaction hides.
   const Offset last = options.follow ? log.high_watermark : log.last_stable;
   if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {
@@ -56,6 +56,7 @@ void set_range(Consumer& consumer, const ConsumeOptions& options, const OffsetSp
   const bool enough = options.count && log.last_stable - reader.start >= *options.count;
   if (log.last_stable < std::min(log.high_watermark, reader.until) && !enough)
     reader.report_open_transaction(log.last_stable);
+  return {};
 }
 
 }  // namespace
@@ -65,7 +66,8 @@ ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& co
   ConsumerOptions out;
   out.read_committed = options.read_committed;
   out.control = options.control;
-  out.skip_damaged = options.skip_damaged;
+  out.skip_damaged = options.skip_damaged && !common.account->strict();
+  out.on_loss = std::bind_front(&Account::lose, common.account);
   out.follow = options.follow;
   out.batch_headers = printer.prints_batch_header();
   out.last_stable = options.format && options.format->find("%|") != std::string::npos;
@@ -136,8 +138,8 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
   }
   for (PartitionReader* reader : readers)
     if (reader->fetcher->available)
-      set_range(consumer, options, bounds_for(options, reader->at().partition, query), by_time,
-                *reader);
+      TRY(set_range(consumer, options, bounds_for(options, reader->at().partition, query), by_time,
+                    *reader));
   return {};
 }
 

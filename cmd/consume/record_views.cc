@@ -7,8 +7,10 @@
 
 #include "base/csv.h"
 #include "base/printable.h"
+#include "cli/context.h"
 #include "format/escapes.h"
 #include "format/json_check.h"
+#include "format/json_record.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -42,8 +44,8 @@ std::string_view peek_json_token(std::string_view json) {
   return take_json_token(json);
 }
 
-/// Quotes and guards the cell that starts at `begin` and ends `out`.
-void finish_csv_cell(std::size_t begin, std::string& out) {
+/// Whether a cell can do without quotes and without a guard.
+bool is_plain_csv_cell(std::string_view cell) {
   static constexpr auto kPlain = [] {
     std::array<bool, 256> table{};
     table.fill(true);
@@ -51,16 +53,11 @@ void finish_csv_cell(std::size_t begin, std::string& out) {
       table[static_cast<unsigned char>(c)] = false;
     return table;
   }();
-  const std::string_view cell = std::string_view(out).substr(begin);
-  if (cell.empty()) return;
-  const bool negative = cell.front() == '-';
-  if (negative && !json_error_position(cell) &&
-      cell.find_first_of(kViewBlanks) == std::string_view::npos)
-    return;
-  if (!negative && cell.front() != ' ' && cell.back() != ' ' &&
-      std::ranges::all_of(cell, [](char c) { return kPlain[static_cast<unsigned char>(c)]; }))
-    return;
-  out.replace(begin, cell.size(), csv_field(std::string(cell)));
+  if (cell.empty()) return true;
+  if (cell.front() == '-')
+    return !json_error_position(cell) && cell.find_first_of(kViewBlanks) == std::string_view::npos;
+  return cell.front() != ' ' && cell.back() != ' ' &&
+         std::ranges::all_of(cell, [](char c) { return kPlain[static_cast<unsigned char>(c)]; });
 }
 
 /// The length of the first item of a list, in which commas within quotes do not count.
@@ -143,7 +140,61 @@ void PrettyView::append(const RecordContext& context, std::string& out) const {
   out += '\n';
 }
 
-Result<CsvView> CsvView::make(std::string_view columns) {
+/// Quotes and guards the cell that starts at `begin` and ends `out`.
+void CsvView::finish_cell(std::size_t begin, std::string& out) const {
+  const std::string_view text = std::string_view(out).substr(begin);
+  if (is_plain_csv_cell(text)) return;
+  std::string cell = csv_field(std::string(text));
+  // A cell was guarded if it has gained an apostrophe.
+  if (!formula_guard_ && std::ranges::count(cell, '\'') > std::ranges::count(text, '\''))
+    cell.erase(cell.find('\''), 1);
+  out.replace(begin, text.size(), cell);
+}
+
+std::string CsvView::header() const {
+  std::string out;
+  if (star_ && !learnt_) return out;
+  for (const Column& column : columns_) {
+    const auto is_its_field = [&](const Column& c) { return c.field && c.title == column.title; };
+    const std::size_t begin = out.size();
+    if (column.path && std::ranges::any_of(columns_, is_its_field)) out += '.';
+    out += column.title;
+    finish_cell(begin, out);
+    out += ',';
+  }
+  out.back() = '\n';
+  return out;
+}
+
+void CsvView::learn_columns(const RecordContext& context, std::string& out) const {
+  const auto names = JsonQuery::field_names(context.record->value.value_or(""))
+                         .value_or(std::vector<std::string_view>());
+  if (learnt_) {
+    if (warned_ || std::ranges::equal(names, *learnt_)) return;
+    const auto extra = std::ranges::find_if(
+        names, [&](std::string_view name) { return std::ranges::count(*learnt_, name) == 0; });
+    warned_ = extra != names.end();
+    if (warned_)
+      say(fmt::format(
+          "warning: {}-{} offset {}: --csv '*' leaves out {} and any other field that "
+          "the first record lacks; name the columns to get them",
+          context.topic, context.partition, context.record->offset.value(), in_quotes(*extra)));
+    return;
+  }
+  if (!context.record->value) return;  // a tombstone of --last-per-key
+  learnt_.emplace(names.begin(), names.end());
+  auto at = columns_.begin() + static_cast<std::ptrdiff_t>(*star_);
+  for (const std::string& name : *learnt_) {
+    std::string path = ".";
+    append_json_bytes(name, path);
+    if (auto query = JsonQuery::path(path, "--csv"))
+      at = columns_.insert(at, {std::move(*query), {}, name}) + 1;
+  }
+  if (columns_.empty()) columns_.push_back({*JsonQuery::path(".", "--csv"), {}, "."});
+  out += header();
+}
+
+Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard) {
   using Field = std::pair<std::string_view, std::string_view>;
   constexpr auto kFields = std::to_array<Field>({{"key", "%k"},
                                                  {"value", "%v"},
@@ -152,32 +203,38 @@ Result<CsvView> CsvView::make(std::string_view columns) {
                                                  {"partition", "%p"},
                                                  {"offset", "%o"}});
   CsvView view;
+  view.formula_guard_ = formula_guard;
   for (bool more = true; more;) {
     std::string_view name = columns.substr(0, first_column_length(columns));
     more = name.size() < columns.size();
     columns.remove_prefix(name.size() + (more ? 1 : 0));
     name.remove_prefix(std::min(name.find_first_not_of(' '), name.size()));
     name = name.substr(0, name.find_last_not_of(' ') + 1);
+    if (name == "*" && !view.star_) {
+      view.star_ = view.columns_.size();
+      continue;
+    }
     Column& column = view.columns_.emplace_back();
     if (const auto* field = std::ranges::find(kFields, name, &Field::first);
         field != kFields.end()) {
       TRY_ASSIGN(column.field, OutputFormat::compile(field->second, ""));
     } else if (name.starts_with('.')) {
       TRY_ASSIGN(column.path, JsonQuery::path(name, "--csv"));
-      // The dot stays where the name would be empty, or that of a field of the record.
-      if (name.size() > 1 && std::ranges::count(kFields, name.substr(1), &Field::first) == 0)
-        name.remove_prefix(1);
+      name = column.path->field().value_or(name.substr(name.size() > 1 ? 1 : 0));
     } else {
-      return fail(Errc::kUsage, fmt::format("--csv: {} is not a column; use a path such as .user, "
-                                            "or key, value, timestamp, topic, partition or offset",
-                                            in_quotes(name)));
+      return fail(Errc::kUsage,
+                  fmt::format("--csv: {} is not a column; use a path such as .user, "
+                              "'*', or key, value, timestamp, topic, partition or offset",
+                              in_quotes(name)));
     }
-    view.header_ += csv_field(std::string(name)) + (more ? ',' : '\n');
+    column.title = name;
   }
   return view;
 }
 
 void CsvView::append(const RecordContext& context, std::string& out) const {
+  if (star_) learn_columns(context, out);
+  if (star_ && !learnt_) return;
   const std::size_t row = out.size();
   for (const Column& column : columns_) {
     const std::size_t begin = out.size();
@@ -191,7 +248,7 @@ void CsvView::append(const RecordContext& context, std::string& out) const {
                              !column.path->extract(*value, text)))
         out.resize(begin);
     }
-    finish_csv_cell(begin, out);
+    finish_cell(begin, out);
     out += ',';
   }
   out.back() = '\n';

@@ -28,8 +28,10 @@ class PrettyView {
 class CsvView {
  public:
   /// Errc::kUsage.
-  [[nodiscard]] static Result<CsvView> make(std::string_view columns);
-  [[nodiscard]] const std::string& header() const { return header_; }
+  [[nodiscard]] static Result<CsvView> make(std::string_view columns, bool formula_guard);
+  /// With `*`, the first record decides the columns, and append() prints the header before it.
+  [[nodiscard]] bool learns_columns() const { return star_.has_value(); }
+  [[nodiscard]] std::string header() const;
   void append(const RecordContext& context, std::string& out) const;
   void report_failures() const;
 
@@ -38,9 +40,16 @@ class CsvView {
   struct Column {
     std::optional<JsonQuery> path;
     std::optional<OutputFormat> field;
+    std::string title;
   };
-  std::vector<Column> columns_;
-  std::string header_;
+  void learn_columns(const RecordContext& context, std::string& out) const;
+  void finish_cell(std::size_t begin, std::string& out) const;
+
+  mutable std::vector<Column> columns_;
+  std::optional<std::size_t> star_;  ///< where its columns go
+  mutable std::optional<std::vector<std::string>> learnt_;
+  mutable bool warned_ = false;
+  bool formula_guard_ = true;
 };
 
 /// Appends `value` without whitespace between its tokens, and returns true, if it is JSON that

@@ -23,6 +23,13 @@ struct SinkContext {
   std::int64_t records = 0;      ///< delivered so far
   std::int64_t activity_ms = 0;  ///< of the last record or acknowledgement, for --timeout
 
+  /// The loop takes each record that it delivers; the sink settles it or gives it back.
+  [[nodiscard]] Account& account() const { return *common.account; }
+  /// For records that were delivered and will not be completed by this assignment.
+  void give_back(std::int64_t count) {
+    records -= count;
+    account().give_back(count);
+  }
   void notice(const std::string& text) const {
     if (!common.quiet) say(text);
   }

@@ -1,6 +1,7 @@
 /// Prints records, marks where each ends in the output, and reads --ack-fd.
 
 #include <algorithm>
+#include <deque>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -42,6 +43,7 @@ class StdoutSink final : public Sink {
     if (record.value && record.value->size() > kLargeValue) committer_.publish();
     if (!print_record(record_context(p, record, ++context_.records), context_.printer, output_))
       return false;
+    context_.account().write();
     mark(p, record.offset + 1);
     if (!pass_on(context_.options.unbuffered)) return false;
     return !bulk || !plain_ || print_rest_of_batch(p);
@@ -55,13 +57,18 @@ class StdoutSink final : public Sink {
     RecordStream* const stream = p.segments();
     if (stream == nullptr) return false;
     run_partition_ = &p;
-    const auto records = run_.print(*stream, p.at(), p.limit());
-    context_.records += records.value_or(0);
-    return records.has_value();
+    const auto counts = run_.print(*stream, p.at(), p.limit());
+    if (!counts) return false;
+    count_printed(counts->printed);
+    context_.account().take(counts->read - counts->printed);
+    context_.account().filter(counts->read - counts->printed);
+    note_output_end();
+    return true;
   }
 
   Result<void> poll() override {
     if (output_.congested()) (void)pass_on(true);
+    note_output_end();
     return acks_ ? read_acks() : Result<void>();
   }
   void prepare_wait(WaitSet& wait) override {
@@ -79,6 +86,8 @@ class StdoutSink final : public Sink {
       if (const auto read = read_acks(); !read && clean) return read;
     }
     if (output_.finish()) return clean && acks_ ? await_acks() : Result<void>();
+    note_output_end();
+    context_.account().set_written(written_records_);
     // If this fails too, the next run prints those records again.
     if (context_.options.group.rule() == CommitRule::kWritten) (void)count_partly_written();
     return {};
@@ -98,6 +107,20 @@ class StdoutSink final : public Sink {
     if (now || committer_.crowded()) committer_.publish();
     return !now || output_.flush();
   }
+  /// For records that the loop has not seen.
+  void count_printed(std::int64_t records) {
+    context_.records += records;
+    context_.account().take(records);
+    context_.account().write(records);
+  }
+  void note_output_end() {
+    if (output_ends_.empty() || output_ends_.back().second != context_.records)
+      output_ends_.emplace_back(output_.bytes() + static_cast<std::int64_t>(output_.pending()),
+                                context_.records);
+    for (; !output_ends_.empty() && output_ends_.front().first <= output_.written();
+         output_ends_.pop_front())
+      written_records_ = output_ends_.front().second;
+  }
   bool print_rest_of_batch(ConsumedPartition& p);
   Result<void> count_partly_written();
   Result<void> read_acks();
@@ -112,6 +135,9 @@ class StdoutSink final : public Sink {
   PrintRun run_;
   ConsumedPartition* run_partition_ = nullptr;
   std::optional<AckReader> acks_;
+  /// Sizes of the output with their numbers of records, for the account of a write that fails.
+  std::deque<std::pair<std::int64_t, std::int64_t>> output_ends_;
+  std::int64_t written_records_ = 0;
 };
 
 bool StdoutSink::print_rest_of_batch(ConsumedPartition& p) {
@@ -133,7 +159,7 @@ bool StdoutSink::print_rest_of_batch(ConsumedPartition& p) {
         mark(p, next);
         return pass_on(false);
       });
-  context_.records += next - first;
+  count_printed(next - first);
   if (good) mark(p, next);
   return good;
 }

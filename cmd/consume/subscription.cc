@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "backend/signals.h"
+#include "cli/progress.h"
 #include "consume/read_range.h"
 #include "io/posix_fs.h"
 
@@ -312,12 +313,15 @@ Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedParti
 
 /// Sets the start.
 Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
-                                                 std::optional<Offset> committed) {
+                                                 std::optional<Offset> committed,
+                                                 const PartitionOffsets& at_reset_time) {
   StartQuery query{std::nullopt, p.start_counted_from, committed, group_.reset};
   if (p.explicit_start) query.chosen = p.start;
   // Committed, so that the next owner of the partition does not apply --reset either.
   if (p.appeared && !committed) query.chosen = p.fetcher->log_start;
-  if (group_.reset == ResetPolicy::kLatest && p.deferred) {
+  if (at_reset_time.contains(p.at())) {
+    query.latest = at_reset_time.at(p.at());
+  } else if (group_.reset == ResetPolicy::kLatest && p.deferred) {
     TRY_ASSIGN(const auto then, consumer_.offsets_for_time({p.fetcher.get()}, began_));
     query.latest = then.at(p.at());
   }
@@ -326,6 +330,35 @@ Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
   TRY_ASSIGN(const Start start, spool::choose_start(consumer_, *p.fetcher, query));
   p.start = start.offset;
   return start.reason;
+}
+
+/// A start that the options give overrides the committed offset each time the command runs.
+void Subscription::report_move(const Starts& starts, const PartitionOffsets& committed) const {
+  std::int64_t skipped = 0;
+  std::int64_t repeated = 0;
+  for (const auto& [p, reason] : starts) {
+    const auto before = committed.find(p->at());
+    if (!p->explicit_start || reason != Start::Reason::kChosen || before == committed.end())
+      continue;
+    const Offset from =
+        std::min(std::max(before->second, p->fetcher->log_start), p->fetcher->high_watermark);
+    const Offset to = std::min(p->start, p->fetcher->high_watermark);
+    (to > from ? skipped : repeated) += std::abs(to - from);
+  }
+  std::vector<std::string> effects;
+  for (const auto& [count, verb] : {std::pair(skipped, "skipped"), std::pair(repeated, "repeated")})
+    if (count > 0)
+      effects.push_back(
+          fmt::format("{} record{} {}", human_count(count), count == 1 ? " is" : "s are", verb));
+  if (effects.empty()) return;
+  consumer_.options.notice(fmt::format(
+      "moving {}: {}{}; to start there only when nothing is committed, use --reset",
+      undo ? fmt::format("group '{}'", *group_.name)
+           : fmt::format("the offsets in '{}'", group_.offsets_file.value_or("")),
+      fmt::join(effects, " and "),
+      undo ? fmt::format(" ('spool reset-offsets -g {} --undo --execute' moves it back)",
+                         *group_.name)
+           : ""));
 }
 
 Result<void> Subscription::record_undo(const Starts& starts, const PartitionOffsets& committed) {
@@ -366,6 +399,12 @@ Result<void> Subscription::try_start_assigned() {
     TRY(consumer_.load_offsets(
         fetchers_of(assigned),
         {options_.follow || group_.reset == ResetPolicy::kLatest, may_defer()}));
+  PartitionOffsets at_reset_time;
+  if (group_.reset_time) {
+    std::vector<Fetcher*> available = fetchers_of(assigned);
+    std::erase_if(available, [](const Fetcher* f) { return !f->available; });
+    TRY_ASSIGN(at_reset_time, consumer_.offsets_for_time(available, *group_.reset_time));
+  }
   Starts starts;
   for (ConsumedPartition* p : assigned) {
     if (!p->resolved || !p->fetcher->available) {
@@ -374,10 +413,11 @@ Result<void> Subscription::try_start_assigned() {
     }
     std::optional<Offset> offset = p->uncommitted;
     if (!offset && offsets.contains(p->at())) offset = offsets.at(p->at());
-    TRY_ASSIGN(const Start::Reason reason, choose_start(*p, offset));
+    TRY_ASSIGN(const Start::Reason reason, choose_start(*p, offset, at_reset_time));
     starts.emplace_back(p, reason);
   }
   if (undo) TRY(record_undo(starts, offsets));
+  if (group_.rule() != CommitRule::kNever) report_move(starts, offsets);
   for (const auto& [p, reason] : starts) {
     p->explicit_start = false;
     {

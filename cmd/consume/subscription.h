@@ -39,6 +39,7 @@ struct ConsumedPartition : PartitionReader {
   int id = -1;                       ///< for the Committer; each assignment gets a new one
   Offset delivered;  ///< after the last record that was printed or queued for a command
   Offset processed;  ///< after the last record that --exec or --ack-fd confirmed
+  Offset counted;    ///< after the last record that any assignment filtered or skipped
 
   bool resolved = false;        ///< its range is known
   bool deferred = false;        ///< it had no leader when the command began
@@ -125,8 +126,10 @@ class Subscription {
   [[nodiscard]] Result<PartitionOffsets> committed(const std::vector<ConsumedPartition*>& wanted,
                                                    bool stable);
   [[nodiscard]] Result<Start::Reason> choose_start(ConsumedPartition& partition,
-                                                   std::optional<Offset> committed);
+                                                   std::optional<Offset> committed,
+                                                   const PartitionOffsets& at_reset_time);
   using Starts = std::vector<std::pair<ConsumedPartition*, Start::Reason>>;
+  void report_move(const Starts& starts, const PartitionOffsets& committed) const;
   [[nodiscard]] Result<void> record_undo(const Starts& starts, const PartitionOffsets& committed);
   [[nodiscard]] Result<bool> others_finished(const std::vector<ConsumedPartition*>& others);
   [[nodiscard]] std::vector<ConsumedPartition*> in_state(State state);

@@ -16,7 +16,7 @@ class CopySink final : public Sink {
     if (!status_) return false;
     ++context_.records;
     p.delivered = p.record().offset + 1;
-    results_.complete(p.id, p.delivered);
+    results_.complete(p.id, p.delivered, 1);
     return true;
   }
   bool accepts(const ConsumedPartition& /*p*/) const override { return results_.accepts(); }

@@ -338,7 +338,7 @@ Result<void> ExecSink::complete_front(int id, Lane& lane) {
   } else {
     TRY(print_output(job));
   }
-  results_.complete(id, job.next());
+  results_.complete(id, job.next(), job.command && job.last.status == 0 ? job.count() : 0);
   job.advance();
   schedule(job, Stage::kWaiting);
   if (job.remaining() == 0) drop_front(lane);
@@ -359,7 +359,7 @@ Result<void> ExecSink::collect() {
     }
     const bool lost = context_.subscription.find(id) == nullptr;
     while (lost && !lane.empty() && !lane.front().running()) {
-      context_.records -= lane.front().remaining();
+      context_.give_back(lane.front().remaining());
       drop_front(lane);
     }
     while (!lost && !lane.empty() && lane.front().stage == Stage::kDone && results_.accepts())
@@ -414,6 +414,10 @@ Result<void> ExecSink::finish(bool clean) {
   }
   if (auto finished = results_.finish(); result) result = finished;
   if (!results_.in_doubt()) crashes_.finish();
+  if (result && pending_signal() == 0)
+    for (const auto& [id, lane] : lanes_)
+      for (const Job& job : lane)
+        context_.give_back(job.remaining());
   return result;
 }
 

@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::int64_t kRetryDoublingsMax = 5;
 constexpr std::int64_t kCaughtUpCommitMs = 10;
+/// So many records without a result are worth a warning before the input pauses.
+constexpr std::int64_t kFruitlessRecords = 10'000;
 constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
 
 FramingOptions framing_of_outputs(const ConsumeOptions& options, std::size_t record_bytes_max) {
@@ -89,7 +91,13 @@ Result<void> Results::open() {
   producing.transactional = producing.commits_offsets = true;  // opens no partition
   producing.transactional_name = transactional_name_of(group);
   producing.notice = [this](const std::string& text) { context_.notice(text); };
+  producing.on_created = context_.common.on_created;
   TRY_ASSIGN(auto producer, backend_.producer(producing));
+  if (group.to_may_be_time)
+    if (const auto topic = producer->find_topic(*group.to);
+        !topic && topic.error().code == Errc::kNotFound)
+      return fail(Errc::kUsage, fmt::format("{}; for a topic named '{}', create it first",
+                                            kUntilAdvice, *group.to));
   TRY_ASSIGN(const auto sources, context_.subscription.topics_with_configs());
   const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
     TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
@@ -167,6 +175,12 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
     context_.notice(
         "warning: the key of a result is stored as text, without --key-schema; to keep the "
         "original key, leave it out of the result and use --stream or --keep-metadata");
+  if (json == nullptr && (parsed.value == "{" || parsed.value == "[") &&
+      !std::exchange(warned_of_fragments_, true))
+    context_.notice(
+        "warning: the command seems to print indented JSON, and each line of it becomes a record; "
+        "make it print one line for each value, as with jq -c");
+  ++staged_results_;
   if (json != nullptr && !json->warning().empty())
     say("warning: " + framer.place() + ": " + json->warning());
   if (!origin.same_key && parsed.partition && record.key && !warned_of_key_ &&
@@ -231,7 +245,8 @@ Result<void> Results::add_dead_letter(const TopicPartition& at, const RecordCopy
   return send(*dead_letters_, *partition, record);
 }
 
-void Results::complete(int id, Offset next) {
+void Results::complete(int id, Offset next, std::int64_t records) {
+  staged_records_ += records;
   staged_[id] = next;
   if (!context_.options.group.to && !holds_records_) committed();
 }
@@ -250,7 +265,17 @@ void Results::committed() {
     context_.committer.done(id, next);
     context_.subscription.consume_skipped(*p);
   }
-  dead_letter_count_ += std::ssize(notices_);
+  const GroupOptions& group = context_.options.group;
+  const std::int64_t records = std::exchange(staged_records_, 0);
+  const std::int64_t results = std::exchange(staged_results_, 0);
+  Account& account = context_.account();
+  // What a command prints by itself is not seen, so each of its records counts as a result.
+  if (group.exec) account.process(records, group.to || group.stream ? results : records);
+  if (!group.exec) account.write(records);
+  account.dead_letter(std::ssize(notices_));
+  if (account.totals().processed >= kFruitlessRecords ||
+      (context_.options.follow && !context_.has_input()))
+    warn_if_fruitless();
   for (const std::string& text : std::exchange(notices_, {}))
     context_.notice(text);
   holds_records_ = refused_ = false;
@@ -259,7 +284,19 @@ void Results::committed() {
   if (topic_ != nullptr) topic_->rotate();
 }
 
+void Results::warn_if_fruitless() {
+  const Account::Totals t = context_.account().totals();
+  const auto& to = context_.options.group.to;
+  if (!to || t.processed == 0 || t.written > 0 || std::exchange(warned_of_nothing_, true)) return;
+  context_.notice(fmt::format(
+      "warning: the command succeeded on {} record{} and printed nothing for '{}'; if it is a "
+      "shell pipe, only the status of its last program counts",
+      t.processed, t.processed == 1 ? "" : "s", *to));
+}
+
 void Results::discard() {
+  context_.account().give_back(std::exchange(staged_records_, 0) + std::ssize(notices_));
+  staged_results_ = 0;
   if (std::exchange(holds_records_, false) && producer_) producer_->discard();
   staged_.clear();
   notices_.clear();
@@ -334,9 +371,9 @@ Result<void> Results::finish() {
     if (result) result = commit();
   }
   if (producer_) (void)producer_->close();  // all that counts is committed
-  if (dead_letter_count_ > 0)
-    context_.notice(fmt::format("{} record{} dead-lettered to '{}'", dead_letter_count_,
-                                dead_letter_count_ == 1 ? "" : "s",
+  warn_if_fruitless();
+  if (const std::int64_t n = context_.account().totals().dead_lettered; n > 0)
+    context_.notice(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
                                 *context_.options.group.dead_letter));
   return result;
 }

@@ -46,8 +46,9 @@ class Results {
   [[nodiscard]] Result<void> add_dead_letter(const TopicPartition& at, const RecordCopy& record,
                                              const CommandEnd& end, std::int64_t attempts,
                                              const std::string& failure);
-  /// All that the assignment's records below `next` have led to was added.
-  void complete(int id, Offset next);
+  /// All that the assignment's records below `next` have led to was added. `records` of them are
+  /// new since the last call, and are no dead letters.
+  void complete(int id, Offset next, std::int64_t records);
   [[nodiscard]] bool has(int id) const { return staged_.contains(id); }
   [[nodiscard]] bool empty() const { return staged_.empty(); }
 
@@ -71,6 +72,7 @@ class Results {
                                   const ProducerRecord& record);
   [[nodiscard]] Result<void> try_commit();
   void committed();
+  void warn_if_fruitless();
   void abandon();
 
   SinkContext& context_;
@@ -82,7 +84,11 @@ class Results {
   std::vector<HeaderView> headers_;
   std::map<int, Offset> staged_;      ///< by assignment
   std::vector<std::string> notices_;  ///< one for each staged dead letter
+  std::int64_t staged_records_ = 0;
+  std::int64_t staged_results_ = 0;
   bool holds_records_ = false;
+  bool warned_of_nothing_ = false;
+  bool warned_of_fragments_ = false;
   bool refused_ = false;
   bool in_doubt_ = false;
   bool broken_ = false;  ///< by an outage; settle() replaces the producer
@@ -91,7 +97,6 @@ class Results {
   bool warned_of_key_schema_ = false;
   std::optional<LongWait> waiting_;
   std::int64_t committed_ms_ = 0;
-  std::int64_t dead_letter_count_ = 0;
 };
 
 /// "the command exited with status 1", and what is known of the cause.

@@ -211,6 +211,7 @@ Result<void> StreamSink::print_answer(const StreamRun::Sent& sent, std::string_v
   std::string& out = context_.output.text();
   if (!context_.options.json || !answer.starts_with('[')) {
     out.append(answer) += delimiter_;
+    context_.account().process(0, 1);
     return {};
   }
   for (JsonSplitter splitter(answer.size() + 1);;) {
@@ -218,7 +219,10 @@ Result<void> StreamSink::print_answer(const StreamRun::Sent& sent, std::string_v
     if (step.kind == JsonSplitter::Kind::kEnd) return {};
     if (step.kind == JsonSplitter::Kind::kUnclosed)
       return fail(Errc::kInvalid, "the JSON array has no closing ']'");
-    if (step.kind == JsonSplitter::Kind::kPiece) out.append(step.text) += '\n';
+    if (step.kind == JsonSplitter::Kind::kPiece) {
+      out.append(step.text) += '\n';
+      context_.account().process(0, 1);
+    }
     answer.remove_prefix(step.consumed);
   }
 }
@@ -263,7 +267,7 @@ void StreamSink::start_over() {
   run_.reset();
   if (results_.accepts()) results_.discard();
   for (const auto& [id, lane] : std::exchange(lanes_, {})) {
-    context_.records -= lane.records;
+    context_.give_back(lane.records);
     context_.subscription.rewind(id, lane.first);
   }
   last_lane_ = {-1, nullptr};
@@ -275,7 +279,7 @@ void StreamSink::start_over() {
 /// All records are answered.
 Result<void> StreamSink::commit() {
   for (const auto& [id, lane] : std::exchange(lanes_, {}))
-    results_.complete(id, lane.next);
+    results_.complete(id, lane.next, lane.records);
   last_lane_ = {-1, nullptr};
   sent_ = 0;
   pace_.restart(true);
@@ -291,8 +295,9 @@ Result<void> StreamSink::dead_letter() {
   TRY(results_.add_dead_letter(guilty.at, guilty.record, guilty.end, guilty.failures,
                                guilty.condemned));
   ++context_.records;
+  context_.account().take();
   context_.subscription.rewind(guilty.lane, guilty.record.offset + 1);
-  results_.complete(guilty.lane, guilty.record.offset + 1);
+  results_.complete(guilty.lane, guilty.record.offset + 1, 0);
   return results_.commit();
 }
 
@@ -536,6 +541,8 @@ Result<void> StreamSink::finish(bool /*clean*/) {
     if (result) result = context_.subscription.poll_group();
   }
   run_.reset();
+  for (const auto& [id, lane] : lanes_)
+    context_.give_back(lane.records);
   if (auto finished = results_.finish(); result) result = finished;
   if (!results_.in_doubt()) crashes_.finish();
   if (!options_.to) (void)context_.output.finish();

@@ -69,23 +69,25 @@ void Framer::resume(Mark mark, std::string_view dialect) {
     reader_ = read_json_values(options_.record_bytes_max, input_max, mark);
 }
 
+std::pair<std::int64_t, std::int64_t> Framer::position() const {
+  if (reader_) return {reader_->line, reader_->element};
+  return {json_ ? splitter_.line() : number_, splitter_.element()};
+}
+
 std::string Framer::place() const {
   const bool lines =
       parser_ ? parser_->reads_lines()
               : options_.mode != FramingOptions::Mode::kWhole && options_.delimiter == "\n";
-  const std::int64_t number = reader_ ? reader_->line : json_ ? splitter_.line() : number_;
+  const auto [number, element] = position();
   std::string at = fmt::format("{} {}", lines ? "line" : "record", number);
-  if (const std::int64_t element = reader_ ? reader_->element : splitter_.element(); element > 0)
-    at += fmt::format(", array element {}", element);
+  if (element > 0) at += fmt::format(", array element {}", element);
   return file_.empty() ? at : fmt::format("'{}' {}", file_, at);
 }
 
 Result<void> Framer::bad(Errc code, const std::string& what) {
-  if (options_.on_bad == FramingOptions::OnBad::kSkip) {
-    ++skipped_;
-    return {};
-  }
-  return fail(code, fmt::format("{}: {}", place(), what));
+  Error error{code, 0, fmt::format("{}: {}", place(), what)};
+  if (options_.on_bad != FramingOptions::OnBad::kSkip) return fail(std::move(error));
+  return on_skip ? on_skip(std::move(error)) : Result<void>();
 }
 
 std::string Framer::too_long(std::size_t bytes) const {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -86,7 +87,10 @@ class Framer {
 
   /// Tells that another file begins: numbers in messages start again.
   void begin_file(const std::string& name);
-  [[nodiscard]] std::int64_t skipped() const { return skipped_; }
+  /// Is told of each record that OnBad::kSkip passes over. Its error ends the input there.
+  std::function<Result<void>(Error)> on_skip;
+  /// What place() names: a line or record, and an element of an array on it.
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> position() const;
   /// Lines that became one record, because the format has no end; 0 where there was no such record.
   [[nodiscard]] std::int64_t lines_in_one() const { return lines_in_one_; }
   /// The record of the last next(), from 1, as messages name it.
@@ -134,7 +138,6 @@ class Framer {
   std::size_t extra_max_ = 0;  ///< bytes of input that a record takes beside its own, at most
   std::string file_;
   std::int64_t number_ = 0;  ///< records met in this file
-  std::int64_t skipped_ = 0;
   std::int64_t lines_in_one_ = 0;
   std::size_t searched_ = 0;  ///< of an unfinished record: no delimiter begins below this
   bool discarding_ = false;   ///< in a record that does not fit

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <compare>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <utility>
 #include <vector>
@@ -11,8 +12,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/nearest.h"
 #include "cli/context.h"
 #include "format/json_check.h"
+#include "format/json_functions.h"
 #include "format/json_syntax.h"
 #include "format/json_type.h"
 
@@ -20,6 +23,8 @@ namespace spool {
 
 struct JsonQuery::Program {
   static inline thread_local std::int64_t thread_failures = 0;
+  /// The last failure: what was applied, such as "contains", and to what.
+  static inline thread_local std::pair<std::string_view, std::string_view> thread_problem;
   using Kind = JsonExpression::Kind;
   enum class Outcome : std::uint8_t { kResult, kNotJson, kWrongType };
 
@@ -30,10 +35,33 @@ struct JsonQuery::Program {
   JsonDocument literal_document;
   std::vector<std::string> literal_texts;
   std::vector<JsonElement> literals;  ///< those of the syntax, then true, false and null
+  std::vector<std::string> paths;
+  enum class Met : std::uint8_t { kNothing, kOnlyNull, kValue };
+  mutable std::deque<std::atomic<Met>> paths_met;
   std::atomic<std::int64_t> not_json = 0;
   std::atomic<std::int64_t> wrong_type = 0;
   mutable std::atomic<bool> compared_numbers = false;
   mutable std::atomic<bool> compared_digits = false;  ///< a number with a string of digits
+
+  /// For a record's value, for its key, and for either with its numbers quoted.
+  static std::array<JsonDocument, 3>& documents() {
+    thread_local std::array<JsonDocument, 3> all;
+    return all;
+  }
+  /// The values that functions have computed, as a stack.
+  struct Computed {
+    std::deque<JsonDocument> documents;
+    std::size_t used = 0;
+    std::string text;
+  };
+  static Computed& computed() {
+    thread_local Computed values;
+    return values;
+  }
+  static bool wrong_type_for(std::string_view what, JsonElement value) {
+    thread_problem = {what, json_kind_name(value)};
+    return false;
+  }
 
   [[nodiscard]] JsonElement null() const { return literals.back(); }
   [[nodiscard]] JsonElement boolean(bool b) const { return literals.end()[b ? -3 : -2]; }
@@ -63,7 +91,9 @@ struct JsonQuery::Program {
         if (it.key_equals(child.key)) value = it.value();
       return true;
     }
-    if (step.is_string() || !value.is_array()) return value.is_null();
+    if (step.is_string() || !value.is_array())
+      return value.is_null() ||
+             wrong_type_for(step.is_string() ? "a field name" : "an index", value);
     const simdjson::dom::array array = value.get_array().value_unsafe();
     typed = {value, typed.type != nullptr ? typed.type->element() : nullptr};
     std::int64_t index = step.is_int64() ? step.get_int64().value_unsafe() : INT64_MAX;
@@ -85,6 +115,12 @@ struct JsonQuery::Program {
       return false;
     for (const std::size_t step : e.path)
       if (!descend(literals[step], out)) return false;
+    if (e.watched) {
+      const Met met = out.json.is_null() ? Met::kOnlyNull : Met::kValue;
+      auto& known = paths_met[*e.watched];
+      for (Met was = known.load(std::memory_order_relaxed); was < met;)
+        if (known.compare_exchange_weak(was, met)) break;
+    }
     return true;
   }
 
@@ -102,7 +138,64 @@ struct JsonQuery::Program {
     }
   }
 
+  bool apply_any(const JsonExpression& e, const TypedJson& input, TypedJson& out) const {
+    const std::size_t used = computed().used;
+    bool good = true;
+    const auto decides = [&](const TypedJson& item) {
+      computed().used = used;
+      good = evaluate(e.operands[0], item, out);
+      return !good || truthy(out.json);
+    };
+    bool found = false;
+    if (input.json.is_array()) {
+      const simdjson::dom::array array = input.json.get_array().value_unsafe();
+      for (auto it = array.begin(); it != array.end() && !found; ++it)
+        found = decides({*it, input.type != nullptr ? input.type->element() : nullptr});
+    } else if (input.json.is_object()) {
+      const simdjson::dom::object object = input.json.get_object().value_unsafe();
+      auto members = sorted_json_members(input.json);
+      for (auto it = object.begin(); it != object.end() && !found; ++it)
+        if (const auto member = members.extract(it.key()))
+          found = decides({member.mapped(), input.type != nullptr
+                                                ? input.type->child(it.key(), input.json).type
+                                                : nullptr});
+    } else if (!e.optional) {
+      return wrong_type_for("[]", input.json);
+    }
+    out = {boolean(found)};
+    return good;
+  }
+
+  bool apply_function(const JsonExpression& e, const TypedJson& input, TypedJson& out) const {
+    if (e.kind <= Kind::kTest) {
+      TypedJson argument{null()};
+      if (!e.operands.empty() && !evaluate(e.operands[0], input, argument)) return false;
+      const auto result = json_predicate(e, input, argument.json);
+      out = {boolean(result == true)};
+      return result || wrong_type_for(function_name(e.kind), input.json);
+    }
+    if (e.kind == Kind::kNot) {
+      out = {boolean(!truthy(input.json))};
+      return true;
+    }
+    Computed& values = computed();
+    values.text.clear();
+    if (values.used == values.documents.size()) values.documents.emplace_back();
+    const JsonElement* const result = append_json_result(e.kind, input.json, values.text)
+                                          ? values.documents[values.used++].parse(values.text)
+                                          : nullptr;
+    if (result != nullptr) out = {*result};
+    return result != nullptr || wrong_type_for(function_name(e.kind), input.json);
+  }
+
   bool apply_operator(const JsonExpression& e, const TypedJson& input, TypedJson& out) const {
+    if (e.kind == Kind::kPipe) {
+      out = input;
+      return std::ranges::all_of(
+          e.operands, [&](const auto& stage) { return evaluate(stage, TypedJson(out), out); });
+    }
+    if (e.kind == Kind::kAny) return apply_any(e, input, out);
+    if (e.kind > Kind::kAny) return apply_function(e, input, out);
     if (e.kind == Kind::kCompare) {
       TypedJson right;
       if (!evaluate(e.operands[0], input, out) || !evaluate(e.operands[1], input, right))
@@ -129,8 +222,8 @@ struct JsonQuery::Program {
     return run(json, find_json_type(json), out);
   }
   Outcome run(std::string_view json, const JsonType* type, TypedJson& out) {
-    thread_local std::array<JsonDocument, 2> documents;
-    const JsonElement* const input = documents[on_value ? 0 : 1].parse(json);
+    computed().used = 0;
+    const JsonElement* const input = documents()[on_value ? 0 : 1].parse(json);
     if (input != nullptr && evaluate(root, {*input, type}, out)) return Outcome::kResult;
     ++thread_failures;
     ++(input == nullptr ? not_json : wrong_type);
@@ -142,9 +235,20 @@ struct JsonQuery::Program {
       out += result.json.get_string().value_unsafe();
       return;
     }
-    if (const auto respelled = respell_negative_zero(json))
-      if (run(*respelled, find_json_type(json), result) != Outcome::kResult) return;
-    append_compact_json(result.json, out);
+    using Type = simdjson::dom::element_type;
+    const Type type = result.json.type();
+    const bool exact = type == Type::NULL_VALUE || type == Type::BOOL || type == Type::UINT64 ||
+                       (type == Type::INT64 && result.json.get_int64().value_unsafe() != 0);
+    std::optional<JsonElement> written;
+    if (!exact && may_have_inexact_number(json)) {
+      const JsonElement* const quoted = documents()[2].parse(quote_json_numbers(json));
+      // The default of an omitted field is a number there too.
+      if (TypedJson same; quoted != nullptr &&
+                          evaluate(root, {*quoted, find_json_type(json)}, same) &&
+                          !same.json.is_number())
+        written = same.json;
+    }
+    append_compact_json(result.json, out, written);
   }
 };
 
@@ -158,6 +262,8 @@ Result<JsonQuery> JsonQuery::compile(std::string_view text, std::string_view opt
   p.option = option;
   p.on_value = on_value;
   p.root = std::move(syntax.root);
+  p.paths = std::move(syntax.paths);
+  p.paths_met.resize(p.paths.size());
   syntax.literals.emplace_back("true,false,null");
   const JsonElement* const all =
       p.literal_document.parse(fmt::format("[{}]", fmt::join(syntax.literals, ",")));
@@ -178,9 +284,48 @@ Result<JsonQuery> JsonQuery::path(std::string_view text, std::string_view option
   return compile(text, option, true, on_value);
 }
 
-bool JsonQuery::matches(std::string_view json) const {
+JsonQuery::Match JsonQuery::match(std::string_view json) const {
   TypedJson result;
-  return program_->run(json, result) == Program::Outcome::kResult && Program::truthy(result.json);
+  const Program::Outcome outcome = program_->run(json, result);
+  if (outcome == Program::Outcome::kResult)
+    return Program::truthy(result.json) ? Match::kYes : Match::kNo;
+  return outcome == Program::Outcome::kNotJson ? Match::kNotJson : Match::kWrongType;
+}
+
+std::string JsonQuery::last_problem() {
+  return fmt::format("cannot apply {} to {}", Program::thread_problem.first,
+                     Program::thread_problem.second);
+}
+
+std::string JsonQuery::absent_path(std::string_view sample) const {
+  const Program& p = *program_;
+  const auto names = field_names(sample);
+  for (std::size_t i = 0; names && i < p.paths.size(); ++i) {
+    if (p.paths_met[i] != Program::Met::kOnlyNull) continue;
+    const std::string first = p.paths[i].substr(1, p.paths[i].find_first_of(".[", 1) - 1);
+    if (i > 0 && std::ranges::count(*names, first) > 0) continue;  // it saw only some records
+    Nearest nearest(first);
+    for (const std::string_view name : *names)
+      if (name.size() < 2 * first.size()) nearest.offer(name);
+    return p.paths[i] + (nearest.name().empty() ? "" : " (did you mean ." + nearest.name() + "?)");
+  }
+  return {};
+}
+
+std::optional<std::vector<std::string_view>> JsonQuery::field_names(std::string_view json) {
+  const JsonElement* const value = Program::documents()[0].parse(json);
+  if (value == nullptr || !value->is_object()) return std::nullopt;
+  std::vector<std::string_view> out;
+  const simdjson::dom::object object = value->get_object().value_unsafe();
+  for (const auto member : object)
+    out.push_back(member.key);
+  return out;
+}
+
+std::optional<std::string_view> JsonQuery::field() const {
+  const Program& p = *program_;
+  if (p.root.path.size() != 1 || !p.literals[p.root.path[0]].is_string()) return std::nullopt;
+  return p.literals[p.root.path[0]].get_string().value_unsafe();
 }
 
 void JsonQuery::append(std::string_view json, std::string& out) const {
@@ -230,8 +375,14 @@ void JsonQuery::report_failures(std::string_view outcome) const {
   if (const std::int64_t n = p.wrong_type; n > 0)
     say(fmt::format("{} {} {} value{} in which a path indexes the wrong type", p.option, outcome, n,
                     n == 1 ? "" : "s"));
+}
+
+void JsonQuery::report_mistakes() const {
+  const Program& p = *program_;
   if (p.compared_digits && !p.compared_numbers)
-    say(fmt::format("{} compared a number with strings of digits, which always count as greater",
+    say(
+        fmt::format("{} compared a number with strings of digits, which always count as greater; "
+                    "use (.field | tonumber)",
                     p.option));
 }
 

@@ -4,8 +4,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 
@@ -21,8 +23,19 @@ class JsonQuery {
   [[nodiscard]] static Result<JsonQuery> path(std::string_view text, std::string_view option,
                                               bool on_value = true);
 
-  /// Whether jq's select() would pass it. A failure is counted and does not match.
-  [[nodiscard]] bool matches(std::string_view json) const;
+  enum class Match : std::uint8_t { kYes, kNo, kNotJson, kWrongType };
+  /// Whether jq's select() would pass it.
+  [[nodiscard]] Match match(std::string_view json) const;
+  /// What the calling thread's last Match::kWrongType was.
+  [[nodiscard]] static std::string last_problem();
+  /// A path of the expression that has led to null in every value so far, with a similar name from
+  /// `sample` if it has one; or empty.
+  [[nodiscard]] std::string absent_path(std::string_view sample) const;
+  /// Of a record's value, in order; nullopt unless it is an object. Valid until the next query.
+  [[nodiscard]] static std::optional<std::vector<std::string_view>> field_names(
+      std::string_view json);
+  /// For a path of one step, the name of its field.
+  [[nodiscard]] std::optional<std::string_view> field() const;
   /// Appends the result as `jq -rc` prints it. A failure is counted and appends nothing.
   void append(std::string_view json, std::string& out) const;
   /// Sets `out` like append(), but keeps a number as written. Returns whether the result is a
@@ -33,6 +46,8 @@ class JsonQuery {
 
   /// Prints the counts of failures, if any, on stderr. `outcome` is a verb such as "skipped".
   void report_failures(std::string_view outcome) const;
+  /// Prints on stderr what is probably a mistake in the expression, given the values so far.
+  void report_mistakes() const;
   /// The failures of all queries in the calling thread.
   [[nodiscard]] static std::int64_t failures_in_thread();
 

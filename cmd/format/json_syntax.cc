@@ -1,6 +1,7 @@
 #include "format/json_syntax.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <fmt/format.h>
@@ -8,9 +9,23 @@
 #include "cli/values.h"
 #include "format/escapes.h"
 #include "format/json_check.h"
+#include "format/json_value.h"
 
 namespace spool {
 namespace {
+
+constexpr auto kJsonFunctions = std::to_array<std::pair<std::string_view, JsonExpression::Kind>>({
+    {"any", JsonExpression::Kind::kAny},
+    {"contains", JsonExpression::Kind::kContains},
+    {"startswith", JsonExpression::Kind::kStartsWith},
+    {"endswith", JsonExpression::Kind::kEndsWith},
+    {"has", JsonExpression::Kind::kHas},
+    {"test", JsonExpression::Kind::kTest},
+    {"length", JsonExpression::Kind::kLength},
+    {"not", JsonExpression::Kind::kNot},
+    {"tonumber", JsonExpression::Kind::kToNumber},
+    {"ascii_downcase", JsonExpression::Kind::kAsciiDowncase},
+});
 
 class JsonSyntaxParser {
  public:
@@ -20,7 +35,7 @@ class JsonSyntaxParser {
   Result<JsonSyntax> parse() {
     skip_blanks();
     if (path_only_ && (peek() != '.' || is_digit(peek(1)))) return unexpected();
-    TRY_ASSIGN(out_.root, path_only_ ? term() : chain(Kind::kOr));
+    TRY_ASSIGN(out_.root, path_only_ ? term() : filter());
     if (at_ < text_.size()) return unexpected();
     return std::move(out_);
   }
@@ -62,8 +77,8 @@ class JsonSyntaxParser {
                 fmt::format("{} {}: {} at position {}; use {}, or pipe to jq for anything else",
                             option_, in_quotes(text_), what, at_ + 1,
                             path_only_ ? R"(a path such as .user.id, .tags[0] or ."a-b")"
-                                       : R"(paths (.a.b), literals ("text", 1), == != < <= > >=, )"
-                                         "'and', 'or' and parentheses"));
+                                       : R"(paths (.a.b), literals ("text", 1), comparisons, |, )"
+                                         "any(.a[]; COND) and the functions of spool-json(7)"));
   }
   [[nodiscard]] tl::unexpected<Error> unexpected() const {
     if (at_ == text_.size()) return error("unexpected end");
@@ -127,6 +142,7 @@ class JsonSyntaxParser {
         at_ += field.size();
         continue;
       }
+      if (in_generator_ && at_iteration()) return {};
       const bool bracket = take("[");
       skip_blanks();
       if (!bracket && (!dot || peek() != '"')) {
@@ -145,17 +161,148 @@ class JsonSyntaxParser {
     return peek() == '"' || peek() == '[' || peek() == '{' ? delimited() : number(false);
   }
 
+  bool at_iteration() {
+    const std::size_t before = at_;
+    const bool found = take("[") && take("]");
+    at_ = before;
+    return found;
+  }
+  Result<void> expect(std::string_view token) {
+    return take(token) ? Result<void>() : unexpected();
+  }
+  /// Each level of the result is one of recursion, here and in the evaluation.
+  Result<void> nest() {
+    if (++nesting_ <= kNestingMax) return {};
+    return error(fmt::format("more than {} nested parentheses", kNestingMax));
+  }
+  static JsonExpression joined(Kind kind, JsonExpression first, JsonExpression second) {
+    JsonExpression out{kind};
+    out.operands.push_back(std::move(first));
+    out.operands.push_back(std::move(second));
+    return out;
+  }
+
+  /// Stages joined by `|`.
+  Result<JsonExpression> pipe() {
+    TRY(nest());
+    const bool generator = std::exchange(in_generator_, false);
+    const bool whole = on_whole_;
+    JsonExpression out{Kind::kPipe};
+    do {
+      TRY_ASSIGN(out.operands.emplace_back(), chain(Kind::kOr));
+      on_whole_ = false;
+    } while (take("|"));
+    on_whole_ = whole;
+    in_generator_ = generator;
+    --nesting_;
+    if (out.operands.size() == 1) return std::move(out.operands.front());
+    return out;
+  }
+
+  /// A whole expression. It passes if its last stage is true, or a select() that is.
+  Result<JsonExpression> filter() {
+    const bool selects = take("select");
+    if (selects) TRY(expect("("));
+    TRY_ASSIGN(JsonExpression stage, selects ? pipe() : chain(Kind::kOr));
+    if (selects) TRY(expect(")"));
+    if (!take("|")) return stage;
+    TRY(nest());
+    on_whole_ = on_whole_ && selects;
+    TRY_ASSIGN(JsonExpression rest, filter());
+    return joined(selects ? Kind::kAnd : Kind::kPipe, std::move(stage), std::move(rest));
+  }
+
+  /// The rest of `any(GENERATOR; CONDITION)`. Each `[]` of the generator becomes a kAny of all that
+  /// follows it, so that no expression has more than one value. `continued`: after such a `[]`.
+  Result<JsonExpression> any(bool continued) {
+    TRY(nest());
+    in_generator_ = true;
+    JsonExpression stage;
+    if (continued) {
+      TRY(path(stage.path, false));
+    } else {
+      TRY_ASSIGN(stage, chain(Kind::kOr));
+    }
+    on_whole_ = false;
+    JsonExpression rest;
+    if ((stage.kind == Kind::kInput) && at_iteration()) {
+      (void)(take("[") && take("]"));
+      rest.kind = Kind::kAny;
+      rest.optional = take("?");
+      TRY_ASSIGN(rest.operands.emplace_back(), any(true));
+    } else if (take("|")) {
+      TRY_ASSIGN(rest, any(false));
+    } else {
+      if (!take(";")) return error("expected ';', as in any(.items[]; .price > 10),");
+      TRY_ASSIGN(rest, pipe());
+    }
+    --nesting_;
+    return joined(Kind::kPipe, std::move(stage), std::move(rest));
+  }
+
+  Result<std::string> string_literal() {
+    skip_blanks();
+    if (peek() != '"') return error("expected a string in double quotes");
+    TRY_ASSIGN(const std::size_t index, delimited());
+    JsonDocument document;
+    const JsonElement* const text = document.parse(out_.literals[index]);
+    if (text == nullptr) return error("invalid JSON literal");
+    return std::string(text->get_string().value_unsafe());
+  }
+
+  Result<std::shared_ptr<const PerlRegex>> regex() {
+    TRY_ASSIGN(const std::string pattern, string_literal());
+    std::string modes;
+    if (take(";")) {
+      TRY_ASSIGN(const std::string flags, string_literal());
+      for (const char flag : flags) {
+        if (std::string_view("gixsp").find(flag) == std::string_view::npos)
+          return error("test() takes the flags g, i, x, s and p");
+        if (flag != 'g' && flag != 's') modes += flag == 'p' ? 's' : flag;
+      }
+    }
+    auto compiled = PerlRegex::compile(pattern, modes);
+    if (!compiled && compiled.error().code == Errc::kUsage)
+      return error("test(): " + compiled.error().context);
+    TRY(compiled);
+    return std::make_shared<const PerlRegex>(std::move(*compiled));
+  }
+
+  Result<JsonExpression> call(Kind kind) {
+    JsonExpression out{kind};
+    if (kind > Kind::kTest) return out;
+    TRY(expect("("));
+    const bool whole = on_whole_;
+    const bool generator = in_generator_;
+    if (kind == Kind::kAny) {
+      TRY_ASSIGN(out, any(false));
+    } else if (kind == Kind::kTest) {
+      TRY_ASSIGN(out.regex, regex());
+    } else {
+      TRY_ASSIGN(out.operands.emplace_back(), pipe());
+    }
+    on_whole_ = whole;
+    in_generator_ = generator;
+    TRY(expect(")"));
+    return out;
+  }
+
   Result<JsonExpression> term() {
     JsonExpression out;
+    for (const auto& [word, kind] : kJsonFunctions)
+      if (take(word)) return call(kind);
     if (take("(")) {
-      if (++nesting_ > kNestingMax)
-        return error(fmt::format("more than {} nested parentheses", kNestingMax));
-      TRY_ASSIGN(out, chain(Kind::kOr));
-      --nesting_;
-      if (!take(")")) return unexpected();
+      TRY_ASSIGN(out, pipe());
+      TRY(expect(")"));
       TRY(path(out.path, false));
     } else if (peek() == '.' && !is_digit(peek(1))) {
+      const std::size_t begin = at_;
       TRY(path(out.path, true));
+      if (on_whole_ && !path_only_ && !out.path.empty()) {
+        const std::string_view written = text_.substr(begin, at_ - begin);
+        out.watched = out_.paths.size();
+        out_.paths.emplace_back(written.substr(0, written.find_last_not_of(" \t\r\n") + 1));
+      }
     } else {
       out.kind = Kind::kLiteral;
       TRY_ASSIGN(out.literal, literal());
@@ -197,6 +344,8 @@ class JsonSyntaxParser {
   bool path_only_;
   std::size_t at_ = 0;
   int nesting_ = 0;
+  bool on_whole_ = true;       ///< the input of what is being read is the whole value
+  bool in_generator_ = false;  ///< of any(), where a path may be followed by `[]`
   JsonSyntax out_;
 };
 
@@ -205,6 +354,10 @@ class JsonSyntaxParser {
 Result<JsonSyntax> parse_json_syntax(std::string_view text, std::string_view option,
                                      bool path_only) {
   return JsonSyntaxParser(text, option, path_only).parse();
+}
+
+std::string_view function_name(JsonExpression::Kind kind) {
+  return std::ranges::find(kJsonFunctions, kind, [](const auto& f) { return f.second; })->first;
 }
 
 std::size_t json_string_end(std::string_view text, std::size_t at) {

@@ -14,6 +14,7 @@
 #include "cli/values.h"
 #include "format/json_check.h"
 #include "format/json_syntax.h"
+#include "schema/avro_logical.h"
 
 namespace spool {
 namespace {
@@ -67,15 +68,6 @@ long double exact_json_number(JsonElement value) {
   if (value.type() == JsonElementType::UINT64)
     return static_cast<long double>(value.get_uint64().value_unsafe());
   return static_cast<long double>(value.get_double().value_unsafe());
-}
-
-/// The last of duplicate names wins.
-std::map<std::string_view, JsonElement> sorted_json_members(JsonElement value) {
-  std::map<std::string_view, JsonElement> out;
-  const simdjson::dom::object object = value.get_object().value_unsafe();
-  for (const auto member : object)
-    out[member.key] = member.value;
-  return out;
 }
 
 std::partial_ordering compare_json_arrays(simdjson::dom::array a, simdjson::dom::array b) {
@@ -142,7 +134,9 @@ void append_jq_string(std::string_view text, std::string& out) {
 }
 
 /// A duplicate name has its first position and its last value.
-void append_jq_object(JsonElement value, std::string& out) {
+void append_jq_object(JsonElement value, std::string& out, std::optional<JsonElement> written) {
+  std::map<std::string_view, JsonElement> sources;
+  if (written) sources = sorted_json_members(*written);
   auto unprinted = sorted_json_members(value);
   const simdjson::dom::object object = value.get_object().value_unsafe();
   out += '{';
@@ -151,13 +145,22 @@ void append_jq_object(JsonElement value, std::string& out) {
     if (!last) continue;
     append_jq_string(member.key, out);
     out += ':';
-    append_compact_json(last.mapped(), out);
+    append_compact_json(last.mapped(), out,
+                        written ? std::optional(sources.at(member.key)) : std::nullopt);
     if (!unprinted.empty()) out += ',';
   }
   out += '}';
 }
 
 }  // namespace
+
+std::map<std::string_view, JsonElement> sorted_json_members(JsonElement value) {
+  std::map<std::string_view, JsonElement> out;
+  const simdjson::dom::object object = value.get_object().value_unsafe();
+  for (const auto member : object)
+    out[member.key] = member.value;
+  return out;
+}
 
 const JsonElement* JsonDocument::parse(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
@@ -186,11 +189,30 @@ std::string quote_json_numbers(std::string_view text) {
   return replace_json_numbers(text, [](std::string_view n) { return fmt::format("\"{}\"", n); });
 }
 
-std::optional<std::string> respell_negative_zero(std::string_view text) {
+namespace {
+
+bool may_have_negative_zero(std::string_view text) {
   for (auto at = text.find("-0"); at != std::string_view::npos; at = text.find("-0", at + 2))
     if (text.substr(at + 2, 1).find_first_not_of(",]} \t\r\n") == std::string_view::npos)
-      return replace_json_numbers(text, representable_json_number);
-  return std::nullopt;
+      return true;
+  return false;
+}
+
+}  // namespace
+
+std::optional<std::string> respell_negative_zero(std::string_view text) {
+  if (!may_have_negative_zero(text)) return std::nullopt;
+  return replace_json_numbers(text, representable_json_number);
+}
+
+bool may_have_inexact_number(std::string_view text) {
+  constexpr std::size_t kExactDigits = 15;
+  std::size_t digits = 0;
+  for (const char c : text) {
+    if (is_digit(c) ? ++digits > kExactDigits : digits > 0 && (c == 'e' || c == 'E')) return true;
+    if (!is_digit(c) && c != '.') digits = 0;
+  }
+  return may_have_negative_zero(text);
 }
 
 std::partial_ordering compare_json(JsonElement a, JsonElement b) {
@@ -210,7 +232,17 @@ std::partial_ordering compare_json(JsonElement a, JsonElement b) {
   }
 }
 
-void append_compact_json(JsonElement value, std::string& out) {
+void append_compact_json(JsonElement value, std::string& out, std::optional<JsonElement> written) {
+  if (written && value.is_number()) {
+    const std::string_view source = written->get_string().value_unsafe();
+    std::string shortest;
+    append_compact_json(value, shortest);
+    const auto before = schema::avro::Decimal::parse(source);
+    const auto after = schema::avro::Decimal::parse(shortest);
+    const bool same = source != "-0" && before && after && std::is_eq(before->compare(*after));
+    out += same ? shortest : source;
+    return;
+  }
   switch (value.type()) {
     case JsonElementType::INT64:
       out += fmt::format_int(value.get_int64().value_unsafe()).c_str();
@@ -223,13 +255,15 @@ void append_compact_json(JsonElement value, std::string& out) {
     case JsonElementType::STRING:
       return append_jq_string(value.get_string().value_unsafe(), out);
     case JsonElementType::OBJECT:
-      return append_jq_object(value, out);
+      return append_jq_object(value, out, written);
     case JsonElementType::ARRAY: {
       const simdjson::dom::array array = value.get_array().value_unsafe();
       out += '[';
+      simdjson::dom::array::iterator source;
+      if (written) source = written->get_array().value_unsafe().begin();
       for (const JsonElement item : array) {
         if (out.back() != '[') out += ',';
-        append_compact_json(item, out);
+        append_compact_json(item, out, written ? std::optional(*source++) : std::nullopt);
       }
       out += ']';
       return;

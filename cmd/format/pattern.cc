@@ -93,6 +93,25 @@ Result<void> check_escapes(std::string_view text, std::string_view option) {
   return {};
 }
 
+/// As in grep -E, a brace that begins no repetition is an ordinary character.
+std::string with_literal_braces(std::string_view text) {
+  std::string out;
+  for (std::size_t i = 0; i < text.size();) {
+    std::size_t end = text[i] == '[' ? bracket_end(text, i) + 1 : i + (text[i] == '\\' ? 2 : 1);
+    if (text[i] == '{') {
+      const std::size_t close = text.find_first_not_of("0123456789,", i + 1);
+      const bool repeats = i > 0 && close != std::string_view::npos && close > i + 1 &&
+                           text[close] == '}' &&
+                           std::ranges::count(text.substr(i, close - i), ',') < 2;
+      if (!repeats) out += '\\';
+    }
+    end = std::min(end, text.size());
+    out += text.substr(i, end - i);
+    i = end;
+  }
+  return out;
+}
+
 /// The characters that the user writes; of his locale nothing else is taken.
 struct UserLocale {
   locale_t characters = nullptr;  ///< null where each byte is one, and only ASCII has letters
@@ -175,7 +194,8 @@ std::pair<std::string, bool> longest_literal(std::string_view text) {
       whole = false;
     } else if (c == '\\' && text.find_first_of(kOperators, i + 1) == i + 1) {
       part += text[++i];
-    } else if (c == '\0' || c == '\x01' || (c != '}' && kOperators.find(c) != text.npos)) {
+    } else if (c == '\0' || c == '\x01' ||
+               (c != '}' && c != ']' && kOperators.find(c) != text.npos)) {
       return {};
     } else {
       part += c;
@@ -223,12 +243,21 @@ Result<Regex> Regex::compile_both(const std::string& text, std::string_view opti
 
 Result<Regex> Regex::compile(const std::string& text, std::string_view option, bool ignore_case) {
   TRY(check_escapes(text, option));
-  return compile_both(text, option, text, ignore_case);
+  return compile_both(with_literal_braces(text), option, text, ignore_case);
+}
+
+std::string Regex::quote(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    if (std::string_view(R"(.^$*+?|()[{\)").find(c) != std::string_view::npos) out += '\\';
+    out += c;
+  }
+  return out;
 }
 
 Result<Regex> Regex::compile_whole(const std::string& text, std::string_view option) {
   TRY(compile(text, option));  // alone first: "a)(b" is none
-  return compile_both("^(" + text + ")$", option, text, false);
+  return compile_both("^(" + with_literal_braces(text) + ")$", option, text, false);
 }
 
 bool Regex::matches(std::string_view text) const {

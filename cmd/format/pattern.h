@@ -29,6 +29,8 @@ class Regex {
   /// Has to match all of a text.
   [[nodiscard]] static Result<Regex> compile_whole(const std::string& text,
                                                    std::string_view option);
+  /// The expression that finds just this text.
+  [[nodiscard]] static std::string quote(std::string_view text);
   [[nodiscard]] bool matches(std::string_view text) const;
   /// Bytes that every matching text contains; may be empty.
   [[nodiscard]] std::string_view required() const { return required_; }

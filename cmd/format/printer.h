@@ -1,7 +1,9 @@
 #pragma once
 /// What consume prints of a record, and whether it prints it at all.
 
+#include <atomic>
 #include <cstring>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -22,21 +24,36 @@ class Printer {
   /// Errc::kUsage for a format string or a filter that does not compile.
   [[nodiscard]] static Result<Printer> make(const ConsumeOptions& options);
 
+  /// One for another thread, which shares what the filters have met.
+  [[nodiscard]] Result<Printer> for_thread(const ConsumeOptions& options) const;
+
   [[nodiscard]] bool prints_batch_header() const {
     return format_ && format_->prints_batch_header();
   }
   [[nodiscard]] bool prints_reader_state() const {
-    return format_ && format_->prints_reader_state();
+    return (format_ && format_->prints_reader_state()) || (csv_ && csv_->learns_columns());
   }
-  /// Whether the filters let it through.
-  [[nodiscard]] bool wants(const RecordView& record) const;
+  enum class Verdict : std::uint8_t {
+    kWanted,
+    kFiltered,
+    // The record is skipped.
+    kNotJson,
+    kWrongType,
+    kNoObject,
+    kUndecodable,
+  };
+  [[nodiscard]] Verdict judge(const RecordView& record) const {
+    if (!filters_) return Verdict::kWanted;
+    return wants_key(record) && wants_headers(record) ? judge_value(record) : Verdict::kFiltered;
+  }
+  [[nodiscard]] bool filters() const { return filters_; }
   [[nodiscard]] bool wants_key(const RecordView& record) const;
   [[nodiscard]] bool wants_time(const RecordView& record) const {
     return record.timestamp >= not_before_ && record.timestamp <= not_after_;
   }
   /// Includes wants_time(): all that needs no decoding.
   [[nodiscard]] bool wants_headers(const RecordView& record) const;
-  [[nodiscard]] bool wants_value(const RecordView& record) const;
+  [[nodiscard]] Verdict judge_value(const RecordView& record) const;
   /// Bytes that every wanted value contains; may be empty.
   [[nodiscard]] std::string_view required() const {
     return greps_.size() == 1 && !invert_match_ ? greps_.front().required() : std::string_view();
@@ -44,8 +61,11 @@ class Printer {
   /// What precedes the first record.
   [[nodiscard]] std::string heading() const { return csv_ ? csv_->header() : std::string(); }
   void print(const RecordContext& context, std::string& out) const;
-  /// Prints on stderr how many records --where or a JSON field of the format failed on, if any.
+  /// Prints on stderr how many records a JSON field of the format failed on, and likely mistakes in
+  /// the filters.
   void report_failures() const;
+  /// Why the filters may have let nothing through, as "; REASON"; or empty.
+  [[nodiscard]] std::string explain_no_match() const;
   /// Whether a record is printed as something, its value as it stands, and something; and these
   /// two.
   [[nodiscard]] bool value_as_it_stands() const { return !json_ && !format_ && !pretty_ && !csv_; }
@@ -95,6 +115,12 @@ class Printer {
   std::vector<HeaderFilter> headers_;
   std::vector<Regex> greps_;
   std::vector<JsonQuery> where_;
+  /// For each of `key_globs_`, whether a key has matched it; then whether any key was tried.
+  std::shared_ptr<std::vector<std::atomic<bool>>> keys_met_;
+  mutable std::optional<std::string> sample_;  ///< the start of the first value that was judged
 };
+
+/// Advice for a value that has the framing of a schema registry, as "; ADVICE"; or empty.
+[[nodiscard]] std::string_view schema_hint(std::string_view value);
 
 }  // namespace spool

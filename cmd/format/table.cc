@@ -1,10 +1,14 @@
 #include "format/table.h"
 
 #include <algorithm>
+#include <array>
+#include <numeric>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/csv.h"
 #include "base/printable.h"
+#include "cli/context.h"
 #include "format/json_record.h"
 
 namespace spool {
@@ -40,25 +44,90 @@ std::string tsv(const std::string& text) {
   return out;
 }
 
+constexpr std::size_t kColumnGap = 2;
+constexpr std::size_t kShortenedCellMin = 10;
+constexpr auto kShortTitles = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"PARTITION", "PART"},
+    {"CURRENT-OFFSET", "OFFSET"},
+    {"LOG-START-OFFSET", "START"},
+    {"LOG-END-OFFSET", "END"},
+    {"BLOCKED-SINCE", "BLOCKED"},
+    {"RATE", "OUT/S"},
+    {"IN-RATE", "IN/S"},
+});
+
+/// A title and its cells, as they are shown.
+struct ShownColumn {
+  std::string name;
+  std::vector<std::string> cells;
+  std::size_t width = 0;
+  bool has_text = false;
+
+  void measure() { width = std::ranges::max(cells, {}, &std::string::size).size(); }
+};
+
+/// Keeps both ends of a name, where names tend to differ.
+void shorten(std::string& cell, std::size_t width) {
+  if (cell.size() <= width) return;
+  const auto continues = [&](std::size_t at) {
+    return static_cast<unsigned char>(cell[at]) >> 6 == 2;
+  };
+  std::size_t head = (width - 1) / 2;
+  std::size_t tail = cell.size() - (width - 2 - head);
+  while (head > 0 && continues(head))
+    --head;
+  while (tail < cell.size() && continues(tail))
+    ++tail;
+  cell.replace(head, tail - head, "..");
+}
+
+/// Shortens titles, then leaves out columns, then shortens names; never numbers.
+void fit_columns(std::vector<ShownColumn>& columns, const Table& table, std::size_t width) {
+  const auto too_wide = [&] {
+    return std::accumulate(columns.begin(), columns.end(), std::size_t{0},
+                           [](std::size_t sum, const auto& c) {
+                             return sum + c.width + kColumnGap;
+                           }) > width + kColumnGap;
+  };
+  if (!too_wide()) return;
+  for (ShownColumn& column : columns) {
+    for (const auto& [name, title] : kShortTitles)
+      if (column.name == name) column.cells.front() = title;
+    column.measure();
+  }
+  for (const std::string& name : table.dispensable)
+    if (too_wide()) std::erase_if(columns, [&](const auto& c) { return c.name == name; });
+  while (too_wide() && !table.dispensable.empty()) {
+    ShownColumn& widest = *std::ranges::max_element(columns, {}, [](const ShownColumn& c) {
+      return c.has_text && c.name != "TIME-LEFT" ? c.width : 0;
+    });
+    if (!widest.has_text || widest.width <= kShortenedCellMin) break;
+    --widest.width;
+  }
+}
+
 std::string aligned(const Table& table) {
-  std::vector<std::size_t> widths;
-  for (const std::string& name : table.columns)
-    widths.push_back(name.size());
-  for (const auto& row : table.rows)
-    for (std::size_t i = 0; i < row.size(); ++i)
-      widths[i] = std::max(widths[i], shown(row[i]).size());
+  std::vector<ShownColumn> columns;
+  for (std::size_t i = 0; i < table.columns.size(); ++i) {
+    ShownColumn& column = columns.emplace_back(ShownColumn{table.columns[i], {table.columns[i]}});
+    for (const auto& row : table.rows) {
+      column.cells.push_back(i < row.size() ? shown(row[i]) : std::string());
+      column.has_text = column.has_text || (i < row.size() && row[i].index() == 0 &&
+                                            column.cells.back().size() > kShortenedCellMin);
+    }
+    column.measure();
+  }
+  if (const auto width = terminal_columns(STDOUT_FILENO)) fit_columns(columns, table, *width);
   std::string out;
-  const auto line = [&](const auto& cells, const auto& text) {
-    for (std::size_t i = 0; i < cells.size(); ++i) {
-      const std::string cell = text(cells[i]);
+  for (std::size_t line = 0; line <= table.rows.size(); ++line) {
+    for (ShownColumn& column : columns) {
+      std::string& cell = column.cells[line];
+      shorten(cell, column.width);
       out += cell;
-      if (i + 1 < cells.size()) out.append(widths[i] - cell.size() + 2, ' ');
+      if (&column != &columns.back()) out.append(column.width - cell.size() + kColumnGap, ' ');
     }
     out += '\n';
-  };
-  line(table.columns, [](const std::string& name) { return name; });
-  for (const auto& row : table.rows)
-    line(row, shown);
+  }
   return out;
 }
 

@@ -18,6 +18,8 @@ using Cell = std::variant<std::string, std::int64_t, std::monostate>;
 struct Table {
   std::vector<std::string> columns;  ///< without blanks
   std::vector<std::vector<Cell>> rows;
+  /// Columns that a narrow terminal does without, the least useful first.
+  std::vector<std::string> dispensable = {};
 };
 
 /// "text", "json", "jsonl", "tsv" or "csv"; anything else is the caller's bug.
@@ -25,7 +27,7 @@ struct Table {
 
 /// Text: aligned columns under a line of names. JSON: an array of objects, or an object a line. TSV
 /// and CSV: a line of names first; CSV quotes as RFC 4180 says, TSV escapes tab, line end and
-/// backslash.
+/// backslash. Text for a terminal is made to fit it.
 [[nodiscard]] std::string format_table(const Table& table, TableFormat format);
 
 }  // namespace spool

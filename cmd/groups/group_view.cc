@@ -106,25 +106,36 @@ Result<void> LogEnds::find_time(const std::vector<TopicPartition>& partitions, T
   return {};
 }
 
-Result<bool> LagProbe::has_records(LogEnds& ends, const OffsetRow& row) {
+Result<std::optional<TimestampMs>> LagProbe::first_unread(LogEnds& ends, const OffsetRow& row) {
   const LogRange range{*row.log_end - *row.lag, *row.log_end};
   auto& [probed, answer] = known_[row.at];
   if (probed.start == range.start && probed.end == range.end) return answer;
-  if (forbidden_.contains(row.at.topic)) return true;
+  if (forbidden_.contains(row.at.topic)) return fail(forbidden_.at(row.at.topic));
   TRY_ASSIGN(const TopicInfo* const topic, ends.topic(row.at.topic));
-  TRY_ASSIGN(answer, admin_.has_records(*topic, row.at.partition, range));
+  const auto time = admin_.first_record_time(*topic, row.at.partition, range);
+  if (!time && time.error().code == Errc::kDenied) forbidden_.emplace(row.at.topic, time.error());
+  TRY_ASSIGN(answer, time);
   probed = range;
   return answer;
+}
+
+Result<std::int64_t> LagProbe::lag_ms(LogEnds& ends, const OffsetRow& row) {
+  if (row.lag == 0) return 0;
+  TRY_ASSIGN(const auto time, first_unread(ends, row));
+  if (time && *time < TimestampMs(0))
+    return fail(Errc::kIo, fmt::format("{}-{}: the age of the lag is unknown, because the next "
+                                       "record is in an open transaction or has no timestamp",
+                                       row.at.topic, row.at.partition.value()));
+  return time ? std::max<std::int64_t>(SystemClock().now() - *time, 0) : 0;
 }
 
 bool LagProbe::exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::int64_t limit) {
   for (const OffsetRow& row : rows) {
     if (row.lag.value_or(0) == 0) continue;
-    const auto unread = has_records(ends, row);
-    if (!unread && unread.error().code == Errc::kDenied) forbidden_.insert(row.at.topic);
+    const auto unread = first_unread(ends, row);
     if (!unread && !std::exchange(quiet_, true))
       say("transaction markers count as lag: " + unread.error().message());
-    if (unread.value_or(true)) limit -= *row.lag;
+    if (!unread || *unread) limit -= *row.lag;
     if (limit < 0) return true;
   }
   return false;

@@ -28,8 +28,9 @@ struct OffsetRow {
   std::optional<Offset> committed;
   std::optional<Offset> log_start;  ///< unset: the topic is not there any more
   std::optional<Offset> log_end;
-  std::optional<std::int64_t> lag;  ///< where nothing is committed: all records
-  std::optional<Error> unknown;     ///< why nobody can say where the log ends
+  std::optional<std::int64_t> lag;     ///< where nothing is committed: all records
+  std::optional<std::int64_t> lag_ms;  ///< the age of the first unread record, if it was asked for
+  std::optional<Error> unknown;        ///< why nobody can say where the log ends
   const LiveMember* member = nullptr;
 };
 
@@ -48,6 +49,8 @@ class LogEnds {
   [[nodiscard]] Result<std::optional<LogRange>> of(const TopicPartition& at);
   /// nullptr if it does not exist.
   [[nodiscard]] Result<const TopicInfo*> topic(const std::string& name);
+  /// Why topic() has given nullptr.
+  [[nodiscard]] Error missing(const std::string& name) const { return topics_.at(name).error(); }
   /// Of a topic that topic() has found; nullopt if the id is not available.
   [[nodiscard]] std::optional<Uuid> id_of(const std::string& name);
   /// Prepares at_time() for those of the partitions that of() gives a range for.
@@ -83,14 +86,17 @@ class LagProbe {
   LagProbe(Admin& admin, bool quiet) : admin_(admin), quiet_(quiet) {}
   /// Whether the partitions that have a record left to read lag by more than `limit` in total.
   [[nodiscard]] bool exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::int64_t limit);
+  /// The age of the row's first unread record; 0 if there is none.
+  [[nodiscard]] Result<std::int64_t> lag_ms(LogEnds& ends, const OffsetRow& row);
 
  private:
-  [[nodiscard]] Result<bool> has_records(LogEnds& ends, const OffsetRow& row);
+  [[nodiscard]] Result<std::optional<TimestampMs>> first_unread(LogEnds& ends,
+                                                                const OffsetRow& row);
 
   Admin& admin_;
   bool quiet_;
-  std::map<TopicPartition, std::pair<LogRange, bool>> known_;
-  std::set<std::string> forbidden_;
+  std::map<TopicPartition, std::pair<LogRange, std::optional<TimestampMs>>> known_;
+  std::map<std::string, Error> forbidden_;
 };
 
 }  // namespace spool

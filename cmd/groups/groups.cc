@@ -9,13 +9,16 @@
 
 #include <fmt/format.h>
 
+#include "base/human_time.h"
 #include "base/printable.h"
 #include "cli/endpoint.h"
 #include "cli/hints.h"
+#include "cli/values.h"
 #include "commands.h"
 #include "format/pattern.h"
 #include "format/table.h"
 #include "groups/group_change.h"
+#include "groups/offsets_page.h"
 #include "produce/produce_options.h"
 
 namespace spool {
@@ -32,17 +35,18 @@ struct GroupsCommand {
   std::vector<std::string> names;
   std::vector<TopicChoice> topics;
   std::optional<std::int64_t> max_lag;
+  std::optional<std::int64_t> max_lag_ms;
   std::optional<std::int64_t> watch_ms;
 };
 
 Result<GroupsCommand> read_groups_command(const Args& args) {
   GroupsCommand out;
-  if (args.words().empty())
+  if (args.words().empty() && !args.has("topic"))
     return fail(Errc::kUsage,
                 "no action given; use list, describe, delete, delete-offsets, export or copy");
-  out.action = args.words().front();
+  out.action = args.words().empty() ? "describe" : args.words().front();
   if (out.action == "ls") out.action = "list";
-  out.names.assign(args.words().begin() + 1, args.words().end());
+  if (!args.words().empty()) out.names.assign(args.words().begin() + 1, args.words().end());
   if (std::find(kActions.begin(), kActions.end(), out.action) == kActions.end())
     return fail(Errc::kUsage, fmt::format("unknown action '{}'{}", out.action,
                                           action_hint(*find_command("groups"), out.action)));
@@ -52,7 +56,12 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
       return fail(Errc::kUsage, fmt::format("--{} cannot be used with {}", o.name, out.action));
   }
   TRY(exclusive(args, {"members", "state", "offsets"}));
-  TRY(exclusive(args, {"watch", "until-caught-up", "max-lag"}));
+  TRY(exclusive(args, {"members", "state", "long"}));
+  for (const std::string_view limit : {"max-lag", "max-lag-time"})
+    TRY(exclusive(args, {"watch", "until-caught-up", limit}));
+  if (const auto text = args.value("max-lag-time")) {
+    TRY_ASSIGN(out.max_lag_ms, parse_duration_ms(*text));
+  }
   const std::size_t wanted = out.action == "copy"             ? 2
                              : out.action == "export"         ? 1
                              : out.action == "delete-offsets" ? 1
@@ -84,19 +93,6 @@ Result<GroupsCommand> read_groups_command(const Args& args) {
   return out;
 }
 
-/// Names of columns: KAFKA'S for people, with underscores for programs.
-Table make_table(TableFormat format, const std::vector<std::string>& columns) {
-  Table out{columns, {}};
-  if (format == TableFormat::kText) return out;
-  for (std::string& name : out.columns) {
-    std::transform(name.begin(), name.end(), name.begin(), [](char c) {
-      return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c == '-' ? '_' : c;
-    });
-    if (name.starts_with('#')) name = "member_" + name.substr(1);
-  }
-  return out;
-}
-
 template <class T>
 Cell cell(const std::optional<T>& value) {
   if (!value) return std::monostate();
@@ -120,10 +116,12 @@ Result<Admin::GroupFilter> group_filter(const std::vector<std::string>& patterns
   };
 }
 
-/// The groups that the words choose. Missing and forbidden ones go to `failed`.
+/// The groups that the words choose; without names, only those that read the topics of -t. Missing
+/// and forbidden ones go to `failed`.
 Result<std::vector<GroupView>> choose_groups(Admin& admin, const Args& args,
-                                             const std::vector<std::string>& names,
+                                             const GroupsCommand& command,
                                              std::map<std::string, Error>& failed) {
+  const std::vector<std::string>& names = command.names;
   std::vector<GroupView> out;
   if (!args.has("regex") && !names.empty()) {
     TRY_ASSIGN(const auto known, admin.describe_named_groups({names.begin(), names.end()}));
@@ -139,13 +137,17 @@ Result<std::vector<GroupView>> choose_groups(Admin& admin, const Args& args,
   TRY_ASSIGN(auto all, admin.describe_groups(wanted));
   for (auto& [name, group] : all) {
     if (!group) failed.emplace(name, group.error());
-    if (group) out.push_back(std::move(*group));
+    if (!group) continue;
+    const std::set<std::string> read = topics_of(*group, {});
+    if (command.topics.empty() ||
+        std::ranges::any_of(command.topics, [&](const auto& c) { return read.contains(c.topic); }))
+      out.push_back(std::move(*group));
   }
   return out;
 }
 
 Table states_table(const std::vector<GroupView>& groups, TableFormat format) {
-  Table table = make_table(format, {"GROUP", "STATE", "#MEMBERS", "GENERATION", "#TOPICS"});
+  Table table = make_group_table(format, {"GROUP", "STATE", "#MEMBERS", "GENERATION", "#TOPICS"});
   if (format != TableFormat::kText)
     table.columns = {"group", "state", "members", "generation", "topics"};
   for (const GroupView& g : groups) {
@@ -158,9 +160,10 @@ Table states_table(const std::vector<GroupView>& groups, TableFormat format) {
 
 std::string format_members(const std::vector<GroupView>& groups,
                            const std::vector<TopicChoice>& choices, TableFormat format) {
-  Table table = make_table(format, {"GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "PID",
-                                    "#PARTITIONS", "ASSIGNMENT", "SINCE", "BLOCKED-SINCE"});
+  Table table = make_group_table(format, {"GROUP", "CONSUMER-ID", "HOST", "CLIENT-ID", "PID",
+                                          "#PARTITIONS", "ASSIGNMENT", "SINCE", "BLOCKED-SINCE"});
   if (format != TableFormat::kText) table.columns[5] = "partitions";
+  table.dispensable = {"SINCE", "PID", "#PARTITIONS", "CLIENT-ID"};
   for (const GroupView& g : groups) {
     for (const LiveMember& m : g.members) {
       const auto chosen = [&](std::int32_t p) {
@@ -189,98 +192,13 @@ std::string format_members(const std::vector<GroupView>& groups,
   return format_table(table, format);
 }
 
-/// How far the groups were at the look before, for rates.
-struct Watched {
-  std::map<std::pair<std::string, TopicPartition>, Offset> committed;
-  std::int64_t at_ms = 0;
-};
-
-struct Totals {
-  std::int64_t committed = 0;
-  std::int64_t end = 0;
-  std::int64_t lag = 0;
-  std::int64_t rate = 0;
-};
-
-class OffsetsPage {
- public:
-  OffsetsPage(TableFormat format, bool rates)
-      : format_(format),
-        rates_(rates),
-        table_(
-            make_table(format, {"GROUP", "TOPIC", "PARTITION", "CURRENT-OFFSET", "LOG-START-OFFSET",
-                                "LOG-END-OFFSET", "LAG", "CONSUMER-ID", "HOST", "CLIENT-ID"})) {
-    if (rates) table_.columns.push_back(format == TableFormat::kText ? "RATE" : "rate");
-  }
-
-  void add(const std::string& group, const std::vector<OffsetRow>& rows, const Watched* before,
-           std::int64_t now_ms) {
-    Totals all;
-    for (auto row = rows.begin(); row != rows.end();) {
-      Totals one;
-      const std::string topic = row->at.topic;
-      for (; row != rows.end() && row->at.topic == topic; ++row)
-        add_row(group, *row, before, now_ms, one);
-      total(group, topic, one);
-      all.committed += one.committed;
-      all.end += one.end;
-      all.lag += one.lag;
-      all.rate += one.rate;
-    }
-    if (!rows.empty()) total(group, "TOTAL", all);
-  }
-  [[nodiscard]] std::string text() const { return format_table(table_, format_); }
-
- private:
-  void add_row(const std::string& group, const OffsetRow& row, const Watched* before,
-               std::int64_t now_ms, Totals& sum) {
-    const MemberRecord* m = row.member == nullptr ? nullptr : &row.member->record;
-    std::vector<Cell> cells{group,
-                            row.at.topic,
-                            std::int64_t{row.at.partition.value()},
-                            cell(row.committed),
-                            cell(row.log_start),
-                            cell(row.log_end),
-                            cell(row.lag)};
-    for (const std::string& text :
-         m == nullptr ? std::vector<std::string>(3)
-                      : std::vector<std::string>{member_name(*row.member), m->host, m->client_id})
-      cells.push_back(m == nullptr ? Cell(std::monostate()) : Cell(text));
-    if (rates_) {
-      std::optional<std::int64_t> rate;
-      if (before != nullptr && row.committed && now_ms > before->at_ms) {
-        const auto known = before->committed.find({group, row.at});
-        if (known != before->committed.end())
-          rate = (*row.committed - known->second) * 1000 / (now_ms - before->at_ms);
-      }
-      sum.rate += rate.value_or(0);
-      cells.push_back(cell(rate));
-    }
-    sum.committed += row.committed ? row.committed->value() : 0;
-    sum.end += row.log_end ? row.log_end->value() : 0;
-    sum.lag += row.lag.value_or(0);
-    table_.rows.push_back(std::move(cells));
-  }
-  /// Only for people: programs add up themselves, and would count twice.
-  void total(const std::string& group, const std::string& topic, const Totals& sum) {
-    if (format_ != TableFormat::kText) return;
-    std::vector<Cell> cells{group,   topic,  "TOTAL", sum.committed, std::monostate(),
-                            sum.end, sum.lag};
-    cells.resize(table_.columns.size(), std::monostate());
-    if (rates_) cells.back() = sum.rate;
-    table_.rows.push_back(std::move(cells));
-  }
-
-  const TableFormat format_;
-  const bool rates_;
-  Table table_;
-};
-
 /// What one look shows, and whether any group is further behind than `max_lag`.
 struct Look {
   std::string text;
   std::int64_t lag = 0;        ///< the greatest of a group that exceeds the limit
   std::string group;           ///< which has it
+  std::int64_t lag_ms = 0;     ///< the greatest
+  std::string oldest;          ///< the group and the partition that have it
   std::vector<Error> failed;   ///< missing and forbidden groups
   std::vector<Error> unknown;  ///< partitions whose end nobody knows now
   std::size_t partitions = 0;  ///< of which offsets are shown
@@ -299,8 +217,7 @@ Result<void> check_choices(LogEnds& ends, const std::vector<GroupView>& groups,
   for (const TopicChoice& c : choices) {
     if (known(c)) continue;
     TRY_ASSIGN(const TopicInfo* const topic, ends.topic(c.topic));
-    if (topic == nullptr)
-      return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", c.topic));
+    if (topic == nullptr) return fail(ends.missing(c.topic));
     if (!c.partitions) continue;
     for (const PartitionId p : *c.partitions)
       if (!std::binary_search(topic->partitions.begin(), topic->partitions.end(), p))
@@ -315,7 +232,7 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
   const TableFormat format = table_format(args.value("format").value_or("text"));
   Look out;
   std::map<std::string, Error> failed;
-  TRY_ASSIGN(const auto groups, choose_groups(admin, args, command.names, failed));
+  TRY_ASSIGN(const auto groups, choose_groups(admin, args, command, failed));
   const bool waits = args.has("until-caught-up");
   // A group that has just been started may not exist yet.
   if (waits &&
@@ -326,17 +243,20 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
   for (const auto& [name, error] : failed)
     out.failed.push_back(error);
   if (groups.empty() && !failed.empty()) return out;
-  out.watched.at_ms = steady_ms();
   const bool shows_offsets = !args.has("members") && !args.has("state");
   const bool checks_lag = waits || command.max_lag;
+  const bool ages = args.has("long") || command.max_lag_ms;
+  const bool needs_rows = shows_offsets || checks_lag || ages;
   const std::int64_t limit = command.max_lag.value_or(0);
   LogEnds ends(admin, command.topics);
   std::set<std::string> topics;
   for (const GroupView& g : groups)
     topics.merge(topics_of(g, command.topics));
-  if (shows_offsets || checks_lag) ends.load(topics);
+  if (needs_rows) ends.load(topics);
   TRY(check_choices(ends, groups, command.topics));
-  OffsetsPage page(format, command.watch_ms.has_value());
+  if (groups.empty() && !command.topics.empty() && before == nullptr && !args.has("quiet"))
+    say(fmt::format("no group reads topic '{}'", command.topics.front().topic));
+  OffsetsPage page({format, ages, command.watch_ms.has_value(), before});
   for (const GroupView& g : groups) {
     if (!g.member_count() && args.has("members") && !args.has("quiet") && before == nullptr &&
         !waits)
@@ -345,12 +265,21 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
                       "group, the native "
                       "client and permission to describe its topics",
                       g.name, g.state()));
-    if (!shows_offsets && !checks_lag) continue;
-    TRY_ASSIGN(const auto rows, offset_rows(ends, g, command.topics));
+    if (!needs_rows) continue;
+    TRY_ASSIGN(auto rows, offset_rows(ends, g, command.topics));
     std::int64_t lag = 0;
-    for (const OffsetRow& row : rows) {
+    for (OffsetRow& row : rows) {
       lag += row.lag.value_or(0);
-      if (row.committed) out.watched.committed[{g.name, row.at}] = *row.committed;
+      if (ages && row.lag) {
+        const auto age = probe.lag_ms(ends, row);
+        if (age) row.lag_ms = *age;
+        if (!age) row.unknown = age.error();
+      }
+      if (row.lag_ms > out.lag_ms) {
+        out.lag_ms = *row.lag_ms;
+        out.oldest = fmt::format("group '{}' has not read a record of {}-{}", g.name, row.at.topic,
+                                 row.at.partition.value());
+      }
       if (row.unknown) out.unknown.push_back(*row.unknown);
     }
     out.partitions += rows.size();
@@ -358,8 +287,9 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
       out.group = g.name;
       out.lag = lag;
     }
-    page.add(g.name, rows, before, out.watched.at_ms);
+    page.add(g.name, rows);
   }
+  out.watched = page.watched();
   out.text = args.has("members") ? format_members(groups, command.topics, format)
              : args.has("state") ? format_table(states_table(groups, format), format)
                                  : page.text();
@@ -403,6 +333,11 @@ Result<int> describe_groups(Admin& admin, const Args& args, const GroupsCommand&
                       *command.max_lag));
       return status::kFailure;
     }
+    if (command.max_lag_ms && seen.lag_ms > *command.max_lag_ms) {
+      say(fmt::format("{} that is {} old, more than {}", seen.oldest,
+                      human_seconds(seen.lag_ms / 1000), *args.value("max-lag-time")));
+      return status::kFailure;
+    }
     if (!command.watch_ms || (!seen.failed.empty() && !command.names.empty() && !args.has("regex")))
       return result;
     before = std::move(seen.watched);
@@ -414,7 +349,17 @@ Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& com
   const TableFormat format = table_format(args.value("format").value_or("text"));
   if (!args.has("state") && format == TableFormat::kText) {
     TRY_ASSIGN(const auto wanted, group_filter(command.names));
-    TRY_ASSIGN(const auto names, admin.list_groups(false));
+    std::vector<std::string> names;
+    if (command.topics.empty()) {
+      TRY_ASSIGN(names, admin.list_groups(false));
+    } else {
+      std::map<std::string, Error> unknown;
+      TRY_ASSIGN(const auto readers, choose_groups(admin, args, command, unknown));
+      for (const GroupView& g : readers)
+        names.push_back(g.name);
+      for (const auto& [name, error] : unknown)
+        if (!args.has("quiet")) say(error.message());
+    }
     const bool terminal = ::isatty(STDOUT_FILENO) == 1;
     std::string out;
     for (const std::string& name : names)
@@ -422,7 +367,7 @@ Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& com
     return print_out(out);
   }
   std::map<std::string, Error> forbidden;
-  TRY_ASSIGN(const auto groups, choose_groups(admin, args, command.names, forbidden));
+  TRY_ASSIGN(const auto groups, choose_groups(admin, args, command, forbidden));
   Table table = states_table(groups, format);
   for (const auto& [name, error] : forbidden) {
     if (!args.has("quiet")) say(error.message());

@@ -133,8 +133,9 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   if (!file.head.begins(start)) return changed_since_look(file);
   if (const auto packing = packing_of(start);
       !packing.empty() && tracker_.decoding({}, true).unpack) {
-    notice(file, fmt::format("warning: skipping '{}', because {} files cannot be unpacked",
-                             file.path, packing));
+    if (!std::exchange(file.noticed, true))
+      TRY(tracker_.account().skip_file(
+          fmt::format("skipping '{}', because {} files cannot be unpacked", file.path, packing)));
     file.done = true;
     return dirty_ = true;
   }

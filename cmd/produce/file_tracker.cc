@@ -254,9 +254,10 @@ bool FileTracker::still_valid(const FoundFiles& first, const FoundFiles& later) 
 }
 
 /// Says what became of a file that was there at the last look and has lost its identity.
-void FileTracker::report(const Look& look, const TrackedFile& f, const Match& match) const {
+Result<void> FileTracker::report(const Look& look, const TrackedFile& f, const Match& match) const {
   const auto notice = [&](const std::string& text) {
     if (!options_.quiet) say(text);
+    return Result<void>();
   };
   if (match.at != nullptr && match.overwritten)
     return notice(
@@ -269,21 +270,22 @@ void FileTracker::report(const Look& look, const TrackedFile& f, const Match& ma
         f.stored.bytes, f.path == match.at->path ? "the file it replaced" : "'" + f.path + "'"));
   if (match.at != nullptr || f.gone || !f.wanted || options_.whole ||
       (f.open && !match.overwritten))
-    return;
+    return {};
   const bool replaced = f.path == f.home && look.found.contains(f.home);
   const std::string_view what = match.overwritten ? "was truncated or overwritten"
                                 : replaced        ? "was replaced, and its rotation was not found"
                                                   : "is gone";
-  if (!f.done && f.stored.bytes > 0) {
-    say(fmt::format(
-        "warning: '{}' {}; the old content's records after byte {} were not stored and are lost",
-        f.path, what, f.stored.bytes));
-  } else if ((replaced || match.overwritten) && f.head.bytes > 0) {
-    notice(
+  if (!f.done && f.stored.bytes > 0)
+    return account().skip_file(
+        fmt::format("'{}' {}; the old content's records after byte {} were not stored and are lost",
+                    f.path, what, f.stored.bytes),
+        true);
+  if ((replaced || match.overwritten) && f.head.bytes > 0)
+    return notice(
         fmt::format("'{}' {}; storing all of it as a new file. If the old one had grown beyond "
                     "byte {}, that part is lost",
                     f.path, what, f.stored.bytes));
-  }
+  return {};
 }
 
 /// `later` has newer sizes.
@@ -306,7 +308,6 @@ void FileTracker::apply(Look& look, const FoundFiles& later) {
   for (std::size_t i = 0; i < files_.size(); ++i) {
     TrackedFile& f = files_[i];
     const Match& match = look.matches[i];
-    if (match.lost) report(look, f, match);
     if (match.shorter) {
       f.cut = 0;
       if (match.shorter->bytes < f.stored.bytes) {
@@ -381,6 +382,8 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
       // A rotation in progress could make a file look lost, or new.
       TRY_ASSIGN(const FoundFiles later, finder_.find(files_, !looked_));
       if (still_valid(look.found, later)) {
+        for (std::size_t i = 0; i < files_.size(); ++i)
+          if (look.matches[i].lost) TRY(report(look, files_[i], look.matches[i]));
         apply(look, later);
         break;
       }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/account.h"
 #include "produce/file_finder.h"
 
 namespace spool {
@@ -23,6 +24,7 @@ class FileTracker {
     bool whole = false;  ///< each file is one record, so a grown file is a new one
     bool follow = false;
     bool quiet = false;
+    Account* account = nullptr;
   };
   FileTracker(Options options, std::vector<TrackedFile> files);
 
@@ -32,6 +34,7 @@ class FileTracker {
   [[nodiscard]] Result<std::vector<TrackedFile*>> look();
   /// In the order in which they were first seen.
   [[nodiscard]] std::vector<TrackedFile>& files() { return files_; }
+  [[nodiscard]] Account& account() const { return *options_.account; }
   [[nodiscard]] const std::set<std::string>& folders() const { return finder_.folders(); }
 
   [[nodiscard]] FileText::Decoding decoding(const std::string& path, bool at_home) const;
@@ -71,7 +74,8 @@ class FileTracker {
   [[nodiscard]] std::optional<TrackedFile> as_new(const Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<void> match(Look& look);
   [[nodiscard]] bool still_valid(const FoundFiles& first, const FoundFiles& later) const;
-  void report(const Look& look, const TrackedFile& file, const Match& match) const;
+  [[nodiscard]] Result<void> report(const Look& look, const TrackedFile& file,
+                                    const Match& match) const;
   void apply(Look& look, const FoundFiles& later);
   void forget_oldest();
 

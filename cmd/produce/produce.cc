@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <csignal>
 #include <poll.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -31,6 +32,8 @@ namespace spool {
 namespace {
 
 constexpr int kFeedPause = 16;
+/// Linux keeps so much of a line that is being edited, and drops the rest without a sign.
+constexpr std::size_t kTerminalLineMax = 4095;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
 /// The producer is asked whether a checkpoint is due once in so much input.
 constexpr std::size_t kDueCheckBytes = std::size_t{8} << 10;
@@ -62,6 +65,8 @@ struct ProduceRun {
   Restarts restarts;
   FileLoader::Handles handles = {};
   std::optional<std::int64_t> stored_before = {};  ///< by earlier commands with the resume file
+  /// By source, the place of the last skipped record, which a restart may read again.
+  std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>> skipped = {};
 };
 
 class ProduceLoop final : private TextTaker {
@@ -74,13 +79,17 @@ class ProduceLoop final : private TextTaker {
         run_(run),
         options_(options),
         common_(common),
+        account_(*common.account),
         reporter_(reporter),
         args_(args),
         input_(options.files, unpacks(args)),
         input_bytes_(options.command.empty() ? input_.total_bytes() : 0),
         progress_(args, options.command.empty() && !options.follow && input_.reads_file()),
         framer_(std::move(framer)),
-        encoder_(std::move(serdes), framer_.json() != nullptr) {}
+        encoder_(std::move(serdes), framer_.json() != nullptr),
+        skipped_earlier_(run.skipped) {
+    framer_.on_skip = std::bind_front(&ProduceLoop::on_skip, this);
+  }
 
   /// The exit status.
   int run();
@@ -104,6 +113,8 @@ class ProduceLoop final : private TextTaker {
   }
   void note_taken(std::int64_t records) {
     taken_ += records;
+    account_.take(records);
+    account_.write(records);
     if (options_.producer.linger_ms && flush_at_ms_ == 0)
       flush_at_ms_ = steady_ms() + *options_.producer.linger_ms;
   }
@@ -113,6 +124,8 @@ class ProduceLoop final : private TextTaker {
     return Flow::kOn;
   }
 
+  [[nodiscard]] Result<void> on_skip(Error why);
+  [[nodiscard]] Result<void> drop_cut_line(std::size_t from);
   [[nodiscard]] bool any_failed();
   [[nodiscard]] Flow wait_for_input(std::int64_t until_ms, int watch_fd);
   void begin_file(const std::string& path, const std::string& name) override;
@@ -150,6 +163,7 @@ class ProduceLoop final : private TextTaker {
   ProduceRun& run_;
   const ProduceOptions& options_;
   const Common& common_;
+  Account& account_;
   const Reporter* const reporter_;
   const Args& args_;
   InputCommand command_;
@@ -160,6 +174,7 @@ class ProduceLoop final : private TextTaker {
   std::unique_ptr<FileLoader> loader_;    ///< with --resume or -f, instead of input_
   std::optional<RecordNumbers> numbers_;  ///< with --resume
   RecordEncoder encoder_;
+  decltype(ProduceRun::skipped) skipped_earlier_;
   JsonTranscoder transcoder_;
   Buffer buffer_;
   TopicProducer* topic_ = nullptr;  ///< of the last record
@@ -183,6 +198,31 @@ class ProduceLoop final : private TextTaker {
   int status_ = status::kOk;
   std::string last_error_;
 };
+
+Result<void> ProduceLoop::on_skip(Error why) {
+  if (numbers_) {
+    const std::int32_t source = numbers_->upcoming().first;
+    const auto earlier = skipped_earlier_.find(source);
+    if (earlier != skipped_earlier_.end() && framer_.position() <= earlier->second) return {};
+    if (earlier != skipped_earlier_.end()) skipped_earlier_.erase(earlier);
+    run_.skipped[source] = framer_.position();
+  }
+  account_.take();
+  return account_.skip(Account::Cause::kBadInput, std::move(why));
+}
+
+/// A terminal gives one line to each read. One that it has cut is a bad record.
+Result<void> ProduceLoop::drop_cut_line(std::size_t from) {
+  termios mode{};
+  if (buffer_.size() - from != kTerminalLineMax + 1 || !input_.name().empty() ||
+      ::tcgetattr(STDIN_FILENO, &mode) != 0 || (mode.c_lflag & ICANON) == 0)
+    return {};
+  buffer_.resize(from);
+  framer_.count_lines(1);
+  return framer_.bad(Errc::kTooLarge, fmt::format("the terminal has cut the line at {} bytes; put "
+                                                  "it in a file, or pipe it to spool",
+                                                  kTerminalLineMax));
+}
 
 /// Whether to stop reading. If only stdout has failed, the records already read are still stored.
 bool ProduceLoop::any_failed() {
@@ -310,7 +350,7 @@ Result<void> ProduceLoop::encode(std::string_view topic, ProducerRecord& record)
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (count_reached()) return Flow::kStop;
   if (options_.rate && pace() == Flow::kStop) {
-    ++taken_;
+    note_taken(1);
     return Flow::kStop;
   }
   if (!options_.topic) {
@@ -391,7 +431,7 @@ bool ProduceLoop::feed() {
   if (input_.left_of_file() < kFeedBytesMin) return false;
   const FeedRules rules{options_.framing.delimiter.front(), line_bytes_max(), options_.timestamp};
   const std::int64_t records = feed_run(input_, *topic_, rules, buffer_);
-  taken_ += records;
+  note_taken(records);
   framer_.count_lines(records);
   if (common_.timeout_ms) last_input_ms_ = steady_ms();
   progress_.update(input_.bytes_read(), taken_, {input_.bytes_read(), input_bytes_});
@@ -503,6 +543,7 @@ Result<void> ProduceLoop::pump() {
                input_.read(buffer_, options_.rate ? Input::kRatedReadBytes : Input::kReadBytes));
     if (got == Input::Got::kEnd) return {};
     if (common_.timeout_ms) last_input_ms_ = steady_ms();
+    TRY(drop_cut_line(before));
     const std::string_view fresh = buffer_.text().substr(before);
     if (!fresh.empty() && !std::exchange(inspected, true)) inspect(input_.name(), fresh);
     // Whoever reads what is given back may copy it too.
@@ -538,6 +579,7 @@ Result<void> ProduceLoop::pump() {
 /// Records that were read whole and not taken out of the buffer, because nothing could be stored.
 std::int64_t ProduceLoop::count_rest() {
   if (!options_.read_input || loader_ || count_reached()) return 0;
+  framer_.on_skip = nullptr;
   std::int64_t rest = 0;
   ParsedRecord record;
   std::size_t used = 0;
@@ -613,7 +655,9 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   const bool closing_failed = done && pumped && !closed && closed.error().code != Errc::kCancelled;
   if (closing_failed) check(closed);
   if (reporter_ != nullptr && reporter_->failed()) output_problem_ = reporter_->problem();
-  const auto skipped = framer_.skipped();
+  run_.restarts.count_stored(producer_, account_);
+  // With a resume file, they are read again, or an earlier run has stored them.
+  if (options_.resume && status_ == status::kOk) account_.give_back_pending();
   if (run_.restarts.wanted() && status_ == status::kOk) return;
   if (!options_.resume) {
     // The input after a bad record does not count as read.
@@ -621,9 +665,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
     say("run the same command again to store the rest");
   }
-  if (skipped > 0 && !common_.quiet)
-    say(fmt::format("{} bad {} skipped", skipped, skipped == 1 ? "record was" : "records were"));
-  if (skipped > 0 && taken_ == 0 && options_.resume && !common_.quiet)
+  if (account_.totals().skipped > 0 && taken_ == 0 && options_.resume && !common_.quiet)
     say("warning: every new record was bad, and a rerun will not read them again");
   const bool good = status_ == status::kOk && !interrupted_;
   if (good) hint_after_input(options_, common_, framer_, taken_);
@@ -632,6 +674,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if ((pending_signal() != 0 || timed_out_) && good && unended > 0 && !common_.quiet)
     say(fmt::format("the last {} byte{} of the input had no final delimiter and {} not stored",
                     unended, unended == 1 ? "" : "s", unended == 1 ? "is" : "are"));
+  if (stuck) Account::end();
   if (stuck) _exit(status::kSignal + pending_signal());
 }
 
@@ -652,7 +695,7 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
   } else if (taken_ > 0) {
     say(fmt::format("none of {} record{} is stored", taken_, taken_ == 1 ? "" : "s"));
   }
-  if (framer_.skipped() > 0 && !common_.quiet) say(fmt::format("{} skipped", framer_.skipped()));
+  if (!committed) account_.set_written(0);
   if (committed) hint_after_input(options_, common_, framer_, taken_);
   interrupted_ = pending_signal() != 0;
 }
@@ -666,7 +709,8 @@ int ProduceLoop::run() {
                                   {unpacks(args_), framer_.transcodes()},
                                   options_.framing.mode == FramingOptions::Mode::kWhole,
                                   options_.follow,
-                                  common_.quiet};
+                                  common_.quiet,
+                                  &account_};
     TRY_ASSIGN(loader_, FileLoader::open(options_, std::move(tracking), framer_, *this, producer_,
                                          run_.handles));
     return {};
@@ -686,6 +730,7 @@ int ProduceLoop::run() {
       std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
         return refusal.first.second < file->source(refusal.first.first).next;
       });
+      run_.restarts.count_stored(producer_, account_);
       if (!run_.stored_before) run_.stored_before = file->state.done.count;
       taken_earlier_ = file->state.done.count - *run_.stored_before;
     }
@@ -702,6 +747,7 @@ int ProduceLoop::run() {
   if (status_ != status::kOk && !interrupted_) return status_;
   if (pending_signal() != 0) die_of(pending_signal());
   if (output_problem_ != 0) return report_unwritten(output_problem_);
+  if (!timed_out_) account_.check_settled();
   if (!timed_out_) return status::kOk;
   say(fmt::format("no input for {} ms", *common_.timeout_ms));
   return status::kTimeout;
@@ -720,6 +766,8 @@ int produce_at(const Endpoint& given, const Args& args) {
     return usage_error(
         "produce",
         {Errc::kUsage, 0, "--at-least-once is for clusters: a directory needs no transactions"});
+  endpoint.common.account->begin(args);
+  options->producer.on_created = endpoint.common.on_created;
   options->producer.default_partitioner = endpoint.partitioner;
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->framing);

@@ -42,8 +42,14 @@ bool is_indented_json(std::string_view text) {
 }  // namespace
 
 void hint_before_input(const ProduceOptions& options, const Common& common) {
-  if (!common.quiet && ::isatty(STDIN_FILENO) == 1 && topic_may_be_file(options))
+  if (common.quiet || ::isatty(STDIN_FILENO) != 1 || !options.read_input ||
+      !options.command.empty() ||
+      (!options.files.empty() && std::ranges::count(options.files, "-") == 0))
+    return;
+  if (topic_may_be_file(options))
     say_topic_first(*options.topic, "records are read from the terminal");
+  else
+    say("reading records from the terminal; Ctrl-D ends the input");
 }
 
 void hint_at_start(const ProduceOptions& options, const Common& common, std::string_view name,

@@ -161,8 +161,8 @@ Result<bool> GroupMover::replaces(const std::string& name, const CopiedPartition
   if (present == place.offset) return false;
   const Offset begin = copy.ranges != nullptr ? copy.ranges->begin().target : Offset(0);
   if (present < std::min(begin, place.offset)) {
-    TRY_ASSIGN(const bool unread,
-               target_->has_records(*copy.target, copy.partition, {present, begin}));
+    TRY_ASSIGN(const auto unread,
+               target_->first_record_time(*copy.target, copy.partition, {present, begin}));
     if (unread) return leave("it has not read the records that were there before the copy");
   }
   if (present < place.offset || (copy.fresh && first) || ours) return true;

@@ -38,20 +38,21 @@ Result<void> Replayer::work() {
   if (target_ != nullptr) TRY(add_targets());
   if (options_.read.group.dead_letter) TRY(open_dead_letters());
   if (!options_.groups.empty()) {
-    const auto selects = [this](const PartitionReader& reader) -> Result<bool> {
-      TRY_ASSIGN(const RecordView* const selected, decoder_.select(reader));
-      return selected != nullptr;
-    };
+    const auto selects = std::bind_front(&RecordDecoder::selects, &decoder_);
     TRY_ASSIGN(groups_,
                GroupMover::open(*ends_.from, *ends_.to, options_, consumer_.options, selects));
   }
   if (file_ != nullptr) {
     TRY(checkpoint(Producer::Save::kNow));
     if (left_) *left_ -= target_->stored_before();
+    if (!options_.verbatim) run_.restarts.count_stored(*target_, account());
   }
   phase_ = Phase::kCopying;
   run_.begun = true;
   if (ends_.writer != nullptr && pacer_.paces() && !options_.verbatim) TRY(open_targets());
+  if (pacer_.paces() && !options_.verbatim && !options_.read.follow && !common_.quiet &&
+      !options_.read.skip_damaged)
+    TRY(announce_pace());
   last_record_ns_ = Pacer::now_ns();
   next_sync_ns_ = last_record_ns_ + kSyncEveryNs;
   return options_.verbatim ? copy() : replay();
@@ -171,6 +172,7 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
   if (target_ == nullptr) {
     if (!print_record(record_context(source, record, run_.records), printer_, output_))
       return false;
+    account().write();
     return options_.read.unbuffered ? output_.flush() : output_.flush_if_full();
   }
   const auto refuse = [&](Error why) -> Result<bool> {
@@ -201,6 +203,7 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
   }
   source.first_unsaved = std::min(source.first_unsaved, record.offset);
   run_.bytes += static_cast<std::int64_t>(bytes);
+  account().write();
   if (source.target->send(partition, out)) return true;
   if (target_->failed()) TRY(target_->finish());
   return fail(Errc::kCancelled, "cancelled");
@@ -211,12 +214,15 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   CHECK(phase_ == Phase::kCopying);
   PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
-  TRY_ASSIGN(const RecordView* const selected, decoder_.select(source));
+  TRY_ASSIGN(const RecordView* const selected, decoder_.select(source, *source.counted));
   if (selected != nullptr && ends_.writer != nullptr &&
       source.target->stored_ahead(source.number, partition) >= record.offset) {
     TRY(emit(source, record, partition));  // it is only compared
+    account().write(-1);
+    account().give_back(1);
   } else if (selected != nullptr) {
     TRY_ASSIGN(const Flow flow, wait_until_due(record));
+    if (flow == Flow::kStop) account().give_back(1);
     if (flow == Flow::kStop) return flow;
     ++run_.records;
     if (left_) --*left_;
@@ -301,7 +307,10 @@ Result<void> Replayer::copy() {
   VerbatimCopy copy(*ends_.store, *ends_.writer, [&]() -> Result<bool> {
     if (now_copying->end() > source->done) {
       source->done = now_copying->end();
-      run_.records = records_before + now_copying->records();
+      const std::int64_t more = records_before + now_copying->records() - run_.records;
+      run_.records += more;
+      account().take(more);
+      account().write(more);
       run_.bytes = bytes_before + ends_.writer->bytes();
       changed_ = true;
       ends_.writer->note_copied({source->target->name(), source->at().partition}, source->done);
@@ -312,7 +321,7 @@ Result<void> Replayer::copy() {
   now_copying = &copy;
   const bool follow = options_.read.follow;
   if (follow)
-    copy.on_gap = [&](Offset end) { (void)retained_from(consumer_, *source->fetcher, end); };
+    copy.on_gap = [&](Offset end) { return retained_from(consumer_, *source->fetcher, end); };
   for (bool first = true;; first = false) {
     if (follow) TRY(load_source_ends());
     for (ReplaySource& s : sources_) {
@@ -345,7 +354,8 @@ Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool fir
   // Retention may have removed records while earlier partitions were copied.
   const bool from_log_start = first && s.start == s.fetcher->log_start;
   TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
-  s.start = retained_from(consumer_, *s.fetcher, from_log_start ? s.fetcher->log_start : s.start);
+  TRY_ASSIGN(s.start,
+             retained_from(consumer_, *s.fetcher, from_log_start ? s.fetcher->log_start : s.start));
   const TopicInfo& to = s.target->info();
   const bool rewritten = ends_.clone && s.info->id && to.id == s.info->id && to.config.compacts();
   TRY_ASSIGN(const bool all, copy.copy(s, to, rewritten || !first));
@@ -363,6 +373,7 @@ Result<void> Replayer::store_rest() {
   const bool good = phase_ != Phase::kOpening;
   auto stored = good ? checkpoint(Producer::Save::kLast) : Result<void>();
   const auto closed = target_->close();
+  if (good && !options_.verbatim) run_.restarts.count_stored(*target_, account());
   if (stored || file_ != nullptr || target_->doubt().empty()) return stored ? closed : stored;
   std::int64_t sent = 0;
   std::int64_t acknowledged = 0;
@@ -377,13 +388,22 @@ Result<void> Replayer::store_rest() {
 }
 
 Replayer::Outcome Replayer::run() {
+  account().give_back_pending();  // by an earlier attempt
   auto done = work();
   Outcome out;
+  const auto explain = [&] {
+    std::vector<const Fetcher*> logs;
+    for (const ReplaySource& s : sources_)
+      if (!s.resumed) logs.push_back(s.fetcher.get());
+    if (done && phase_ == Phase::kDone && !options_.verbatim)
+      explain_empty(options_.read, common_, printer_, logs);
+  };
   if (target_ == nullptr) {
     const bool written = output_.finish();
     run_.progress.clear();
     if (done && !written && pending_signal() == 0) out.status = report_unwritten(output_);
     if (!done) out.errors.push_back(done.error());
+    explain();
     return out;
   }
   // What failed in reading does not touch what was read before; a writer that failed refuses.
@@ -399,6 +419,7 @@ Replayer::Outcome Replayer::run() {
     for (const auto& [topic, error] : refused_)
       out.errors.push_back(error);
   if (!stored) out.errors.push_back(with_first_unstored(stored.error()));
+  if (stored) explain();
   return out;
 }
 

@@ -65,6 +65,7 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
   }
   consumer_.options.notice(fmt::format(
       "{}; sent to '{}'", at_offset(source, record.offset, why).message(), topic.name()));
+  account().dead_letter();
   run_.restarts.refusals.erase({source.number, record.offset});
   source.done = record.offset + 1;
   return checkpoint(Producer::Save::kNow);

@@ -124,6 +124,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     to_->common.transport = from_.common.transport;
   } else if (options_.to_dir) {
     to_.emplace(Endpoint{from_.common}).common.dir = *options_.to_dir;
+    to_->common.on_created = nullptr;  // the command line says where
   }
   if (options_.to_dir ? !from_.cluster && same_directory(from_.common.dir, *options_.to_dir)
                       : options_.to_topic && !options_.to_cluster) {
@@ -213,6 +214,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     ProducerOptions writing;
     run_.restarts.prepare(options_.resume);
     writing.resume = options_.resume;
+    writing.on_created = (to_ ? *to_ : from_).common.on_created;
     writing.copy =
         options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
     writing.notice = std::bind_front(&Restarts::say_once, &run_.restarts);
@@ -288,6 +290,7 @@ int ReplayCommand::run() {
 int replay_at(const Endpoint& from, const Args& args) {
   auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
+  from.common.account->begin(args);
   // A clone of a cluster ends before an open transaction, which may still be aborted.
   options->read.read_committed = options->verbatim ? from.cluster.has_value() : from.read_committed;
   const auto printer = Printer::make(options->read);

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/human_time.h"
 #include "consume/read_range.h"
 #include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
@@ -18,6 +19,9 @@ constexpr std::size_t kOpenAheadMax = 256;
 /// How long added partitions may take to reach every broker.
 constexpr std::int64_t kGrowthMs = 10'000;
 constexpr int kGrowthPollMs = 20;
+constexpr double kAnnouncedSeconds = 5;
+/// The last record of a range is looked for among so many offsets, which may be markers.
+constexpr std::int64_t kLastOffsets = 8;
 
 }  // namespace
 
@@ -56,6 +60,7 @@ Result<void> Replayer::add_sources() {
     for (const PartitionId partition : partitions) {
       ReplaySource& s = sources_.emplace_back(consumer_, topic, partition);
       s.info = &topic;
+      s.counted = &run_.counted[s.at()];
       const auto id = noted.find(s.at());
       const bool again = id != noted.end() && read.include && !is_noted(id->second, topic.id);
       if (again && partition == partitions.front())
@@ -69,7 +74,8 @@ Result<void> Replayer::add_sources() {
   TRY(resolve_ranges(consumer_, read, positioned, {}));
   TRY(resolve_ranges(consumer_, read, others, {.from_log_start = true}));
   for (ReplaySource* s : pinned) {
-    s->start = retained_from(consumer_, *s->fetcher, run_.first_ranges.at(s->at()).start);
+    TRY_ASSIGN(s->start,
+               retained_from(consumer_, *s->fetcher, run_.first_ranges.at(s->at()).start));
     if (s->start > s->fetcher->high_watermark)
       return fail(Errc::kUsage,
                   fmt::format("cannot forward {} from offset {}: it ends at {}", s->name(),
@@ -147,8 +153,47 @@ Result<void> Replayer::resume_source(ReplaySource& s) {
     }
     s.resumed = false;
   }
-  s.start = retained_from(consumer_, *s.fetcher, saved.next);
+  TRY_ASSIGN(s.start, retained_from(consumer_, *s.fetcher, saved.next));
   s.last = saved.last;
+  return {};
+}
+
+/// Says how long a paced replay takes, by the first and last records of each range.
+Result<void> Replayer::announce_pace() {
+  std::optional<TimestampMs> first;
+  std::optional<TimestampMs> last;
+  for (const bool at_start : {true, false}) {
+    const auto from = [&](const ReplaySource& s) {
+      return at_start ? s.start : std::max(s.start, s.limit() - kLastOffsets);
+    };
+    const auto until = [&](const ReplaySource& s) {
+      return std::min(s.limit(), from(s) + kLastOffsets);
+    };
+    for (ReplaySource& s : sources_)
+      if (s.start < s.limit()) s.fetcher->expect(from(s), until(s), Access::kScan);
+    for (ReplaySource& s : sources_) {
+      if (s.start >= s.limit()) continue;
+      const Offset begin = from(s);
+      const Offset end = std::exchange(s.end, until(s));
+      // Whatever fails here is reported when it is replayed.
+      for (bool good = s.open(begin, Access::kScan, 1).has_value();
+           good && s.next().value_or(false);)
+        if (const TimestampMs time = s.record().timestamp; time >= TimestampMs(0)) {
+          first = std::min(first.value_or(time), time);
+          last = std::max(last.value_or(time), time);
+        }
+      s.close();
+      s.end = end;
+      s.rewind(s.start);
+    }
+  }
+  const double seconds = first ? static_cast<double>(*last - *first) / 1000 / *options_.speed : 0;
+  if (seconds >= kAnnouncedSeconds)
+    run_.restarts.say_once(fmt::format(
+        "replaying at the records' own pace{}, which takes {} {}; --speed max does not wait",
+        *options_.speed == 1 ? "" : fmt::format(" times {}", *options_.speed),
+        left_ || printer_.filters() ? "up to" : "about",
+        human_seconds(static_cast<std::int64_t>(std::min(seconds, 1e15)))));
   return {};
 }
 

@@ -41,7 +41,7 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const Partit
     return refuse(fmt::format("but the source ends at {}", source.fetcher->high_watermark.value()));
   if (end_ < source.fetcher->log_start && !on_gap)
     return refuse(fmt::format("but the source starts at {}", source.fetcher->log_start.value()));
-  if (end_ < source.fetcher->log_start) on_gap(end_);
+  if (end_ < source.fetcher->log_start) TRY(on_gap(end_));
   // There may be nothing left to compare with.
   if (end_ <= source.fetcher->log_start || rewritten || target.log_start == end_) return {};
   Cursor theirs(store_.env(), place, end_ - 1);

@@ -19,7 +19,7 @@ class VerbatimCopy {
       : store_(target), writer_(writer), go_on_(std::move(go_on)) {}
 
   /// If set, a copy that ends below the start of its source continues there, after this call.
-  std::function<void(Offset end)> on_gap;
+  std::function<Result<Offset>(Offset end)> on_gap;
 
   /// Copies the batches of a source to the same partition of the writer's topic `to`. That must
   /// be empty or end where a batch of the source ends, with the very batch that ends there:

@@ -44,6 +44,7 @@ struct ReplaySource : PartitionReader {
   TopicProducer* target = nullptr;
   bool needs_key = false;               ///< the target takes no record without one
   const PartitionRule* rule = nullptr;  ///< chooses the target's partition
+  Offset* counted = nullptr;            ///< in ReplayRun::counted
   std::int32_t number = -1;             ///< in the resume file, or for a cluster's refusals
   std::optional<Witness> last;          ///< a record of the last batch that was read
   Offset done;                          ///< everything below is replayed
@@ -82,7 +83,8 @@ struct ReplayRun {
   std::int64_t bytes = 0;  ///< given to the target
   /// Under -f, what the options selected when the source was first reached, as for -o end.
   std::map<TopicPartition, LogRange> first_ranges = {};
-  bool begun = false;  ///< the start positions were used
+  std::map<TopicPartition, Offset> counted = {};  ///< for RecordDecoder::select()
+  bool begun = false;                             ///< the start positions were used
   bool timed_out = false;
 };
 
@@ -122,7 +124,7 @@ class Replayer {
         options_(options),
         common_(common),
         printer_(printer),
-        decoder_(std::move(serdes), printer, options.read.skip_undecodable),
+        decoder_(std::move(serdes), printer, options.read.skip_undecodable, *common.account),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.read.raw),
         pacer_(options.speed) {}
 
@@ -153,6 +155,7 @@ class Replayer {
   void track_ranges();
   void note_ranges();
   [[nodiscard]] Result<void> move_groups();
+  [[nodiscard]] Result<void> announce_pace();
   [[nodiscard]] Result<void> replay();
   [[nodiscard]] Result<void> copy();
   [[nodiscard]] Result<bool> copy_source(VerbatimCopy& copy, ReplaySource& source, bool first);
@@ -179,6 +182,7 @@ class Replayer {
   [[nodiscard]] std::string target_name(const std::string& topic) const {
     return options_.to_topic.value_or(topic);
   }
+  [[nodiscard]] Account& account() const { return *common_.account; }
   void show_progress();
   [[nodiscard]] Result<void> store_rest();
   [[nodiscard]] Error with_first_unstored(Error error) const;

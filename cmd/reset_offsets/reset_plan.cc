@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "backend/undo_point.h"
+#include "cli/hints.h"
 #include "cli/values.h"
 #include "produce/produce_options.h"
 
@@ -120,6 +121,7 @@ Result<ResetOptions> read_reset_options(const Args& args, TimestampMs now) {
   TRY(read_mode_value(args, now, out));
   out.execute = args.has("execute");
   out.strict = args.has("strict");
+  out.to_takes_times = args.has("to");
   out.force = args.has("force");
   return out;
 }
@@ -214,8 +216,7 @@ class Planner {
     std::set<TopicPartition> out;
     for (const TopicChoice& c : options_.topics) {
       TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(c.topic));
-      if (topic == nullptr)
-        return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", c.topic));
+      if (topic == nullptr) return fail(ends_.missing(c.topic));
       for (const PartitionId p : c.partitions ? *c.partitions : topic->partitions) {
         if (!std::binary_search(topic->partitions.begin(), topic->partitions.end(), p))
           return fail(Errc::kNotFound,
@@ -269,8 +270,12 @@ class Planner {
     if (!row.after || target.exact) return row;
     const Offset inside = std::clamp(*row.after, log->start, log->end);
     if (inside == *row.after) return row;
-    const std::string what = fmt::format("{} is out of range {} to {}", row.after->value(),
-                                         log->start.value(), log->end.value());
+    const std::string what =
+        fmt::format("{} is out of range {} to {}{}", row.after->value(), log->start.value(),
+                    log->end.value(), *row.after > log->end ? time_hint(row.after->value()) : "");
+    if (options_.to_takes_times && *row.after > log->end && !time_hint(row.after->value()).empty())
+      return fail(Errc::kUsage,
+                  fmt::format("--to: {}-{}: offset {}", at.topic, at.partition.value(), what));
     if (options_.strict)
       return fail(Errc::kOutOfRange,
                   fmt::format("{}-{}: {} (--strict)", at.topic, at.partition.value(), what));

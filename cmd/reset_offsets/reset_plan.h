@@ -40,6 +40,7 @@ struct ResetOptions {
   bool execute = false;
   bool export_csv = false;
   bool strict = false;
+  bool to_takes_times = false;  ///< an offset that looks like an epoch time is refused
   bool force = false;
   /// Told when the undo point that a plan uses was recorded; may be empty.
   std::function<void(const std::string& group, TimestampMs time)> on_undo_point;

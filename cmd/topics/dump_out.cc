@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.h"
 #include "cli/context.h"
 #include "format/json_record.h"
 
@@ -15,18 +16,6 @@ namespace {
 
 constexpr std::size_t kFlushBytes = std::size_t{64} << 10;
 constexpr std::size_t kKeepBytes = std::size_t{1} << 20;
-
-/// Control bytes could drive the terminal.
-void append_safe(std::string_view text, std::string& out) {
-  for (const char c : text) {
-    const auto u = static_cast<unsigned char>(c);
-    if (u < ' ' || u == 0x7f) {
-      out += fmt::format("\\x{:02x}", u);
-    } else {
-      out += c;
-    }
-  }
-}
 
 std::string value_text(const DumpValue& value) {
   if (const auto* n = std::get_if<std::int64_t>(&value)) return std::to_string(*n);
@@ -108,11 +97,7 @@ void DumpOut::append_text(std::string_view text) {
     append_text(text.substr(0, kFlushBytes));
     (void)flush();
   }
-  if (terminal_) {
-    append_safe(text, out_);
-  } else {
-    out_ += text;
-  }
+  out_ += terminal_ ? printable(text) : std::string(text);
 }
 
 void DumpOut::text(const DumpItem& item) {
@@ -157,7 +142,7 @@ void DumpOut::item(const DumpItem& item) {
 }
 
 bool DumpOut::flush() {
-  if (!failed() && !write_all(STDOUT_FILENO, out_)) problem_ = errno;
+  if (!failed() && !write_shown(out_)) problem_ = errno;
   out_.clear();
   if (out_.capacity() > kKeepBytes) out_.shrink_to_fit();
   return !failed();

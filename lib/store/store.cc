@@ -273,16 +273,21 @@ std::optional<std::vector<std::string>> Store::recent_foreign_names() {
 
 namespace {
 
+std::string missing_topic(const std::string& name, const std::string& root) {
+  return fmt::format("topic '{}' does not exist in the directory '{}'", name, root);
+}
+
 /// Says more where it is easily told: a name that is nearly the same, or the wrong directory.
 Error no_topic(const LogEnv& env, const std::string& name, const Catalogue& catalogue) {
-  const std::string what = fmt::format("topic '{}' does not exist", name);
+  const std::string what = missing_topic(name, env.root);
   Nearest nearest(name);
   for (const CatalogueEntry& e : catalogue.topics)
     nearest.offer(e.name);
   if (catalogue.topics.empty()) {
     if (const auto checked = check_log_dir(env.fs, env.root);
         !checked && checked.error().code == Errc::kNotFound)
-      return {Errc::kNotFound, 0, fmt::format("{}: {}", what, checked.error().context)};
+      return {Errc::kNotFound, 0,
+              fmt::format("topic '{}' does not exist: {}", name, checked.error().context)};
     std::string topic;
     std::int32_t partition = 0;
     for (const DirEntry& e : env.fs.list(env.root).value_or(std::vector<DirEntry>()))
@@ -301,7 +306,7 @@ Result<TopicInfo> Store::find_topic(const std::string& name) {
       recent && std::ranges::count(*recent, name) == 0) {
     TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
     if (!find_entry(*catalogue, name).found)
-      return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
+      return fail(Errc::kNotFound, missing_topic(name, env_.root));
   }
   TRY_ASSIGN(Seen seen, look(&name));
   const Catalogue& catalogue = *seen.catalogue;

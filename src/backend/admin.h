@@ -131,9 +131,11 @@ class Admin {
   /// Errc::kUnreachable for a partition without a leader.
   [[nodiscard]] Result<PerPartition<LogRange>> log_ranges(const TopicInfo& topic,
                                                           const Partitions& partitions);
-  /// False if `range` is known to hold only transaction markers and aborted records.
-  [[nodiscard]] virtual Result<bool> has_records(const TopicInfo& topic, PartitionId partition,
-                                                 LogRange range) = 0;
+  /// The timestamp of the first record in `range`, or kNoTimestamp if that cannot be seen; nullopt
+  /// if the range is known to hold only transaction markers and aborted records.
+  [[nodiscard]] virtual Result<std::optional<TimestampMs>> first_record_time(const TopicInfo& topic,
+                                                                             PartitionId partition,
+                                                                             LogRange range) = 0;
   /// The first record at or after `time`, else the log end.
   [[nodiscard]] virtual Result<std::map<TopicPartition, Offset>> offsets_for_time(
       const TopicInfo& topic, const Partitions& partitions, TimestampMs time) = 0;

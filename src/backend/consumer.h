@@ -51,6 +51,26 @@ struct ConsumerOptions {
   std::optional<std::int64_t> timeout_ms = {};
   std::function<void(const std::string&)> notice = {};
   std::function<void(const std::string&)> on_damage = {};
+  /// The offsets [from, to) of a partition vanished unread; an error ends the reading. The message
+  /// is empty for damage, which has its own. By default it is a notice.
+  std::function<Result<void>(const std::string& partition, Offset from, Offset to,
+                             const std::string& message)>
+      on_loss = {};
+
+  [[nodiscard]] Result<void> lose(const std::string& partition, Offset from, Offset to,
+                                  const std::string& message) const {
+    if (from >= to) return {};
+    if (on_loss) return on_loss(partition, from, to, message);
+    if (!message.empty()) notice(message);
+    return {};
+  }
+  /// For a reader that retention has overtaken.
+  [[nodiscard]] Result<void> overtaken(const std::string& partition, Offset from, Offset to) const {
+    return lose(partition, from, to,
+                partition + ": " + std::to_string(to - from) +
+                    " records were deleted before they were read, from offset " +
+                    std::to_string(from.value()));
+  }
 };
 
 /// How a partition will be read, so that the backend can choose how to fetch it.

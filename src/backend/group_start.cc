@@ -4,13 +4,14 @@
 
 namespace spool {
 
-Offset retained_from(Consumer& consumer, const Fetcher& log, Offset offset) {
+Result<Offset> retained_from(Consumer& consumer, const Fetcher& log, Offset offset) {
   const Offset first = log.log_start;
-  if (offset < first)
-    consumer.options.notice(fmt::format("{}: offsets {} to {} were deleted; reading starts at {}",
-                                        log.name(), offset.value(), first.value() - 1,
-                                        first.value()));
-  return std::max(offset, first);
+  if (offset >= first) return offset;
+  TRY(consumer.options.lose(
+      log.name(), offset, first,
+      fmt::format("{}: offsets {} to {} were deleted; reading starts at {}", log.name(),
+                  offset.value(), first.value() - 1, first.value())));
+  return first;
 }
 
 Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQuery& query) {
@@ -18,9 +19,12 @@ Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQu
   const std::optional<Offset>& committed = query.committed;
   const bool valid = committed && *committed <= log.high_watermark;
   // A standby member does not rewind a group that has since passed the end that it saw.
-  if (query.chosen && !(valid && *committed > query.chosen_at_end))
-    return Start{retained_from(consumer, log, *query.chosen), Reason::kChosen};
-  if (valid) return Start{retained_from(consumer, log, *committed), Reason::kCommitted};
+  const bool chosen = query.chosen && !(valid && *committed > query.chosen_at_end);
+  if (chosen || valid) {
+    TRY_ASSIGN(const Offset offset,
+               retained_from(consumer, log, chosen ? *query.chosen : *committed));
+    return Start{offset, chosen ? Reason::kChosen : Reason::kCommitted};
+  }
   const std::string why =
       committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
                               committed->value(), log.high_watermark.value())

@@ -34,7 +34,7 @@ struct Start {
 [[nodiscard]] Result<Start> choose_start(Consumer& consumer, const Fetcher& log,
                                          const StartQuery& query);
 
-/// `offset`, unless retention has removed it: then says so and returns the log start offset.
-[[nodiscard]] Offset retained_from(Consumer& consumer, const Fetcher& log, Offset offset);
+/// `offset`, unless retention has removed it: then reports the loss and returns the log start.
+[[nodiscard]] Result<Offset> retained_from(Consumer& consumer, const Fetcher& log, Offset offset);
 
 }  // namespace spool

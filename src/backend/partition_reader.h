@@ -34,6 +34,11 @@ class PartitionReader {
   }
   [[nodiscard]] Result<void> open(Offset from, Access access, std::size_t peers);
   void close();
+  /// For a closed reader: as if nothing had been read from `offset` on.
+  void rewind(Offset offset) {
+    position_ = offset;
+    finished = caught_up = false;
+  }
   [[nodiscard]] bool is_open() const { return open_; }
   void park();
 

@@ -111,6 +111,7 @@ Result<TopicInfo> Producer::find_or_create(const std::string& name, TopicSpec sp
       options_.notice(
           fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
   }
+  if (created && options_.on_created) options_.on_created(name);
   if (created || created.error().code != Errc::kExists) return created;
   // Either another process created it first, or the name collides with that of another topic.
   found = find_topic(name);

@@ -83,6 +83,7 @@ struct ProducerOptions {
 
   bool create = true;  ///< missing topics, as the next says
   TopicSpec new_topic;
+  std::function<void(const std::string& topic)> on_created;  ///< may be empty
   /// For warnings, such as that records will expire on arrival. May be empty.
   std::function<void(const std::string&)> notice;
 

@@ -596,11 +596,9 @@ Result<Metadata> Client::metadata(const std::optional<std::string>& topic) {
     out.topics.push_back(topic_meta(t));
   }
   rd_.metadata_destroy(raw);
-  if (problem && problem->code == Errc::kNotFound)
-    return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", *topic));
+  if (topic && (problem ? problem->code == Errc::kNotFound : out.topics.empty()))
+    return fail(options_.missing_topic(*topic));
   if (problem) return fail(std::move(*problem));
-  if (topic && out.topics.empty())
-    return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", *topic));
   if (topic) note_topic(*topic);
   std::sort(out.topics.begin(), out.topics.end(),
             [](const TopicMeta& a, const TopicMeta& b) { return a.name < b.name; });

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <dlfcn.h>
 #include <optional>
 #include <type_traits>
 #include <utility>
@@ -11,58 +10,13 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/perl_regex.h"
 #include "base/printable.h"
 
 namespace spool::security {
 namespace {
 
-/// PCRE2 has Java's syntax, which POSIX lacks, and unlike std::regex it backtracks on the heap and
-/// within limits. GNU grep needs it, so it is installed nearly everywhere, though without its
-/// header.
-struct Pcre2 {
-  static constexpr std::uint32_t kUtf = 0x80000;
-  static constexpr std::uint32_t kAnchored = 0x80000000, kEndAnchored = 0x20000000;
-  static constexpr std::uint32_t kGlobal = 0x100, kExtended = 0x200, kUnsetEmpty = 0x400;
-  static constexpr std::uint32_t kInfoCaptureCount = 4;
-
-  void* (*compile)(const char* pattern, std::size_t size, std::uint32_t options, int* error,
-                   std::size_t* error_at, void* context);
-  void (*code_free)(void* code);
-  int (*pattern_info)(const void* code, std::uint32_t what, void* out);
-  int (*group_number)(const void* code, const char* name);
-  int (*substitute)(const void* code, const char* subject, std::size_t size, std::size_t start,
-                    std::uint32_t options, void* match, void* context, const char* replacement,
-                    std::size_t replacement_size, char* out, std::size_t* out_size);
-  int (*error_message)(int error, char* out, std::size_t size);
-};
-
 constexpr std::size_t kMappedNameBytesMax = 32767;
-
-const std::optional<Pcre2>& pcre2() {
-  static const auto loaded = []() -> std::optional<Pcre2> {
-    void* const library = ::dlopen("libpcre2-8.so.0", RTLD_NOW | RTLD_LOCAL);
-    const auto find = [&](auto& function, const char* name) {
-      function =
-          reinterpret_cast<std::remove_reference_t<decltype(function)>>(::dlsym(library, name));
-      return function != nullptr;
-    };
-    Pcre2 p{};
-    if (library != nullptr && find(p.compile, "pcre2_compile_8") &&
-        find(p.code_free, "pcre2_code_free_8") && find(p.pattern_info, "pcre2_pattern_info_8") &&
-        find(p.group_number, "pcre2_substring_number_from_name_8") &&
-        find(p.substitute, "pcre2_substitute_8") &&
-        find(p.error_message, "pcre2_get_error_message_8"))
-      return p;
-    return std::nullopt;
-  }();
-  return loaded;
-}
-
-std::string pcre2_problem(int error) {
-  std::array<char, 256> text{};
-  pcre2()->error_message(error, text.data(), text.size());
-  return text.data();
-}
 
 auto bad_rule(std::string_view text, std::string_view why) {
   return fail(Errc::kUsage, fmt::format("invalid mapping rule at '{}': {}", printable(text), why));

@@ -85,6 +85,19 @@ class Pipelines(run.Bench):
                                 ["jq", "-rc", f"select({test}) | .url", self.lines()], 10)
         self.same(self.out, self.expected)
 
+    def where_functions(self, name):
+        test = 'select(.country | ascii_downcase == "de") | .url | (contains("7") and length > 5)'
+        yield from self.compare(name, self.consume("--where", test, "-F", r"%v{.url}\n"),
+                                ["jq", "-rc", f"select({test}) | .url", self.lines()], 10)
+        self.same(self.out, self.expected)
+
+    def account(self, name):
+        """Records are always counted, so compare.py against an older binary measures that part."""
+        plain = self.consume("--where", ".amount > 100")
+        yield from self.compare(name, ["sh", "-c", 'exec "$@" 2>/dev/null', "sh", *plain, "--summary", "--strict"],
+                                ["sh", "-c", 'exec "$@"', "sh", *plain], 1.03)
+        self.same(self.out, self.expected)
+
     def grep(self, name):
         for kind, literal in (("rare", "products/1234"), ("common", '"country":"DE"')):
             yield from self.compare(f"{name}-{kind}", self.consume("--grep", literal),
@@ -170,6 +183,8 @@ class Pipelines(run.Bench):
         ("stream", stream),
         ("jobs", jobs),
         ("where", where),
+        ("where-functions", where_functions),
+        ("account", account),
         ("grep", grep),
         ("csv", csv),
         ("last-per-key", last_per_key),

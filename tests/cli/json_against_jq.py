@@ -3,16 +3,24 @@
 
 $SPOOL names the program; $SPOOL_JSON_SEED selects other input."""
 
+import decimal
+import functools
 import json
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
 import tempfile
 
 NAMES = ("a", "b", "a", "b", "and", "a b", '}"\\', "\u00e9", "")
-STRINGS = (*NAMES, "1", "-0,", "\0\b\f\n\r\t\x1f\x7f/", "\uffff", "\U0001f600")
+STRINGS = (*NAMES, "1", "-0,", "\0\b\f\n\r\t\x1f\x7f/", "\uffff", "\U0001f600", "Ab1",
+           "007", " 1.50e1 ", "-.5")
+PATTERNS = ("^a", "b$", "\\\\d", "^\\\\w+$", "(?i)AB", "a|\u00e9", "^.$", "a(?= )")
+FLAGS = '; "i"'
+# As jq 1.7 has it; 1.6 takes one element too many from the generator.
+ANY = "def any(g; c): [first(g | select(c) | 1)] | length > 0; "
 NUMBERS = ("0", "1", "-1", "2", "100", "1.5", "-0.25", "9007199254740991")
 
 
@@ -50,7 +58,24 @@ class Generator(random.Random):
             for _ in range(self.choice((0, 1, 1, 1, 1, 2, 2, 3))))
         return text if text.startswith(".") else "." + text
 
+    def function(self):
+        kind = self.randrange(9)
+        if kind < 3:
+            return self.choice(("length", "not", "tonumber", "ascii_downcase"))
+        if kind == 3:
+            # jq 1.6 ends a string at a NUL here.
+            return f"contains({self.value(self.randrange(2))})".replace("\\u0000", "")
+        if kind == 4:
+            return f"{self.choice(('startswith', 'endswith'))}({self.string(STRINGS)})"
+        if kind == 5:
+            return f"has({self.choice((self.string(NAMES), str(self.randrange(-1, 4))))})"
+        if kind == 6:
+            return f'test("{self.choice(PATTERNS)}"{self.choice(("", "", FLAGS))})'
+        return f"any({self.choice(('.[]', '.[]?', '.a[]', '.[]?[]?', '.[] | length'))}; {self.expression(0)})"
+
     def term(self, depth):
+        if depth > 0 and self.random() < 0.35:
+            return f"({self.path()} | {self.function()})"
         if depth > 0 and self.random() < 0.2:
             return f"({self.expression(depth - 1)})"
         return self.path() if self.random() < 0.75 else self.value(self.randrange(2))
@@ -73,12 +98,17 @@ def compare(rng, root):
     spool("produce", data=data)
     matches = 0
     expressions = [rng.expression(2) for _ in range(80)]
-    program = ",".join(f"map(try (({text}) and true) catch false)" for text in expressions)
+    expressions += [f"{rng.path()} | {rng.function()}" for _ in range(40)]
+    program = ANY + ",".join(f"map([try (({text}) and true) catch null] | last)" for text in expressions)
     lines = run("jq", "-sc", program, data=data).splitlines()
     for text, results in zip(expressions, map(json.loads, lines), strict=True):
         wanted = {i for i, result in enumerate(results) if result}
-        got = set(map(int, spool("consume", f"--where={text}", "-F", "%o ").split()))
+        where = rng.choice((text, f"select({text})"))
+        done = subprocess.run([os.environ["SPOOL"], "consume", "-d", root, "t", "-q", "--summary", f"--where={where}",
+                               "-F", "%o "], capture_output=True, check=True, timeout=60)
+        got = set(map(int, done.stdout.split()))
         assert got == wanted, (text, values[min(got ^ wanted)])
+        assert json.loads(done.stderr)["skipped"] == results.count(None), text
         matches += len(got)
     assert 0.1 < matches / len(values) / len(expressions) < 0.9, matches
 
@@ -86,8 +116,19 @@ def compare(rng, root):
     program = ",".join(f'(try {path} catch ""), "|"' for path in paths)
     wanted = run("jq", "-jc", program, data=data).split(b"|")
     got = spool("consume", "-F", "".join(f"%v{{{path}}}|" for path in paths)).split(b"|")
+    written = numbers(data)
     for i, (a, b) in enumerate(zip(wanted, got, strict=True)):
-        assert a == b, (paths[i % len(paths)], values[i // len(paths)], a, b)
+        assert a == b or (a == rounded(b) and numbers(b) - numbers(a) <= written), (paths[i % len(paths)], a, b)
+
+
+def numbers(text):
+    return {decimal.Decimal(n.decode()) for n in re.findall(rb"-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?", text)}
+
+
+@functools.cache
+def rounded(text):
+    """jq 1.6 prints the nearest double, where spool keeps the value."""
+    return run("jq", "-jc", ".", data=text)
 
 
 def main():

@@ -34,6 +34,10 @@ Framed frame(const FramingOptions& options, std::string_view input, std::mt19937
   auto framer = Framer::make(options);
   CHECK(framer.has_value());
   Framed out;
+  framer->on_skip = [&](const Error& /*why*/) {
+    ++out.skipped;
+    return Result<void>();
+  };
   ParsedRecord record;
   std::string dialect;
   std::size_t used = 0;
@@ -58,12 +62,12 @@ Framed frame(const FramingOptions& options, std::string_view input, std::mt19937
     if (random == nullptr || !framer->at_record() || (*random)() % 3 != 0) continue;
     const Framer::Mark mark = framer->mark();
     CHECK(mark.number >= 0 && mark.context >= 0);
-    out.skipped += framer->skipped();
+    auto on_skip = std::move(framer->on_skip);
     framer = Framer::make(options);
+    framer->on_skip = std::move(on_skip);
     framer->begin_file({});
     framer->resume(mark, dialect);
   }
-  out.skipped += framer->skipped();
   return out;
 }
 

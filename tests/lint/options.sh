@@ -33,6 +33,7 @@ of_help() {
 				value = substr(left, length(name) + 1)
 				sub(/^ /, "", value)
 				also = ""
+				gsub(/  +/, " ", said)
 				if (match(said, /\(also --[^)]*\)$/)) {
 					also = " " substr(said, RSTART + 6, RLENGTH - 7)
 					gsub(/,/, "", also)

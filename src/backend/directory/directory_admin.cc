@@ -214,13 +214,15 @@ Result<std::optional<std::vector<OpenTransaction>>> DirectoryAdmin::list_transac
   return std::optional(std::move(out));
 }
 
-Result<bool> DirectoryAdmin::has_records(const TopicInfo& topic, PartitionId partition,
-                                         LogRange range) {
+Result<std::optional<TimestampMs>> DirectoryAdmin::first_record_time(const TopicInfo& topic,
+                                                                     PartitionId partition,
+                                                                     LogRange range) {
   const PartitionPlace place = store_.place(topic, partition);
   RecordStream stream(store_.env(), place, range.start, {});
   TRY_ASSIGN(const auto step, stream.next());
-  return (step == RecordStream::Step::kRecord ? stream.record().offset : stream.position()) <
-         range.end;
+  const bool found = step == RecordStream::Step::kRecord;
+  if ((found ? stream.record().offset : stream.position()) >= range.end) return std::nullopt;
+  return found ? stream.record().timestamp : kNoTimestamp;
 }
 
 Result<void> DirectoryAdmin::abort_transaction(const OpenTransaction& transaction) {

@@ -33,7 +33,8 @@ class DirectoryAdmin final : public Admin {
   Result<std::optional<std::vector<OpenTransaction>>> list_transactions(const TopicInfo&,
                                                                         const Partitions&,
                                                                         bool) override;
-  Result<bool> has_records(const TopicInfo&, PartitionId, LogRange) override;
+  Result<std::optional<TimestampMs>> first_record_time(const TopicInfo&, PartitionId,
+                                                       LogRange) override;
   Result<void> abort_transaction(const OpenTransaction&) override;
 
   Result<std::vector<std::string>> list_groups(bool quick) override;

@@ -135,15 +135,21 @@ Result<void> DirectoryFetcher::tolerate(const Error& error) const {
 Result<Fetcher::Batch> DirectoryFetcher::next(Offset end) {
   using Step = RecordStream::Step;
   while (position() < end) {
+    const Offset before = position();
     const auto step = stream_->next();
     blocked_ = step && *step == Step::kUndecided;
+    if (stream_->take_gone() > 0) {
+      // The stream may begin below its position, to see open transactions.
+      TRY_ASSIGN(const auto now, view_partition(env_, place_));
+      const Offset reached = step == Step::kRecord ? stream_->record().offset : position();
+      TRY(options_.overtaken(name(), before, std::min({now.log_start, reached, end})));
+    }
     if (blocked_ && reads_.abort_abandoned()) continue;
-    if (const std::int64_t gone = stream_->take_gone(); gone > 0)
-      options_.notice(
-          fmt::format("{}: {} records were deleted before they were read", name(), gone));
     if (!step) {
       TRY(tolerate(step.error()));
+      const Offset damaged = position();
       stream_->skip_damage();
+      TRY(options_.lose(name(), damaged, std::min(position(), end), {}));
       continue;
     }
     if (*step == Step::kRecord)

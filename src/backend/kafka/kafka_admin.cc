@@ -220,7 +220,9 @@ class KafkaAdmin final : public Admin {
     return std::nullopt;
   }
 
-  Result<bool> has_records(const TopicInfo& topic, PartitionId partition, LogRange range) override {
+  Result<std::optional<TimestampMs>> first_record_time(const TopicInfo& topic,
+                                                       PartitionId partition,
+                                                       LogRange range) override {
     constexpr int kFetchMs = 3000;
     if (!reader_) {
       TRY_ASSIGN(reader_, remote::Reader::open({.client = backend_.options(), .wait_ms = 10}));
@@ -228,9 +230,13 @@ class KafkaAdmin final : public Admin {
     const TopicPartition at{topic.name, partition};
     TRY(reader_->client().metadata(topic.name));
     TRY(reader_->start(at, range.start, 0, true));
-    Result<bool> out = fail(Errc::kTimeout, "the broker did not answer a fetch request in time");
+    Result<std::optional<TimestampMs>> out =
+        fail(Errc::kTimeout, "the broker did not answer a fetch request in time");
     if (const auto message = reader_->next_of(at, client_.request_timeout_ms(kFetchMs))) {
-      out = Offset(message->offset) < range.end;
+      rd_kafka_timestamp_type_t type{};
+      out = std::nullopt;
+      if (Offset(message->offset) < range.end)
+        out = TimestampMs(client_.rd().message_timestamp(&*message, &type));  // -1 at the end
       if (remote::arrival_of(*message) == remote::Arrival::kProblem)
         out = fail(remote::problem_of(client_.rd(), *message));
     }

@@ -408,8 +408,7 @@ Result<void> KafkaFetcher::skip_deleted() {
     (void)::poll(nullptr, 0, kFetchTickMs);
     return pending_signal() != 0 ? fail(interrupted()) : check_short_log();
   }
-  reads_.options_.notice(fmt::format("{}: {} records were deleted before they were read", name(),
-                                     starts.at(at) - fetched_));
+  TRY(reads_.options_.overtaken(name(), fetched_, starts.at(at)));
   fetched_ = starts.at(at);
   return {};
 }

@@ -195,7 +195,7 @@ Result<void> Session::take_topic(const kafka::MetadataResponse::Topic& topic) {
   const auto known = topics_.find(name);
   const bool found = known != topics_.end();
   if (topic.error_code == ErrorCode::kUnknownTopicOrPartition) {
-    if (!found) return fail(Errc::kNotFound, fmt::format("topic '{}' does not exist", name));
+    if (!found) return fail(options_.missing_topic(name));
     auto& since = known->second.unknown_since_ms;
     if (!since) since = steady_ms();
     if (steady_ms() - *since > kGoneAfterMs)

@@ -28,6 +28,10 @@ struct ClientOptions {
   std::int64_t write_patience_ms = 300'000;
   client::Transport* transport = nullptr;  ///< instead of sockets; librdkafka cannot use it
 
+  [[nodiscard]] Error missing_topic(const std::string& name) const {
+    return {Errc::kNotFound, 0,
+            "topic '" + name + "' does not exist on the cluster at " + settings.servers};
+  }
   void tell_outage(const std::string& text) const {
     if (const auto& to = on_outage ? on_outage : tell) to(text);
   }

@@ -39,6 +39,8 @@ class Schedule {
   bool run_command(bool follow, bool faulty);
   /// A record that the running command should have copied by now.
   [[nodiscard]] std::optional<std::string> missing_among(std::size_t records);
+  [[nodiscard]] std::int64_t stored();
+  void judge_account(std::int64_t stored_before, bool alone);
   void run_until_done();
   void judge_messages(const std::string& said);
   void judge_conflict(const std::string& said);
@@ -57,7 +59,9 @@ class Schedule {
   bool caught_up_ = false;        ///< the follower was stopped with everything copied
   std::set<std::string> advice_;  ///< the options for the next run
   std::set<std::string> doubts_;
-  int truncations_ = 0;  ///< before the running command started
+  int truncations_ = 0;               ///< before the running command started
+  std::shared_ptr<Account> account_;  ///< of the last command
+  bool settled_ = true;               ///< no earlier command has a commit under way
 };
 
 Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
@@ -125,10 +129,31 @@ int Schedule::execute(const std::vector<std::string>& words) {
   if (!parsed.contains(words)) parsed[words] = must(parse_options(*find_command(name), words));
   const Args& args = parsed[words];
   Endpoint endpoint = must(read_endpoint(name, args));
+  account_ = endpoint.common.account;
   endpoint.common.fs = &world_.disk;
   endpoint.common.transport = network_ ? &*network_ : nullptr;
   if (plan_.job == Job::kProduce) return produce_at(endpoint, args);
   return plan_.job == Job::kReplay ? replay_at(endpoint, args) : consume_at(endpoint, args);
+}
+
+std::int64_t Schedule::stored() {
+  std::int64_t sum = 0;
+  for (int partition = 0; partition < plan_.target_partitions; ++partition)
+    for (const Record& record : target_->history(partition))
+      sum += record.value == Ledger::kForeign ? 0 : 1;
+  return sum;
+}
+
+/// After status 0. Unless it ran `alone`, the command may have completed an earlier one's commit.
+void Schedule::judge_account(std::int64_t stored_before, bool alone) {
+  const Account::Totals t = account_->totals();
+  const std::int64_t gained = stored() - stored_before;
+  if (nemesis_->truncations() == 0 && (alone ? t.written != gained : t.written > gained))
+    throw Broken{fmt::format("the account has {} written, the target {}", t.written, gained)};
+  if (t.read != t.written + t.filtered || (t.filtered > 0 && !plan_.filtered))
+    throw Broken{fmt::format("the account has {} read and {} filtered", t.read, t.filtered)};
+  if (t.lost > 0 && !world_.injected.any(kTrimSource, kCompactSource))
+    throw Broken{fmt::format("the account has {} lost, but none was deleted", t.lost)};
 }
 
 bool Schedule::run_command(bool follow, bool faulty) {
@@ -153,6 +178,8 @@ bool Schedule::run_command(bool follow, bool faulty) {
       watch_follower(kSecond);
     });
   const std::size_t records = ledger_.size();
+  const std::int64_t stored_before = stored();
+  const bool alone = std::exchange(settled_, false);
   const World::Exit exit =
       world_.run(faulty ? nemesis_->arm(busy_ms) : World::Fate(), [&] { return execute(words); });
   ++runs_;
@@ -165,6 +192,8 @@ bool Schedule::run_command(bool follow, bool faulty) {
     if (faulty && world_.chance(50)) return true;  // so that the next run may meet late markers
     world_.pass(Coordinator::kMarkerDelayMaxMs);
     if (const auto missing = missing_among(records)) throw Broken{"status 0, but " + *missing};
+    judge_account(stored_before, alone);
+    settled_ = true;
     return true;
   }
   const bool gave_up =
