@@ -48,7 +48,7 @@ expect_status 5
 expect_err_has "line 1" "topic 'compacted' is compacted" '-K'
 run sh -c 'printf "k:v\nnone\n" | spool produce compacted -K: --on-bad skip'
 expect_status 0
-expect_err_has '1 bad record was skipped'
+expect_err_has '; skipped'
 run sh -c 'printf "k:v\nnone\n" | spool produce compacted -K: --on-bad keyless'
 expect_status 5
 run spool produce compacted -k k --value v

@@ -86,7 +86,7 @@ done
 seq 3 | spool produce -b "$b" again
 for how in '' '-o start'; do
 	# shellcheck disable=SC2086  # words are meant
-	run timeout 60 spool consume -b "$b" again -g again $how
+	run timeout 60 spool consume -b "$b" again -q -g again $how
 	expect_ok
 	expect_out '1\n2\n3\n'
 done

@@ -56,7 +56,7 @@ views() {
 	spool produce moved -p 0 -k k --value new --timestamp 2020-01-02
 	spool produce moved -p 1 --value keyless --timestamp 2020-01-01
 	gives new moved --last-per-key
-	expect_err_has 'skipped 1 record without a key'
+	expect_err_has 'the record has no key; skipped'
 
 	spool topics create empty
 	run spool topics list --long --format jsonl

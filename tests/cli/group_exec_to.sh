@@ -42,7 +42,8 @@ expect_ok
 run spool consume sums
 expect_out '1+2\n3+4\n5\n'
 run spool consume t -g quiet --exec true --to quiet
-expect_ok
+expect_status 0
+expect_err_has 'printed nothing'
 expect_eq 5 "$(committed quiet)" committed
 expect_eq 0 "$(records quiet)" records
 

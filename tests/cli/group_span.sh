@@ -58,7 +58,8 @@ check() {
 	expect_ok
 	expect_eq 'two,0,1 two,1,2 ' "$(exported stored)" 'committed'
 	run spool consume two -g stored -o start -o 1=stored -F '%p %o\n'
-	expect_ok
+	expect_status 0
+	expect_err_has '1 record is repeated'
 	sort out >all
 	expect_file all '0 0\n0 1\n0 2\n0 3\n1 2\n1 3\n'
 	printf 'two 0 3\ntwo 1 1\n' >offsets

@@ -64,7 +64,7 @@ says 2 "unknown action 'delte' (did you mean 'delete'?)" topics delte
 # What takes something away is for one slip only.
 says 2 "unknown action 'set-offsets';" groups set-offsets
 says 2 "unknown action 'undelete':" topics undelete
-says 3 "topic 'lgoins' does not exist (did you mean 'logins'?)" consume lgoins
+says 3 "topic 'lgoins' does not exist in the directory '$SPOOL_DIR' (did you mean 'logins'?)" consume lgoins
 says 2 "for a pattern: --regex 'log.*'" topics delete -y 'log*'
 run spool topics ls
 expect_ok

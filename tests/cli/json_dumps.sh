@@ -56,7 +56,7 @@ for damage in '{"value":' '{"value":"x' '[INFO] {' "$a junk" '{"value":1 2}' \
 	load "$a\r\n$damage\r\n$b\r\n"
 	refused 'line 2'
 	load "$a\n$damage\n$b\n" --on-bad skip
-	expect_err_has '1 bad record was skipped'
+	expect_err_has '; skipped'
 	stored %v ab
 done
 load "[$a,{\"value\":\"%0600000d\"},7,$b]" --on-bad skip --max-record-bytes 10

@@ -46,7 +46,7 @@ expect_eq 9007199254740992 "$(spool consume wide --where '. == 9007199254740992.
 printf 'n\n5\n500\n' | spool produce cells --input csv
 run spool consume cells --where '.n > 100'
 expect_err_has 'strings of digits'
-for bad in '' '.a | not' '.a[]' '.a[1:]' '.a?' '..' '.a.' '.a = 1' '.a-b' '1 < 2 < 3' '(.a' \
+for bad in '' '.a | keys' 'any(.a)' 'test("(")' '(select(.a))' '.a[]' '.a[1:]' '.a?' '..' '.a.' '.a = 1' '.a-b' '1 < 2 < 3' '(.a' \
 	'.a == DE' '.a == "x' '"\(.a)"' '.a andy' '[.a]' "$(printf '%9999s' '' | tr ' ' '(')"; do
 	run spool consume wide --where "$bad"
 	expect_status 2

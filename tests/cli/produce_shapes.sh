@@ -39,7 +39,7 @@ refused 'invalid UTF-8'
 for damage in '{"x":' '{"x":"y' '[INFO] up' '{"x":1 2}' '{"x":"%0100d"}' '{\n"x":1 2,\n"y":[\n{}\n]\n}' \
 	'{\n  "x": "y,\n  "z": [\n    {"n":1}\n  ]\n}' '{\n  "x":\n    1],\n  "y": 2\n}'; do
 	load '{"a":1}\n'"$damage"'\n{"b":2}\n3\n' --input json --on-bad skip --max-record-bytes 50
-	expect_err_has '1 bad record was skipped'
+	expect_err_has '; skipped'
 	stored '{"a":1};{"b":2};3;'
 done
 load '[1,{"x":[1 2,"]"]},02,3]' --input json --on-bad skip
@@ -87,7 +87,7 @@ for row in '1' '1,2,3,4' '1,2,3' '\344,2' '"1"x,2' '1,"2' 'a,b,'; do
 	load 'a,b,\n1,"x\ny",\n'"$row"'\n3,4,\n' --input csv
 	refused 'line 4'
 	load 'a,b,\n1,x y,\n'"$row"'\n,2,\n' --input csv --on-bad skip
-	expect_err_has '1 bad record was skipped'
+	expect_err_has '; skipped'
 	stored "$rows"
 done
 

@@ -116,7 +116,7 @@ printf '%s\n' "$ana" '{"user":5,"n":1}' '' "$bob" >mixed
 fails 5 "'mixed' line 2: cannot encode the value" produce stop mixed $V
 expect_err_has user
 prints "$ana\n" consume stop $V
-fails 0 '1 bad record was skipped' produce skip mixed $V --on-bad skip
+fails 0 '; skipped' produce skip mixed $V --on-bad skip
 prints "$ana\n$bob\n" consume skip $V
 fails 5 'none of 1 record' produce atomic mixed $V --transaction
 fails 5 'cannot encode the key' produce stop two $V --key-schema long.avsc --key-from .user

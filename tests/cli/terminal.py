@@ -70,7 +70,7 @@ def colours(program):
         return text.startswith(b"\x1b[1;31mspool:\x1b[0m ")
 
     missing = ("consume", "missing")
-    plain = b"spool: topic 'missing' does not exist"
+    plain = f"spool: topic 'missing' does not exist in the directory '{program.env['SPOOL_DIR']}'".encode()
     status, out, shown = program.on_terminal(*missing)
     check((status, out) == (3, b"") and coloured(shown), f"on a terminal: {shown!r}")
     check(shown.replace(b"\x1b[1;31m", b"").replace(b"\x1b[0m", b"").strip() == plain,

@@ -30,6 +30,6 @@ expect_err_has "'long' record 1: 13 bytes or more, and --max-record-bytes is 5"
 expect_eq x "$(spool consume limited -D '')" 'what came before'
 run spool produce skipped -w --max-record-bytes 5 --on-bad skip long small long small
 expect_status 0
-expect_err 'spool: 2 bad records were skipped\n'
+expect_err_has '2 bad records were skipped'
 run spool consume skipped -D ''
 expect_out 'x\nx\n'

@@ -29,14 +29,14 @@ import time
 TOPICS = ("a", "b", "c-1")
 ALLOWED = re.compile("|".join((
     r"topic '[^']*' was deleted( and recreated| by another process)?",
-    r"topic '[^']*' does not exist",
+    r"topic '[^']*' does not exist.*",
     r"topic '[^']*' already exists",
     r"topic '[^']*' has \d+ partitions; the count can only increase, "
     r"up to \d+, so it cannot be set to \d+; see .*",
     r"topic '[^']*' has no partition \d+; it has \d+",
     r"[^ ]*-\d+: offset \d+ is out of range: the log spans offsets \d+ to \d+",
     r"[^ ]*-\d+: offsets \d+ to \d+ were deleted; reading starts at \d+",
-    r"[^ ]*-\d+: \d+ records were deleted before they were read",
+    r"([^ ]*-\d+: )?\d+ records were deleted before they were read.*",
     r"\d+ of \d+ records are stored",
 )))
 

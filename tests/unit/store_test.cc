@@ -269,8 +269,10 @@ TEST_F(StoreTest, ANameThatIsNearlyRightIsOffered) {
   (void)p->create("logins");
   (void)p->create("clicks");
   EXPECT_EQ(p->store->find_topic("lgoins").error().context,
-            "topic 'lgoins' does not exist (did you mean 'logins'?)");
-  EXPECT_EQ(p->store->find_topic("orders").error().context, "topic 'orders' does not exist");
+            "topic 'lgoins' does not exist in the directory '" + p->store->env().root +
+                "' (did you mean 'logins'?)");
+  EXPECT_EQ(p->store->find_topic("orders").error().context,
+            "topic 'orders' does not exist in the directory '" + p->store->env().root + "'");
 }
 
 TEST_F(StoreTest, TheBrokersDirectoryListsItsTopics) {
