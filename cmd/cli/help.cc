@@ -64,9 +64,10 @@ struct HelpSection {
 constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"produce", "input options",
      "value delimiter null whole lines key-delimiter format json null-marker on-bad count "
-     "max-record-bytes input separator skip-lines record-start"},
+     "max-record-bytes input separator columns no-header skip-lines record-start"},
     {"produce", "file options",
-     "resume resend-doubtful skip-doubtful at-least-once complete follow source-header"},
+     "resume resend-doubtful skip-doubtful at-least-once complete settle follow source-header "
+     "source-key"},
     {"produce", "record options",
      "key key-from header tombstone timestamp timestamp-from partition partitioner"},
     {"produce", "delivery options", "compression acks fsync linger batch-bytes transaction rate"},

@@ -1,8 +1,12 @@
 #pragma once
 /// --input csv: turns each row into a JSON object whose names come from the header.
 
+#include <functional>
 #include <memory>
+#include <optional>
+#include <vector>
 
+#include "format/cell_type.h"
 #include "format/record_reader.h"
 
 namespace spool {
@@ -14,6 +18,17 @@ inline constexpr std::int64_t kCsvTitleLinesMax = 100;
 struct CsvOptions {
   char separator = '\0';  ///< NUL: detect it
   bool titles = true;     ///< whether a title may precede the header
+  bool escaped = false;   ///< backslashes instead of quotes, as databases write TSV
+  struct Column {
+    std::string name;
+    std::optional<CellType> type;
+  };
+  std::vector<Column> columns = {};
+  bool has_header = true;  ///< else `columns` names them all, in order
+  /// The type of a column that has none of its own. May be empty.
+  std::function<CellType(std::string_view name)> type_of = {};
+  /// The dialect of the file that this one was rotated from, whose header it may lack.
+  std::string inherited = {};
 };
 
 /// `dialect` is empty, or what an earlier reader of the same file returned.

@@ -80,6 +80,8 @@ class Framer {
   [[nodiscard]] std::string dialect() const { return reader_ ? reader_->dialect() : std::string(); }
   /// After begin_file(): the next buffer starts at `mark`.
   void resume(Mark mark, std::string_view dialect);
+  /// For the files that begin from now on.
+  [[nodiscard]] CsvOptions& csv() { return options_.csv; }
   /// Whether the input is text that JsonTranscoder must convert first.
   [[nodiscard]] bool transcodes() const { return options_.mode >= FramingOptions::Mode::kJson; }
   /// Whether a record may be complete although next() waits for the line that follows it.

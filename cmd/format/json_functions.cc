@@ -58,7 +58,25 @@ std::optional<bool> json_has(const TypedJson& input, JsonElement key) {
   return index > -1 && index < static_cast<double>(json_array_length(input.json));
 }
 
-/// jq also takes blanks around a number, `+1`, `007`, `1.` and `.5`.
+bool append_json_length(JsonElement input, std::string& out) {
+  if (input.is_bool()) return false;
+  if (input.is_number()) {
+    append_compact_json(input, out);
+    if (out.starts_with('-')) out.erase(0, 1);
+    return true;
+  }
+  const auto starts_character = [](char c) { return (static_cast<unsigned char>(c) >> 6) != 2; };
+  out +=
+      fmt::format_int(input.is_string()  ? std::ranges::count_if(json_text(input), starts_character)
+                      : input.is_array() ? json_array_length(input)
+                      : input.is_object() ? std::ssize(sorted_json_members(input))
+                                          : 0)
+          .c_str();
+  return true;
+}
+
+}  // namespace
+
 bool append_json_number(std::string_view text, std::string& out) {
   const auto take = [&](std::string_view any) {
     const bool found = !text.empty() && any.find(text.front()) != std::string_view::npos;
@@ -88,25 +106,6 @@ bool append_json_number(std::string_view text, std::string& out) {
   }
   return text.find_first_not_of(kBlanks) == std::string_view::npos;
 }
-
-bool append_json_length(JsonElement input, std::string& out) {
-  if (input.is_bool()) return false;
-  if (input.is_number()) {
-    append_compact_json(input, out);
-    if (out.starts_with('-')) out.erase(0, 1);
-    return true;
-  }
-  const auto starts_character = [](char c) { return (static_cast<unsigned char>(c) >> 6) != 2; };
-  out +=
-      fmt::format_int(input.is_string()  ? std::ranges::count_if(json_text(input), starts_character)
-                      : input.is_array() ? json_array_length(input)
-                      : input.is_object() ? std::ssize(sorted_json_members(input))
-                                          : 0)
-          .c_str();
-  return true;
-}
-
-}  // namespace
 
 std::string_view json_kind_name(JsonElement value) {
   if (value.is_string()) return "a string";

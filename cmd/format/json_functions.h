@@ -16,6 +16,9 @@ namespace spool {
 /// Appends the result of `length`, `tonumber` or `ascii_downcase` as JSON. False for an error.
 [[nodiscard]] bool append_json_result(JsonExpression::Kind function, JsonElement input,
                                       std::string& out);
+/// Appends a text as a JSON number, if it is one. Like jq, it also takes blanks around it, `+1`,
+/// `007`, `1.` and `.5`.
+[[nodiscard]] bool append_json_number(std::string_view text, std::string& out);
 /// "null", "a string" and so on, for messages.
 [[nodiscard]] std::string_view json_kind_name(JsonElement value);
 

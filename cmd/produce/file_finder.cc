@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <fnmatch.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -24,8 +23,12 @@ FileFinder::FileFinder(const std::vector<std::string>& arguments, const std::str
 
 bool FileFinder::covers(const std::string& origin) const {
   return literals_.contains(origin) || std::ranges::any_of(arguments_, [&](const Argument& a) {
-           return a.glob && ::fnmatch(a.absolute.c_str(), origin.c_str(), FNM_PATHNAME) == 0;
+           return a.glob && file_glob_matches(a.absolute, origin);
          });
+}
+
+bool FileFinder::names(const std::string& name) const {
+  return literals_.contains(absolute_name(name));
 }
 
 void FileFinder::warn_once(const std::string& text) {
@@ -50,8 +53,11 @@ Result<FoundFile*> FileFinder::add(const std::string& path, FoundFiles& out) con
 Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, FoundFiles& homes,
                                    FoundFiles& out) {
   for (const Argument& a : arguments_) {
-    folders_.insert(folder_name(a.absolute));
-    const auto names = a.glob ? expand_file_glob(a.text) : std::vector{a.text};
+    const auto [names, folders, unreadable] =
+        a.glob ? expand_file_glob(a.text) : GlobMatches{{a.text}, {folder_name(a.absolute)}, {}};
+    folders_.insert(folders.begin(), folders.end());
+    for (const Error& error : unreadable)
+      if (warned_.insert(error.context).second) unreadable_.push_back(error);
     const bool none = std::ranges::all_of(names, [&](const std::string& name) {
       return a.glob && (real_name(name) == state_ || real_name(name) == state_ + ".tmp");
     });

@@ -32,8 +32,12 @@ class FileFinder {
 
   /// Whether an argument is, or matches, this absolute name.
   [[nodiscard]] bool covers(const std::string& origin) const;
+  /// Whether an argument is this very name, and no glob.
+  [[nodiscard]] bool names(const std::string& name) const;
   /// `all`: also look for the tracked files that are not wanted.
   [[nodiscard]] Result<FoundFiles> find(const std::vector<TrackedFile>& tracked, bool all);
+  /// The folders of globs that could not be listed, each once.
+  [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }
   /// Those that the last find() depended on.
   [[nodiscard]] const std::set<std::string>& folders() const { return folders_; }
 
@@ -55,6 +59,7 @@ class FileFinder {
   bool quiet_;
   std::set<std::string> folders_;
   std::set<std::string> warned_;
+  std::vector<Error> unreadable_;
 };
 
 }  // namespace spool

@@ -1,6 +1,7 @@
 #include "produce/file_loader.h"
 
 #include <algorithm>
+#include <sys/resource.h>
 
 #include <fmt/format.h>
 
@@ -25,7 +26,9 @@ constexpr std::int64_t kLookIdleMaxMs = 60'000;
 /// With many files, looks may take this fraction of the time: while they change, and while idle.
 constexpr std::int64_t kBusyLookShare = 4;
 constexpr std::int64_t kIdleLookShare = 500;
-constexpr std::int64_t kOpenFilesMax = 128;
+/// At most so many files stay open, and at most this fraction of the limit on descriptors.
+constexpr rlim_t kOpenFilesMax = 4096;
+constexpr rlim_t kOpenFilesShare = 8;
 constexpr std::string_view kSettingsNote = "options ";
 
 /// Makes the next look check the file's content, even if its size and time are the same.
@@ -114,12 +117,48 @@ Result<void> FileLoader::checkpoint_if_due() {
 
 Result<std::shared_ptr<OpenFile>> FileLoader::open_file(TrackedFile& file) {
   if (file.open) return file.open;
-  TRY_ASSIGN(auto open, OpenFile::open(file.path, file.version.id));
-  const auto is_open = [](const TrackedFile& f) { return f.open != nullptr; };
-  if (options_.follow && !file.rotated() &&
-      std::ranges::count_if(tracker_.files(), is_open) < kOpenFilesMax)
-    file.open = open;
-  return open;
+  return OpenFile::open(file.path, file.version.id);
+}
+
+/// A follower can finish an open file wherever it is moved, and after it is deleted.
+void FileLoader::keep_recent_open() {
+  rlimit limit{};
+  (void)::getrlimit(RLIMIT_NOFILE, &limit);
+  std::vector<TrackedFile*> files;
+  for (TrackedFile& f : tracker_.files())
+    if (f.wanted && !f.rotated()) files.push_back(&f);
+  const auto kept =
+      files.begin() + static_cast<std::ptrdiff_t>(std::min<rlim_t>(
+                          {files.size(), kOpenFilesMax, limit.rlim_cur / kOpenFilesShare}));
+  std::ranges::nth_element(files, kept, std::greater(), [](const TrackedFile* f) {
+    return std::pair(f->version.modified_ns, f->source);
+  });
+  for (auto f = kept; f != files.end(); ++f)
+    (*f)->open.reset();
+  for (auto f = files.begin(); f != kept; ++f)
+    (*f)->open = open_file(**f).value_or(nullptr);  // reading it reports a failure
+}
+
+/// Reports what is wrong with one file or folder. The others are loaded, and the command fails at
+/// its end.
+Result<void> FileLoader::set_aside(const Error& why) {
+  set_aside_ = why.code;
+  return tracker_.account().skip_file(why.message(), true);
+}
+
+/// The one rule for --settle, --complete and -w.
+bool FileLoader::is_finished(const TrackedFile& file, const OpenFile& open) {
+  if (!file.idle_for(options_.settle_ms.value_or(0))) return false;
+  const OpenFile::Writers writers = open.writers();
+  if (writers == OpenFile::Writers::kUnknown && options_.settle_ms > 0 && !quiet_ &&
+      !std::exchange(told_of_writers_, true))
+    say(
+        fmt::format("cannot see whether '{}' is open for writing, which only its owner and root "
+                    "can on a local file system; time alone decides that it is finished",
+                    file.path));
+  // A writer may have added more before it left.
+  return writers != OpenFile::Writers::kSome &&
+         open.version().value_or(file.version).size == file.version.size;
 }
 
 /// Notes how a file begins that has nothing stored yet. True if that must be saved.
@@ -133,11 +172,11 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   if (!file.head.begins(start)) return changed_since_look(file);
   if (const auto packing = packing_of(start);
       !packing.empty() && tracker_.decoding({}, true).unpack) {
-    if (!std::exchange(file.noticed, true))
-      TRY(tracker_.account().skip_file(
-          fmt::format("skipping '{}', because {} files cannot be unpacked", file.path, packing)));
-    file.done = true;
-    return dirty_ = true;
+    file.failed = true;
+    TRY(set_aside({Errc::kInvalid, 0,
+                   fmt::format("cannot load '{}', because {} files cannot be unpacked", file.path,
+                               packing)}));
+    return false;
   }
   if (!start.empty() && !std::exchange(file.inspected, true)) taker_.inspect(file.path, start);
   const std::size_t line = std::min(start.find('\n'), TrackedFile::kLeadBytes - 1) + 1;
@@ -205,16 +244,21 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
 /// Decides about the rest of the buffer, which is not a record unless the text ends here.
 Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   TrackedFile& f = r.file;
-  if (const auto whole = r.text.end(); !whole) {
-    if (!options_.follow) return fail(whole.error());
-    notice(f, fmt::format("warning: {}; waiting for the rest", whole.error().message()));
+  if (const auto ended = r.text.end(); !ended) {
+    if (!options_.follow) return fail(ended.error());
+    notice(f, fmt::format("warning: {}; waiting for the rest", ended.error().message()));
     f.stalled = true;
     return Next::kOn;
   }
-  const bool complete = r.text.packed() || options_.framing.mode == FramingOptions::Mode::kWhole;
+  const bool whole = options_.framing.mode == FramingOptions::Mode::kWhole;
+  const bool complete = r.text.packed() || (whole && is_finished(f, r.open));
+  const bool settles = options_.settle_ms && !whole && !buffer_.empty();
   const bool resumed = f.cut > f.stored.bytes && f.cut == r.text.position();
   const bool closed =
-      complete || (!resumed && (options_.complete || tracker_.is_closed(f, r.open)));
+      complete ||
+      (!resumed && !whole &&
+       ((options_.settle_ms && (settles || !options_.follow) && is_finished(f, r.open)) ||
+        tracker_.is_closed(f, r.open)));
   const std::size_t lines = framer_.joins_lines() ? buffer_.text().rfind('\n') + 1 : 0;
   const bool idle = f.idle_for(kRecordIdleMs);
   if (closed || resumed || (idle && lines > 0)) {
@@ -230,17 +274,23 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
     if (resumed) return Next::kLookAgain;
   }
   if (numbers_ != nullptr) numbers_->abandon(f.source);
-  if (closed) f.open.reset();
-  f.done = buffer_.empty() && framer_.at_record();
-  const bool timed = !f.done && (f.rotated() || (!idle && (lines > 0 || options_.follow)));
+  if (closed && f.rotated()) f.open.reset();
+  f.done = buffer_.empty() && framer_.at_record() && (complete || !whole);
+  const bool timed = !f.done && (f.rotated() || (settles && options_.follow) ||
+                                 (!idle && (lines > 0 || options_.follow)));
   timed_ = timed_ || timed;
   f.stalled = !f.done && !timed;
   dirty_ = true;
+  if (!f.done && (last_pass_ || !timed) && (settles || whole))
+    notice(f,
+           fmt::format("'{}': the last {} bytes are held back, because it is still being written",
+                       f.path, r.text.position() - f.stored.bytes));
   if (!f.done && (last_pass_ || !timed))
     notice(f, fmt::format("'{}': the last {} bytes are an unfinished record, which is held back "
                           "until it is complete or the file is rotated{}",
                           f.path, r.text.position() - f.stored.bytes,
-                          options_.follow ? "" : "; use --complete if the file is finished"));
+                          options_.follow ? "; --settle DUR stores it once the file is finished"
+                                          : "; use --complete if the file is finished"));
   return Next::kOn;
 }
 
@@ -259,6 +309,11 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
   Reading r{
       f, *open, std::move(text), f.stored, std::move(recent), f.stored.bytes - f.tail.bytes, guard};
   buffer_.clear();
+  const bool blank = r.recent.find_first_not_of('\0') == std::string::npos;
+  const TrackedFile* const before = blank ? tracker_.predecessor(f) : nullptr;
+  framer_.csv().inherited = before != nullptr && before->path != f.home ? before->dialect : "";
+  // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
+  bool in_hole = before != nullptr && r.text.plain() && tracker_.decoding({}, true).unpack;
   taker_.begin_file(f.path, f.name);
   if (f.stored.bytes > 0) framer_.resume(f.mark, f.dialect);
   if (numbers_ != nullptr) numbers_->select(f.source);
@@ -266,6 +321,11 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
     std::size_t got = 0;
     TRY(read_more(r, got));
     if (got == 0) return finish_text(r);
+    if (in_hole) {
+      const std::size_t zeros = std::min(buffer_.text().find_first_not_of('\0'), buffer_.size());
+      advance(r, {zeros, zeros, false, framer_.mark()});
+      in_hole = buffer_.empty();
+    }
     if (f.cut == f.stored.bytes && f.cut > 0 && !r.recent.ends_with('\n') && !framer_.transcodes())
       notice(f, fmt::format("warning: '{}' grew after its unfinished last record was stored; the "
                             "rest becomes another record",
@@ -282,6 +342,9 @@ Result<FileLoader::Next> FileLoader::read_all() {
   TRY_ASSIGN(const std::vector<TrackedFile*> files, tracker_.look());
   look_ms_ = steady_ms() - began;
   timed_ = false;
+  for (const Error& error : tracker_.take_unreadable())
+    TRY(set_aside(error));
+  if (options_.follow) keep_recent_open();
   for (TrackedFile& f : tracker_.files()) {
     if (f.rotated() && f.open && f.done && tracker_.is_closed(f, *f.open) && !f.gone)
       f.open.reset();
@@ -297,13 +360,17 @@ Result<FileLoader::Next> FileLoader::read_all() {
   }
   if (std::exchange(unsaved_start_, false)) TRY(checkpoint(Save::kNow));
   for (TrackedFile* f : files) {
-    if ((f->stalled && !f->rotated()) || (f->done && !f->gone)) continue;
+    if ((f->stalled && !f->rotated()) || (f->done && !f->gone) || f->failed) continue;
     auto next = read(*f);
     // Text that is not stored may still be corrected.
     const bool ahead = numbers_ != nullptr && numbers_->is_ahead(f->source);
     if (!ahead && f->stored.bytes < f->head.bytes && (next || next.error().code != Errc::kDeleted))
       f->head = f->stored;
-    if (!next || *next != Next::kOn) return next;
+    f->failed = !next && next.error().code == Errc::kInvalid && !producer_.failed() &&
+                options_.framing.on_bad == FramingOptions::OnBad::kSkip &&
+                !tracker_.account().strict();
+    if (f->failed) TRY(set_aside(next.error()));
+    if (!f->failed && (!next || *next != Next::kOn)) return next;
   }
   return Next::kOn;
 }
@@ -343,7 +410,7 @@ Result<void> FileLoader::load() {
       if (!wait()) return {};
     } else if (!timed_ || std::exchange(last_pass_, true) ||
                !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
-      return {};
+      return set_aside_ ? fail(*set_aside_, "not every file could be loaded") : Result<void>();
     }
   }
 }

@@ -79,6 +79,9 @@ class FileLoader {
   [[nodiscard]] Result<void> checkpoint_if_due();
   [[nodiscard]] Result<std::shared_ptr<OpenFile>> open_file(TrackedFile& file);
   [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
+  void keep_recent_open();
+  [[nodiscard]] Result<void> set_aside(const Error& why);
+  [[nodiscard]] bool is_finished(const TrackedFile& file, const OpenFile& open);
   void advance(Reading& r, const TextTaker::Taken& taken);
   [[nodiscard]] Result<bool> take(Reading& r, std::size_t bytes, bool eof);
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
@@ -105,6 +108,8 @@ class FileLoader {
   bool unsaved_start_ = false;  ///< a checkpoint must precede the next record
   bool timed_ = false;  ///< a record will be complete after a while, without any change to a file
   bool last_pass_ = false;
+  bool told_of_writers_ = false;
+  std::optional<Errc> set_aside_;  ///< the error of a file or folder that did not stop the others
   std::int64_t checkpointed_ms_ = 0;
   std::int64_t checkpoint_ms_ = 0;
   std::int64_t look_ms_ = 0;  ///< how long the last look took

@@ -1,13 +1,62 @@
 #include "produce/file_names.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <dirent.h>
 #include <filesystem>
-#include <glob.h>
-#include <span>
+#include <fnmatch.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 namespace spool {
+namespace {
+
+/// Removes the first part of a path and the slashes after it.
+std::string take_path_part(std::string_view& path) {
+  const std::string part(path.substr(0, path.find('/')));
+  path.remove_prefix(std::min(path.find_first_not_of('/', part.size()), path.size()));
+  return part;
+}
+
+/// `folder` is empty or ends in a slash.
+void walk_glob(const std::string& folder, std::string_view glob, GlobMatches& out) {
+  std::string_view rest = glob;
+  const std::string part = take_path_part(rest);
+  const auto go_to = [&](const std::string& path) {
+    if (rest.empty()) return out.names.push_back(path);
+    walk_glob(path + '/', rest, out);
+  };
+  const bool literal = part.find_first_of("*?[\\") == std::string::npos;
+  if (literal && !rest.empty() && ::access((folder + part + '/').c_str(), F_OK) == 0)
+    return go_to(folder + part);
+  DIR* const dir = ::opendir(folder.empty() ? "." : folder.c_str());
+  if (dir == nullptr && literal && ::access((folder + part).c_str(), F_OK) == 0)
+    return go_to(folder + part);
+  if (dir == nullptr) {
+    if (const int e = errno; e != ENOENT && e != ENOTDIR && e != ELOOP)
+      out.unreadable.push_back({Errc::kIo, e, "cannot list the folder '" + folder + "'"});
+    return;
+  }
+  out.folders.push_back(absolute_name(folder.empty() ? "./" : folder));
+  std::vector<std::string> found;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's own
+  while (const dirent* entry = ::readdir(dir))
+    if (const std::string name = static_cast<const char*>(entry->d_name);
+        name != "." && name != ".." && ::fnmatch(part.c_str(), name.c_str(), FNM_PERIOD) == 0)
+      found.push_back(folder + name);
+  ::closedir(dir);
+  if (part == "**" && !rest.empty()) walk_glob(folder, rest, out);
+  for (const std::string& path : found) {
+    struct stat st{};
+    if (part == "**" && ::lstat(path.c_str(), &st) == 0 && S_ISDIR(st.st_mode)) {
+      walk_glob(path + '/', glob, out);
+    } else if (part != "**" || rest.empty()) {
+      go_to(path);
+    }
+  }
+}
+
+}  // namespace
 
 std::string absolute_name(const std::string& name) {
   std::error_code error;
@@ -30,15 +79,26 @@ bool is_file_glob(const std::string& argument) {
          ::access(argument.c_str(), F_OK) != 0;
 }
 
-std::vector<std::string> expand_file_glob(const std::string& glob) {
-  glob_t found{};
-  std::vector<std::string> out;
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): only tilde expansion is unsafe
-  if (::glob(glob.c_str(), 0, nullptr, &found) == 0)
-    for (const char* name : std::span(found.gl_pathv, found.gl_pathc))
-      out.emplace_back(name);
-  ::globfree(&found);
+GlobMatches expand_file_glob(const std::string& glob) {
+  GlobMatches out;
+  const std::size_t root = std::min(glob.find_first_not_of('/'), glob.size());
+  walk_glob(glob.substr(0, root), std::string_view(glob).substr(root), out);
+  std::ranges::sort(out.names);
+  out.names.erase(std::unique(out.names.begin(), out.names.end()), out.names.end());
   return out;
+}
+
+bool file_glob_matches(std::string_view glob, std::string_view path) {
+  while (!glob.empty() && !path.empty()) {
+    const std::string part = take_path_part(glob);
+    if (part == "**") {
+      while (!glob.empty() && !path.empty() && !file_glob_matches(glob, path))
+        (void)take_path_part(path);
+      return !path.empty();
+    }
+    if (::fnmatch(part.c_str(), take_path_part(path).c_str(), 0) != 0) return false;
+  }
+  return glob.empty() && path.empty();
 }
 
 std::string_view unpacked_name(std::string_view path) {
@@ -65,6 +125,20 @@ std::vector<std::string> rotation_bases(std::string_view path) {
 
 bool is_rotation_of(std::string_view path, std::string_view base) {
   return path.starts_with(base) && std::ranges::count(rotation_bases(path), base) > 0;
+}
+
+bool is_rotation_with_extension(std::string_view path, std::string_view base) {
+  const std::size_t dot = base.rfind('.');
+  path = unpacked_name(path);
+  return dot != std::string_view::npos && dot > base.rfind('/') + 1 &&
+         path.ends_with(base.substr(dot)) &&
+         is_rotation_of(path.substr(0, path.size() - (base.size() - dot)), base.substr(0, dot));
+}
+
+bool is_backup_of(std::string_view path, std::string_view base) {
+  if (!path.starts_with(base)) return false;
+  path.remove_prefix(base.size());
+  return path.ends_with('~') || path == ".bak" || path == ".orig";
 }
 
 bool is_named_like(std::string_view path, std::string_view base) {

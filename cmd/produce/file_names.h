@@ -20,8 +20,14 @@ namespace spool {
 
 /// Whether an argument has wildcards and is not the name of a file.
 [[nodiscard]] bool is_file_glob(const std::string& argument);
-/// Sorted.
-[[nodiscard]] std::vector<std::string> expand_file_glob(const std::string& glob);
+struct GlobMatches {
+  std::vector<std::string> names;    ///< sorted
+  std::vector<std::string> folders;  ///< in which a change can change the matches; absolute
+  std::vector<Error> unreadable;     ///< such folders
+};
+/// As the shell does; `**` as a whole part is any number of folders, but for links to them.
+[[nodiscard]] GlobMatches expand_file_glob(const std::string& glob);
+[[nodiscard]] bool file_glob_matches(std::string_view glob, std::string_view path);
 
 /// Without `.gz` or `.zst`.
 [[nodiscard]] std::string_view unpacked_name(std::string_view path);
@@ -29,6 +35,11 @@ namespace spool {
 /// `app.log-20260131` or `app.log.gz`.
 [[nodiscard]] std::vector<std::string> rotation_bases(std::string_view path);
 [[nodiscard]] bool is_rotation_of(std::string_view path, std::string_view base);
+/// The same with the number or the date before the extension: `app.1.log` or
+/// `app-2026-01-31.log.gz`.
+[[nodiscard]] bool is_rotation_with_extension(std::string_view path, std::string_view base);
+/// Whether an editor, patch(1) or rsync(1) keeps an old version of `base` there.
+[[nodiscard]] bool is_backup_of(std::string_view path, std::string_view base);
 /// Whether `path` is in the folder of `base` and begins with its name without the extension, as
 /// `app-2026-01-31.log` does for `app.log`. Such a file may just as well be unrelated.
 [[nodiscard]] bool is_named_like(std::string_view path, std::string_view base);

@@ -16,6 +16,7 @@ namespace {
 /// Of a grown file with more than this stored, only the start and the end of that text are checked.
 constexpr std::int64_t kVerifiedBytesMax = std::int64_t{64} << 20;
 constexpr std::size_t kTwinBytes = std::size_t{1} << 20;
+constexpr std::int64_t kPackedMagicBytes = 4;
 constexpr std::int64_t kGoneFilesMax = 1000;
 constexpr std::int64_t kRotatedIdleMs = 5000;
 constexpr int kLooksMax = 1000;
@@ -116,6 +117,23 @@ Result<void> FileTracker::match_identities(Look& look) {
   return {};
 }
 
+/// An editor renames the old version to a backup, and writes the new one in its place.
+Result<bool> FileTracker::match_saved(Look& look, const FoundFile& found) const {
+  for (std::size_t i = 0; i < files_.size() && found.path == found.home; ++i) {
+    const TrackedFile& f = files_[i];
+    Match& match = look.matches[i];
+    if (f.home != found.path || match.at == nullptr || !is_backup_of(match.at->path, f.home) ||
+        f.stored.bytes == 0)
+      continue;
+    TRY_ASSIGN(const bool same, holds(found, f, options_.whole));
+    if (!same) continue;
+    match.at = &found;
+    match.lost = true;
+    return true;
+  }
+  return false;
+}
+
 /// Looks for a lost file whose text `found` has. Equal text alone is not enough for that.
 Result<bool> FileTracker::match_content(Look& look, const FoundFile& found) const {
   std::optional<std::string> start;
@@ -188,7 +206,53 @@ Result<const FoundFile*> FileTracker::original_of(const Look& look, const FoundF
     const TrackedFile& f = files_[static_cast<std::size_t>(match - look.matches.begin())];
     if (!f.head.begins(theirs)) return fail(Errc::kDeleted, "truncated meanwhile");
   }
-  return static_cast<const FoundFile*>(nullptr);
+  return packed_from(look, found);
+}
+
+/// The rotated file that is being compressed into `found`, whatever their names are.
+Result<const FoundFile*> FileTracker::packed_from(const Look& look, const FoundFile& found) const {
+  const FoundFile* const none = nullptr;
+  const auto is_rotated = [&](const Match& match) {
+    return match.at != nullptr &&
+           match.at->path != files_[static_cast<std::size_t>(&match - look.matches.data())].home;
+  };
+  if (options_.whole || std::ranges::none_of(look.matches, is_rotated)) return none;
+  TRY_ASSIGN(Opened opened, open(found));
+  // Until its first bytes are written, only its name tells that it will be compressed.
+  if (!opened.text.packed() && !has_packed_name(found.path)) return none;
+  TRY_ASSIGN(const std::string ours, opened.text.start(kTwinBytes));
+  const bool whole = opened.text.packed() && opened.text.end();
+  for (const Match& match : look.matches) {
+    if (!is_rotated(match)) continue;
+    if (!opened.text.packed() && found.version.size < kPackedMagicBytes) return match.at;
+    TRY_ASSIGN(const std::string theirs,
+               start_of(*match.at, whole ? ours.size() + 1 : ours.size()));
+    if (opened.text.packed() &&
+        (ours.size() == kTwinBytes ? theirs.starts_with(ours) : theirs == ours))
+      return match.at;
+  }
+  return none;
+}
+
+/// Names the files that may be rotations of a file that was replaced, but have no such name.
+void FileTracker::report_strangers(const Look& look) const {
+  for (std::size_t i = 0; i < files_.size(); ++i) {
+    const TrackedFile& f = files_[i];
+    const FoundFile* const at = look.matches[i].at;
+    if (!f.wanted || f.rotated() || (at != nullptr && at->path == f.home)) continue;
+    for (const FoundFile* found : look.unknown) {
+      const auto is_it = [&](const auto& pair) { return pair.first == found; };
+      const std::string_view name = std::string_view(found->path).substr(found->path.rfind('/'));
+      if (found->named() || !is_named_like(found->path, f.home) ||
+          is_backup_of(found->path, f.home) || found->version.modified_ns < f.version.modified_ns ||
+          name.find_first_of("0123456789") == std::string_view::npos ||
+          std::ranges::any_of(look.fresh, is_it) || std::ranges::any_of(look.twins, is_it))
+        continue;
+      if (!options_.quiet)
+        say(fmt::format("warning: '{}' is not loaded; if it is a rotation of '{}', name it too",
+                        found->path, f.home));
+    }
+  }
 }
 
 /// A file is new if it is named, or if it is a rotation that no run has seen under the given name.
@@ -200,7 +264,9 @@ std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile
   bool rotates = false;
   for (std::size_t i = 0; i < files_.size(); ++i) {
     const TrackedFile& f = files_[i];
-    if (found.named() ? f.home != found.home : !f.wanted || !is_rotation_of(found.path, f.home))
+    if (found.named() ? f.home != found.home
+                      : !f.wanted || !(is_rotation_of(found.path, f.home) ||
+                                       is_rotation_with_extension(found.path, f.home)))
       continue;
     const FoundFile* const at = look.matches[i].at;
     // A file with nothing stored may have been copied and truncated without a trace.
@@ -210,6 +276,11 @@ std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile
     out.origin = f.origin;
     if (!found.named()) out.name = f.name;
   }
+  if (found.named() &&
+      is_backup_of(found.path, found.path.substr(0, found.path.find_last_of(".~"))) &&
+      !finder_.names(found.name))
+    for (const TrackedFile& f : files_)
+      if (is_backup_of(found.path, f.home)) return std::nullopt;
   if (found.named()) out.origin = absolute_name(found.name);
   if (!found.named() && (!rotates || found.version.modified_ns < out.since_ns)) return std::nullopt;
   out.path = found.path;
@@ -220,7 +291,8 @@ std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile
 /// Errc::kDeleted if a file changed under its hands.
 Result<void> FileTracker::match(Look& look) {
   TRY(match_identities(look));
-  for (const auto matcher : {&FileTracker::match_content, &FileTracker::match_short_copy}) {
+  for (const auto matcher :
+       {&FileTracker::match_saved, &FileTracker::match_content, &FileTracker::match_short_copy}) {
     std::vector<const FoundFile*> left;
     for (const FoundFile* found : look.unknown) {
       TRY_ASSIGN(const bool matched, (this->*matcher)(look, *found));
@@ -292,7 +364,7 @@ Result<void> FileTracker::report(const Look& look, const TrackedFile& f, const M
 void FileTracker::apply(Look& look, const FoundFiles& later) {
   const auto set_version = [](TrackedFile& f, const FileVersion& version) {
     if (std::exchange(f.version, version) == version) return;
-    f.done = f.stalled = false;
+    f.done = f.stalled = f.failed = false;
     f.changed_ms = steady_ms();
   };
   // A writer finishes a rotated file before it begins the next, so that one is measured last.
@@ -384,6 +456,7 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
       if (still_valid(look.found, later)) {
         for (std::size_t i = 0; i < files_.size(); ++i)
           if (look.matches[i].lost) TRY(report(look, files_[i], look.matches[i]));
+        report_strangers(look);
         apply(look, later);
         break;
       }
@@ -397,10 +470,16 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
     if (found.named()) ranks.emplace(found.home, found.rank + 1);
   std::vector<TrackedFile*> out;
   for (TrackedFile& f : files_)
-    if (f.wanted && (f.gone ? f.open != nullptr : !f.done)) out.push_back(&f);
+    if (f.wanted && !f.failed && (f.gone ? f.open != nullptr : !f.done)) out.push_back(&f);
   std::ranges::stable_sort(
       out, {}, [&](const TrackedFile* f) { return std::pair(ranks[f->home], !f->rotated()); });
   return out;
+}
+
+const TrackedFile* FileTracker::predecessor(const TrackedFile& file) const {
+  for (const TrackedFile* f = &file; f != files_.data();)
+    if (--f; f->home == file.home) return f;
+  return nullptr;
 }
 
 bool FileTracker::is_closed(const TrackedFile& file, const OpenFile& open) const {

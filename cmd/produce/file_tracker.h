@@ -4,7 +4,7 @@
 /// A file with a known identity (FileId) is the same file if it still has the text that was stored.
 /// A tracked file that has lost its identity, by compression or by logrotate's `copytruncate`,
 /// continues in an unknown file that begins with that text. While the original exists, a copy is
-/// a new file, unless it is named as a rotation or compression of it: those take a while to make.
+/// a new file, unless it is compressed or named as a rotation of it: those take a while to make.
 
 #include <set>
 #include <string>
@@ -34,6 +34,9 @@ class FileTracker {
   [[nodiscard]] Result<std::vector<TrackedFile*>> look();
   /// In the order in which they were first seen.
   [[nodiscard]] std::vector<TrackedFile>& files() { return files_; }
+  [[nodiscard]] std::vector<Error> take_unreadable() { return finder_.take_unreadable(); }
+  /// The file that was rotated away from the home of this one, if there is one.
+  [[nodiscard]] const TrackedFile* predecessor(const TrackedFile& file) const;
   [[nodiscard]] Account& account() const { return *options_.account; }
   [[nodiscard]] const std::set<std::string>& folders() const { return finder_.folders(); }
 
@@ -67,10 +70,14 @@ class FileTracker {
   [[nodiscard]] Result<bool> holds(const FoundFile& found, const TrackedFile& file,
                                    bool exactly) const;
   [[nodiscard]] Result<void> match_identities(Look& look);
+  [[nodiscard]] Result<bool> match_saved(Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<bool> match_content(Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<bool> match_short_copy(Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<const FoundFile*> original_of(const Look& look,
                                                      const FoundFile& found) const;
+  [[nodiscard]] Result<const FoundFile*> packed_from(const Look& look,
+                                                     const FoundFile& found) const;
+  void report_strangers(const Look& look) const;
   [[nodiscard]] std::optional<TrackedFile> as_new(const Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<void> match(Look& look);
   [[nodiscard]] bool still_valid(const FoundFiles& first, const FoundFiles& later) const;

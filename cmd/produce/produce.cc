@@ -53,11 +53,12 @@ FileLoader::Settings record_settings(const Args& args) {
       if (args.has(name)) out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
     return out;
   };
-  return {text({"delimiter", "null", "whole", "json", "format", "input"}),
+  return {text({"delimiter", "null", "whole", "json", "format", "input", "no-header"}),
           text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
-                "key-schema", "null-marker", "on-bad", "partition", "partitioner"}),
+                "key-schema", "null-marker", "on-bad", "partition", "partitioner", "columns",
+                "source-key"}),
           text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
-                "source-header", "subject", "schema-id"})};
+                "source-header", "subject", "schema-id", "columns", "source-key"})};
 }
 
 /// What outlasts the ProduceLoops of a command.
@@ -370,6 +371,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
                         parsed.value, parsed.headers};
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
   if (options_.key) record.key = *options_.key;
+  if (options_.source_key) record.key = source_name_;
   if (options_.framing.schemas.any()) {
     if (const auto done = encode(options_.topic ? *options_.topic : *parsed.topic, record); !done) {
       if (status_of(done.error()) != status::kBadInput) return fail(done.error());
@@ -723,6 +725,8 @@ int ProduceLoop::run() {
   const auto start = [&]() -> Result<void> {
     if (options_.topic) {
       TRY(encoder_.prepare(*options_.topic));
+      framer_.csv().type_of =
+          std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
       TRY_ASSIGN(topic_, producer_.open_topic(*options_.topic));
     }
     if (ResumeFile* const file = producer_.resume_file()) {

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <filesystem>
 #include <limits>
+#include <map>
 
 #include <fmt/format.h>
 
@@ -49,6 +50,36 @@ Result<void> read_codec(const std::string& text, ProduceOptions& out) {
   return {};
 }
 
+Result<void> read_columns(const Args& args, CsvOptions& out) {
+  using Kind = CellType::Kind;
+  const std::map<std::string_view, Kind> kinds{
+      {"text", Kind::kText}, {"int", Kind::kInt}, {"number", Kind::kNumber}, {"bool", Kind::kBool}};
+  const std::string list = args.value("columns").value_or("");
+  out.has_header = !args.has("no-header");
+  if (list.empty() && (args.has("columns") || !out.has_header))
+    return fail(Errc::kUsage, "the columns need names, as in --columns id:int,note");
+  for (const std::string_view item : split(list, ',')) {
+    const std::size_t colon = item.rfind(':');
+    CsvOptions::Column column{std::string(item.substr(0, colon)), {}};
+    if (colon != std::string_view::npos) {
+      const auto kind = kinds.find(item.substr(colon + 1));
+      if (kind == kinds.end())
+        return fail(Errc::kUsage, fmt::format("--columns: the type in {} is not text, int, number "
+                                              "or bool",
+                                              in_quotes(item)));
+      column.type = CellType{kind->second, kind->second != Kind::kText};
+    }
+    if (column.name.empty() ||
+        std::ranges::count(out.columns, column.name, &CsvOptions::Column::name) > 0 ||
+        (!out.has_header && column.name.find_first_of("\"\\\t\r\n") != std::string::npos))
+      return fail(Errc::kUsage, fmt::format("--columns: the name in {} is empty, repeated or has a "
+                                            "quote, backslash, tab or line end",
+                                            in_quotes(item)));
+    out.columns.push_back(std::move(column));
+  }
+  return {};
+}
+
 /// --input, --record-start and the options that go with them.
 Result<void> read_shape(const Args& args, FramingOptions& out) {
   for (const std::string_view name : {"delimiter", "null", "whole", "lines", "json", "format"})
@@ -60,7 +91,13 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   const auto input = args.value("input");
   if (input)
     out.mode = input == "json" ? FramingOptions::Mode::kJsonValues : FramingOptions::Mode::kCsv;
-  if (input == "tsv") out.csv.separator = '\t';
+  out.csv.escaped = input == "tsv-escaped";
+  if (input == "tsv" || out.csv.escaped) out.csv.separator = '\t';
+  if (out.csv.escaped) out.csv.titles = false;
+  for (const std::string_view name : {"columns", "no-header"})
+    if (args.has(name) && out.mode != FramingOptions::Mode::kCsv)
+      return fail(Errc::kUsage, fmt::format("--{} requires --input csv, tsv or tsv-escaped", name));
+  TRY(read_columns(args, out.csv));
   if (const auto text = args.value("separator")) {
     if (input != "csv") return fail(Errc::kUsage, "--separator requires --input csv");
     TRY_ASSIGN(const std::string c, parse_delimiter(*text));
@@ -273,16 +310,26 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
                                             "format, use -F FMT, or -J for JSON)",
                                             in_quotes(file)));
   const bool named = !out.files.empty() && std::ranges::count(out.files, "-") == 0;
-  for (const std::string_view name : {"resume", "follow", "source-header"})
+  for (const std::string_view name : {"resume", "follow", "source-header", "source-key"})
     if (args.has(name) && !named && !(name == "follow" && out.live_pipe))
       return fail(Errc::kUsage,
                   fmt::format("--{} requires named files, not standard input: spool produce TOPIC "
                               "FILE...",
                               name));
-  for (const std::string_view name : {"transaction", "tee", "whole", "complete"})
+  for (const std::string_view name : {"transaction", "tee", "whole"})
     TRY(exclusive(args, {"follow", name}));
-  out.complete = args.has("complete");
-  if (out.complete && !out.resume) return fail(Errc::kUsage, "--complete requires --resume");
+  for (const std::string_view name : {"key", "key-delimiter", "key-from"})
+    TRY(exclusive(args, {"source-key", name}));
+  out.source_key = args.has("source-key");
+  // A follower looks so often that it would fall between two appends that each open the file.
+  constexpr std::int64_t kFollowedSettleMs = 1000;
+  if (args.has("complete")) out.settle_ms = out.follow ? kFollowedSettleMs : 0;
+  if (const auto text = args.value("settle")) {
+    TRY_ASSIGN(out.settle_ms, parse_duration_ms(*text));
+  }
+  if (out.settle_ms && !out.tracks_files())
+    return fail(Errc::kUsage, fmt::format("--{} requires --resume or -f",
+                                          args.has("settle") ? "settle" : "complete"));
   if (!out.resume) return {};
   for (const std::string_view name : {"transaction", "tee", "report"})
     TRY(exclusive(args, {"resume", name}));

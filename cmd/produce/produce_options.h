@@ -22,7 +22,9 @@ struct ProduceOptions {
   std::optional<std::string> topic;
   std::vector<std::string> files;
   std::optional<std::string> resume;  ///< the state file
-  bool complete = false;              ///< the files are not being written
+  /// By --settle or --complete: a file without writers is finished after so long without a change.
+  std::optional<std::int64_t> settle_ms;
+  bool source_key = false;
   bool follow = false;
   bool live_pipe = false;  ///< -f on standard input: a pause ends a record of --record-start
   std::optional<std::string> source_header;  ///< the name of the header
@@ -48,8 +50,9 @@ struct ProduceOptions {
   [[nodiscard]] bool plain_lines() const {
     return framing.mode == FramingOptions::Mode::kDelimiter && framing.delimiter.size() == 1 &&
            !framing.key_delimiter && !framing.null_marker && !framing.tombstones && !key &&
-           headers.empty() && !source_header && !count && !rate && !key_from && !timestamp_from &&
-           !framing.schemas.any() && !framing.record_start && framing.skip_lines == 0 &&
+           headers.empty() && !source_key && !source_header && !count && !rate && !key_from &&
+           !timestamp_from && !framing.schemas.any() && !framing.record_start &&
+           framing.skip_lines == 0 &&
            producer.partitioner.value_or(producer.default_partitioner) !=
                PartitionerKind::kRoundRobin &&
            producer.partitioner.value_or(producer.default_partitioner) != PartitionerKind::kRandom;

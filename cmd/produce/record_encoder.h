@@ -23,6 +23,10 @@ class RecordEncoder {
       : serdes_(std::move(serdes)), json_records_(json_records) {}
 
   [[nodiscard]] Result<void> prepare(std::string_view topic) const;
+  /// After prepare().
+  [[nodiscard]] CellType cell_type(std::string_view topic, std::string_view field) const {
+    return serdes_.value ? serdes_.value->cell_type(topic, field) : CellType{};
+  }
   [[nodiscard]] Result<void> encode_key(std::string_view topic, Data& key);
   /// Sets `json` to the text that was encoded.
   [[nodiscard]] Result<void> encode_value(std::string_view topic, Data& value,

@@ -42,6 +42,7 @@ struct TrackedFile {
   bool fresh = false;              ///< its source may have belonged to a forgotten file
   bool superseded = false;         ///< its origin is a link that leads elsewhere now
   bool inspected = false;
+  bool failed = false;          ///< this version cannot be loaded, and the user was told
   bool stalled = false;         ///< its unfinished last record waits for more text
   bool noticed = false;         ///< and the user was told
   std::int64_t changed_ms = 0;  ///< when this process saw a new version, by the steady clock

@@ -72,12 +72,12 @@ std::string_view packing_of(std::string_view start) {
                                                  {"\x28\xb5\x2f\xfd", "zstd"},
                                                  {"\x50\x2a\x4d\x18", "zstd"},  // as pzstd begins
                                                  {"\xfd\x37zXZ", "xz"},
-                                                 {"BZh91AY&SY", "bzip2"},
                                                  {"\x04\x22\x4d\x18", "lz4"},
                                                  {"PK\x03\x04", "zip"}});
   for (const auto& [magic, name] : kMagics)
     if (start.starts_with(magic)) return name;
-  return {};
+  // The fourth byte is the level.
+  return start.starts_with("BZh") && start.find("1AY&SY") == 4 ? "bzip2" : "";
 }
 
 std::unique_ptr<Unpacker> Unpacker::open(std::string_view start, std::string name) {

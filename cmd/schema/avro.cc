@@ -33,6 +33,21 @@ class AvroCodec final : public Codec {
           "fixed and decimal values is read as one byte");
     return {};
   }
+  CellType cell_type(std::string_view name) override {
+    using Kind = CellType::Kind;
+    const avro::Member* const field =
+        root_->base == avro::Base::kRecord ? root_->member(name) : nullptr;
+    if (field == nullptr) return {};
+    const auto takes = [&](avro::JsonKind kind) {
+      return field->type->base == avro::Base::kUnion ? field->type->untagged(kind) != nullptr
+                                                     : field->type->json_kind() == kind;
+    };
+    return {takes(avro::JsonKind::kString)    ? Kind::kText
+            : takes(avro::JsonKind::kNumber)  ? Kind::kNumber
+            : takes(avro::JsonKind::kBoolean) ? Kind::kBool
+                                              : Kind::kText,
+            takes(avro::JsonKind::kNull), true};
+  }
 
  private:
   std::shared_ptr<avro::Types> types_ = std::make_shared<avro::Types>();

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "format/cell_type.h"
 
 namespace spool::schema {
 
@@ -24,6 +25,8 @@ class Codec {
   /// and Protobuf also give `out` its type for queries, with set_json_type().
   virtual Result<> decode(std::string_view data, std::string& out) = 0;
   virtual Result<> encode(std::string_view json, std::string& out) = 0;
+  /// The JSON that encode() wants of a table's cell for a field of the outermost record.
+  [[nodiscard]] virtual CellType cell_type(std::string_view /*field*/) { return {}; }
 };
 
 }  // namespace spool::schema

@@ -79,6 +79,11 @@ class ProtobufPayload final : public Codec {
     return codec->encode(json, out);
   }
 
+  CellType cell_type(std::string_view field) override {
+    const auto codec = codec_at(written_);
+    return codec ? (*codec)->cell_type(field) : CellType{};
+  }
+
  private:
   Result<Codec*> codec_at(const std::vector<std::int32_t>& indexes) {
     if (const auto known = codecs_.find(indexes); known != codecs_.end())

@@ -154,6 +154,9 @@ class FileSerde final : public Serde {
     return (*local_.framed)->encode(json, out);
   }
   Result<> prepare(std::string_view /*topic*/) override { return {}; }
+  CellType cell_type(std::string_view /*topic*/, std::string_view field) override {
+    return choice_.id ? (*local_.framed)->cell_type(field) : local_.plain->cell_type(field);
+  }
 
  private:
   static bool plausible(const ConfluentFrame& frame) {
@@ -205,6 +208,10 @@ class RegistrySerde final : public Serde {
     const RegisteredCodec& writer = by_topic_.find(topic)->second;
     append_confluent_header(writer.id, out);
     return writer.codec->encode(json, out);
+  }
+
+  CellType cell_type(std::string_view topic, std::string_view field) override {
+    return by_topic_.find(topic)->second.codec->cell_type(field);
   }
 
   Result<> prepare(std::string_view topic) override {

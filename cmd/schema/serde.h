@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "format/cell_type.h"
 #include "record/record.h"
 
 namespace spool::schema {
@@ -27,6 +28,8 @@ class Serde {
   virtual Result<> encode(std::string_view topic, std::string_view json, std::string& out) = 0;
   /// Finds or registers the schema for `topic` now, which the first encode() would otherwise do.
   virtual Result<> prepare(std::string_view topic) = 0;
+  /// As Codec::cell_type(). After prepare().
+  [[nodiscard]] virtual CellType cell_type(std::string_view topic, std::string_view field) = 0;
 };
 
 struct SerdeOptions {

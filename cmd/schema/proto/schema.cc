@@ -199,6 +199,15 @@ class MessageCodec final : public Codec {
     return guarded([&] { from_json(host_, *type_, root, out); });
   }
 
+  /// Protobuf's JSON takes any number as a string.
+  CellType cell_type(std::string_view name) override {
+    const Field* const field = find_field(*type_, name, true);
+    if (field == nullptr) return {};
+    return {
+        field->cpp_type() == Field::CPPTYPE_BOOL ? CellType::Kind::kBool : CellType::Kind::kText,
+        field->cpp_type() != Field::CPPTYPE_STRING || field->has_presence(), true};
+  }
+
  private:
   template <class Convert>
   static Result<> guarded(Convert convert) {
