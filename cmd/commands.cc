@@ -129,6 +129,12 @@ int run_program(int argc, char** argv) {
         "", Error{Errc::kUsage, 0,
                   fmt::format("unknown command '{}'{}", line.command, unknown_command_hint(line))});
   const auto parsed = parse_options(*command, line.rest);
+  // rpk has these under `topic`, with options that mean other things.
+  if (!parsed && command->name == "topics" && !line.rest.empty() &&
+      (line.rest.front() == "produce" || line.rest.front() == "consume"))
+    return usage_error(line.rest.front(), {Errc::kUsage, 0,
+                                           fmt::format("unknown action '{}'{}", line.rest.front(),
+                                                       action_hint(*command, line.rest.front()))});
   if (!parsed) return usage_error(command->name, parsed.error());
   set_color(parsed->value("color").value_or("auto"));
   if (parsed->has("help")) return print_out(help_text(*command, parsed->words()));

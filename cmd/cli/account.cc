@@ -104,7 +104,7 @@ Result<void> Account::skip_file(const std::string& message, bool lost) {
 }
 
 void Account::note(Cause cause, std::int64_t records, std::string message, bool at_once) {
-  if (quiet_) return;
+  if (quiet_ && cause != Cause::kUndecodable) return;  // --skip-undecodable promises a report
   const std::lock_guard guard(mutex_);
   Tally& tally = tallies_.at(static_cast<std::size_t>(cause));
   at_once = at_once || verbose_ || tally.count == 0;

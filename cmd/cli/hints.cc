@@ -96,6 +96,8 @@ constexpr auto kForeignWords = std::to_array<ForeignWord>({
     {"consume", "-m", "--timeout DUR, as in --timeout 500ms"},
     {"consume", "--print-control-records", "--control"},
     {"consume", "--read-committed", "the default, which is read_committed"},
+    {"replay", "--to", "--to-topic T or --to-dir DIR for a target, --until to end a range"},
+    {"consume", "--rate", "'spool replay TOPIC --speed N' to pace records"},
     {"serve users", "--password", "the prompt, stdin or --password-file FILE"},
     {"serve users", "--new-password", "the prompt, stdin or --password-file FILE"},
     {"serve users", "-p", "the prompt, stdin or --password-file FILE"},

@@ -27,7 +27,7 @@ void Restarts::attach(Endpoint& endpoint) {
 
 bool Restarts::absorb(const Error& error) {
   const Recovery recovery = recovery_of(error.code);
-  if (recovery == Recovery::kStop) return false;
+  if (recovery == Recovery::kStop || (strict_ && error.code == Errc::kOutOfRange)) return false;
   if (!follows_ && (recovery == Recovery::kRetry || failures_ >= kEpochsMax)) return false;
   if (pending_signal() == 0) {
     // A new epoch is worth trying even after a long outage: it needs no waiting.

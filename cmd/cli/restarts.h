@@ -25,6 +25,7 @@ class Restarts {
   /// like.
   Restarts(const Common& common, bool follows, std::string activity)
       : quiet_(common.quiet),
+        strict_(common.account->strict()),
         follows_(follows),
         timeout_ms_(common.timeout_ms),
         activity_(std::move(activity)) {}
@@ -69,6 +70,7 @@ class Restarts {
   void begin_outage(const std::string& message);
 
   const bool quiet_;
+  const bool strict_;
   const bool follows_;
   const std::optional<std::int64_t> timeout_ms_;
   const std::string activity_;

@@ -349,6 +349,8 @@ void ConsumeLoop::show_progress() {
         std::max(p.in_flight() && group_.exec ? p.processed : p.position(), p.start) - p.start;
   }
   const bool searches = context_.printer.filters() && !group_.exec;
+  if (options_.count && !context_.printer.filters())
+    part.total = std::min(part.total, *options_.count);
   if (searches) part.matched = context_.records;
   // Matches are few, so they must not wait in the buffer, where they would come out mid-line.
   if (searches && shares_stdout_) flush();

@@ -39,8 +39,8 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   if (const auto bound = parse_bound(*out.to, SystemClock().now())) {
     if (!out.name || !check_topic_name(*out.to))
       return fail(Errc::kUsage, std::string(kUntilAdvice));
-    out.to_may_be_time = args.has("from") || args.has("offset") ||
-                         (bound->kind == Bound::Kind::kTime && out.to->find('-') == 4);
+    out.to_may_be_time =
+        args.has("from") || args.has("offset") || (bound->kind == Bound::Kind::kTime && !out.exec);
   }
   if (!out.name) return fail(Errc::kUsage, "--to requires -g");
   for (const std::string_view other : {"offsets-file", "ack-fd", "commit"})

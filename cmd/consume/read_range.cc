@@ -44,7 +44,8 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
     }
   }
   TRY_ASSIGN(reader.start,
-             retained_from(consumer, log, offset_of(bounds.from.value_or(Bound{}), log, by_time)));
+             retained_from(consumer, log, offset_of(bounds.from.value_or(Bound{}), log, by_time),
+                           reader.until));
   // A follower can wait for records that an open transaction hides.
   const Offset last = options.follow ? log.high_watermark : log.last_stable;
   if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {

@@ -1,7 +1,6 @@
 /// Prints records, marks where each ends in the output, and reads --ack-fd.
 
 #include <algorithm>
-#include <deque>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -62,13 +61,13 @@ class StdoutSink final : public Sink {
     count_printed(counts->printed);
     context_.account().take(counts->read - counts->printed);
     context_.account().filter(counts->read - counts->printed);
-    note_output_end();
+    output_.note_records(context_.records);
     return true;
   }
 
   Result<void> poll() override {
     if (output_.congested()) (void)pass_on(true);
-    note_output_end();
+    output_.note_records(context_.records);
     return acks_ ? read_acks() : Result<void>();
   }
   void prepare_wait(WaitSet& wait) override {
@@ -86,8 +85,8 @@ class StdoutSink final : public Sink {
       if (const auto read = read_acks(); !read && clean) return read;
     }
     if (output_.finish()) return clean && acks_ ? await_acks() : Result<void>();
-    note_output_end();
-    context_.account().set_written(written_records_);
+    output_.note_records(context_.records);
+    context_.account().set_written(output_.written_records());
     // If this fails too, the next run prints those records again.
     if (context_.options.group.rule() == CommitRule::kWritten) (void)count_partly_written();
     return {};
@@ -113,14 +112,6 @@ class StdoutSink final : public Sink {
     context_.account().take(records);
     context_.account().write(records);
   }
-  void note_output_end() {
-    if (output_ends_.empty() || output_ends_.back().second != context_.records)
-      output_ends_.emplace_back(output_.bytes() + static_cast<std::int64_t>(output_.pending()),
-                                context_.records);
-    for (; !output_ends_.empty() && output_ends_.front().first <= output_.written();
-         output_ends_.pop_front())
-      written_records_ = output_ends_.front().second;
-  }
   bool print_rest_of_batch(ConsumedPartition& p);
   Result<void> count_partly_written();
   Result<void> read_acks();
@@ -135,9 +126,6 @@ class StdoutSink final : public Sink {
   PrintRun run_;
   ConsumedPartition* run_partition_ = nullptr;
   std::optional<AckReader> acks_;
-  /// Sizes of the output with their numbers of records, for the account of a write that fails.
-  std::deque<std::pair<std::int64_t, std::int64_t>> output_ends_;
-  std::int64_t written_records_ = 0;
 };
 
 bool StdoutSink::print_rest_of_batch(ConsumedPartition& p) {

@@ -414,7 +414,7 @@ Result<void> ExecSink::finish(bool clean) {
   }
   if (auto finished = results_.finish(); result) result = finished;
   if (!results_.in_doubt()) crashes_.finish();
-  if (result && pending_signal() == 0)
+  if (clean && result && pending_signal() == 0)
     for (const auto& [id, lane] : lanes_)
       for (const Job& job : lane)
         context_.give_back(job.remaining());

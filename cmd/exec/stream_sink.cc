@@ -490,6 +490,7 @@ Result<void> StreamSink::step() {
   const auto pumped =
       run_->pump(guilty_ ? guilty_->failures + 1 : 1, reads() ? on_answer : nullptr);
   if (answers_ != before) context_.activity_ms = heard_ms_ = steady_ms();
+  if (!options_.to) context_.output.note_records(context_.account().totals().written);
   if (!options_.to && !context_.output.flush())
     return fail(system_error(context_.output.problem(), "cannot write to stdout"));
   TRY(pumped);
@@ -545,7 +546,9 @@ Result<void> StreamSink::finish(bool /*clean*/) {
     context_.give_back(lane.records);
   if (auto finished = results_.finish(); result) result = finished;
   if (!results_.in_doubt()) crashes_.finish();
-  if (!options_.to) (void)context_.output.finish();
+  if (!options_.to && !context_.output.finish())
+    context_.account().process(
+        0, context_.output.written_records() - context_.account().totals().written);
   return result ? refusal_ : result;
 }
 

@@ -82,6 +82,10 @@ class JsonSyntaxParser {
   }
   [[nodiscard]] tl::unexpected<Error> unexpected() const {
     if (at_ == text_.size()) return error("unexpected end");
+    if (peek() == '\'') return error("a string needs double quotes");
+    if (peek() == '=' && !path_only_) return error("write == to compare");
+    if (peek() == '&' || (at_ > 0 && text_.substr(at_ - 1, 2) == "||"))
+      return error("write 'and' for && and 'or' for ||");
     return error("unexpected " + in_quotes(text_.substr(at_, text_.find(' ', at_) - at_)));
   }
   std::size_t add_literal(std::string json) {

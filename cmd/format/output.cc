@@ -69,6 +69,13 @@ bool Output::write_now(std::string_view text, std::size_t unescaped) {
   return good;
 }
 
+void Output::note_records(std::int64_t records) {
+  if (record_ends_.empty() || record_ends_.back().second != records)
+    record_ends_.emplace_back(bytes_ + static_cast<std::int64_t>(pending()), records);
+  for (; !record_ends_.empty() && record_ends_.front().first <= written(); record_ends_.pop_front())
+    written_records_ = record_ends_.front().second;
+}
+
 bool Output::flush() {
   return hand_over(wake_fd_ < 0);
 }

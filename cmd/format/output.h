@@ -5,6 +5,7 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
+#include <deque>
 #include <mutex>
 #include <poll.h>
 #include <string>
@@ -66,6 +67,11 @@ class Output {
   /// escaping. For any thread.
   [[nodiscard]] std::int64_t written() const { return written_.load(); }
 
+  /// So many records are in all that was formatted. Call it now and then.
+  void note_records(std::int64_t records);
+  /// Of those, the ones that write(2) had taken for certain at the last call.
+  [[nodiscard]] std::int64_t written_records() const { return written_records_; }
+
   static constexpr std::size_t kFullBytes = std::size_t{256} << 10;
 
  private:
@@ -78,6 +84,8 @@ class Output {
   std::string text_;
   Buffer block_;  ///< before text_
   std::int64_t bytes_ = 0;
+  std::deque<std::pair<std::int64_t, std::int64_t>> record_ends_;  ///< in bytes, and in records
+  std::int64_t written_records_ = 0;
   std::atomic<std::int64_t> written_{0};
   std::mutex mutex_;  ///< guards all below
   std::condition_variable filled_;

@@ -240,8 +240,11 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
     out.lag = 1;
     return out;
   }
-  for (const auto& [name, error] : failed)
+  for (auto& [name, error] : failed) {
+    if (command.watch_ms && name.find_first_not_of("0123456789") == std::string::npos)
+      error.context += fmt::format("; for an interval, write --watch={}", name);
     out.failed.push_back(error);
+  }
   if (groups.empty() && !failed.empty()) return out;
   const bool shows_offsets = !args.has("members") && !args.has("state");
   const bool checks_lag = waits || command.max_lag;

@@ -77,6 +77,7 @@ void Replayer::show_progress() {
 /// What is to be done from time to time.
 Result<void> Replayer::look_after(std::int64_t now) {
   looks_ %= kRecordsPerLook;
+  if (target_ == nullptr) output_.note_records(account().totals().written);
   show_progress();
   if (target_ == nullptr || !changed_) return {};
   return target_->checkpoint_due(now >= next_sync_ns_) ? checkpoint() : Result<void>();
@@ -400,6 +401,8 @@ Replayer::Outcome Replayer::run() {
   };
   if (target_ == nullptr) {
     const bool written = output_.finish();
+    output_.note_records(account().totals().written);
+    if (!written) account().set_written(output_.written_records());
     run_.progress.clear();
     if (done && !written && pending_signal() == 0) out.status = report_unwritten(output_);
     if (!done) out.errors.push_back(done.error());

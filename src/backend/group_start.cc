@@ -4,13 +4,13 @@
 
 namespace spool {
 
-Result<Offset> retained_from(Consumer& consumer, const Fetcher& log, Offset offset) {
+Result<Offset> retained_from(Consumer& consumer, const Fetcher& log, Offset offset, Offset until) {
   const Offset first = log.log_start;
   if (offset >= first) return offset;
   TRY(consumer.options.lose(
-      log.name(), offset, first,
+      log.name(), offset, std::min(first, until),
       fmt::format("{}: offsets {} to {} were deleted; reading starts at {}", log.name(),
-                  offset.value(), first.value() - 1, first.value())));
+                  offset.value(), std::min(first, until).value() - 1, first.value())));
   return first;
 }
 

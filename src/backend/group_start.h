@@ -34,7 +34,9 @@ struct Start {
 [[nodiscard]] Result<Start> choose_start(Consumer& consumer, const Fetcher& log,
                                          const StartQuery& query);
 
-/// `offset`, unless retention has removed it: then reports the loss and returns the log start.
-[[nodiscard]] Result<Offset> retained_from(Consumer& consumer, const Fetcher& log, Offset offset);
+/// `offset`, unless retention has removed it: then reports the loss below `until`, and returns the
+/// log start.
+[[nodiscard]] Result<Offset> retained_from(Consumer& consumer, const Fetcher& log, Offset offset,
+                                           Offset until = kNoLimit);
 
 }  // namespace spool

@@ -87,6 +87,8 @@ def test_a_loss_is_reported_once(root):
         run(where, "topics", "trim", "t", "-o", "7", "-y")
         counts, _, out = counted(where, "consume", "t", "-g", "g", "--strict", status=1)
         equal((counts, out, run(where, "groups", "export", "g")), ((0,) * 6, b"", b"t,0,3\n"))
+        counted(where, "replay", "t", "-o", "3", "-f", "--to-topic", "copy", "--strict", status=1)
+        equal(counted(where, "consume", "t", "-o", "1:3")[0], (0, 0, 0, 0, 0, 2))
         counts, said, _ = counted(where, "consume", "t", "-g", "g")
         equal((counts, len(said)), ((3, 3, 0, 0, 0, 4), 1))
         equal(counted(where, "consume", "t")[:2], ((3, 3, 0, 0, 0, 0), []))
@@ -123,6 +125,16 @@ def test_trimming_what_was_committed_loses_nothing(root):
             follower.terminate()
         summary = json.loads(follower.stderr.read().splitlines()[-1])
         equal([summary[fate] for fate in FATES], [8, 6, 0, 0, 2, 0])
+
+
+def test_what_stdout_refuses_is_not_written(root):
+    spool(root, "produce", "t", input=b"1\n2\n")
+    for command in ["consume"], ["replay"], ["consume", "--stream", "--exec", "cat"]:
+        with open("/dev/full", "wb") as full:
+            done = subprocess.run([SPOOL, "-d", root, *command, "t", "--summary"], stdout=full, stderr=subprocess.PIPE,
+                                  check=False, timeout=60)
+        summary = json.loads(done.stderr.splitlines()[-1])
+        equal((done.returncode, summary["written"], summary["pending"]), (1, 0, 2))
 
 
 def test_doubtful_results_get_a_warning(root):

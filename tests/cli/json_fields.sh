@@ -67,7 +67,7 @@ filters() {
 	run spool consume t "$@" -g printed -F '%k=%v{.n} '
 	expect_status 0
 	expect_out '2=2 3=3 '
-	expect_err_has '3 values that are not JSON' '1 value in which'
+	expect_err_has '3 values that are not JSON' 't-0 offset 5: --where: cannot apply a field name to a number'
 	run spool consume t "$@" -q -g executed -F '%v{.n} ' --exec cat
 	expect_ok
 	expect_out '2 3 '

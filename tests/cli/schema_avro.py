@@ -76,7 +76,7 @@ def convert(schema, lines, writing, reading):
 
 def decode(schema, values):
     return convert(schema, [f"x{v.hex()}" for v in values], ["-F", r"x%v{hex}\n"],
-                   ["--value-schema", "s.avsc", "--skip-undecodable"])
+                   ["--value-schema", "s.avsc", "--skip-undecodable", "-v"])
 
 
 def encode(schema, lines):
