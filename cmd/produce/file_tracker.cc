@@ -78,6 +78,15 @@ Result<bool> FileTracker::holds(const FoundFile& found, const TrackedFile& file,
   return !exactly || opened.text.read(more, 1).value_or(1) == 0;
 }
 
+/// An editor renames the old version to a backup, and writes the new one in its place. So a backup
+/// continues a file only if nothing else does, and is never a new one.
+bool FileTracker::is_backup(const FoundFile& found) const {
+  const std::string& path = found.path;
+  return is_backup_of(path, path.substr(0, path.find_last_of(".~"))) &&
+         !(found.named() && finder_.names(found.name)) &&
+         std::ranges::any_of(files_, [&](const auto& f) { return is_backup_of(path, f.home); });
+}
+
 Result<void> FileTracker::match_identities(Look& look) {
   std::map<FileId, const FoundFile*> by_id;  // a file may have several names
   for (const auto& [path, found] : look.found)
@@ -88,7 +97,8 @@ Result<void> FileTracker::match_identities(Look& look) {
   for (std::size_t i = 0; i < files_.size(); ++i) {
     const TrackedFile& f = files_[i];
     Match& match = look.matches[i];
-    if (const auto same = by_id.find(f.version.id); same != by_id.end()) {
+    if (const auto same = by_id.find(f.version.id);
+        same != by_id.end() && !is_backup(*same->second)) {
       if (same->second->version != f.version) {
         TRY_ASSIGN(const bool intact, holds(*same->second, f, options_.whole));
         match.overwritten = !intact;
@@ -106,8 +116,8 @@ Result<void> FileTracker::match_identities(Look& look) {
     const bool blank = found->version.size == 0 && found->path != found->home;
     if (!blank && !passed_.contains(found->version)) look.unknown.push_back(found);
   }
-  const auto age = [](const FoundFile* f) {
-    return std::pair(f->path == f->home, f->version.modified_ns);
+  const auto age = [this](const FoundFile* f) {
+    return std::tuple(is_backup(*f), f->path == f->home, f->version.modified_ns);
   };
   // Of rotations within one clock tick, that with the higher number is older.
   std::ranges::sort(look.unknown, [&](const FoundFile* a, const FoundFile* b) {
@@ -115,23 +125,6 @@ Result<void> FileTracker::match_identities(Look& look) {
            std::tuple(age(b), a->path.size(), std::string_view(a->path));
   });
   return {};
-}
-
-/// An editor renames the old version to a backup, and writes the new one in its place.
-Result<bool> FileTracker::match_saved(Look& look, const FoundFile& found) const {
-  for (std::size_t i = 0; i < files_.size() && found.path == found.home; ++i) {
-    const TrackedFile& f = files_[i];
-    Match& match = look.matches[i];
-    if (f.home != found.path || match.at == nullptr || !is_backup_of(match.at->path, f.home) ||
-        f.stored.bytes == 0)
-      continue;
-    TRY_ASSIGN(const bool same, holds(found, f, options_.whole));
-    if (!same) continue;
-    match.at = &found;
-    match.lost = true;
-    return true;
-  }
-  return false;
 }
 
 /// Looks for a lost file whose text `found` has. Equal text alone is not enough for that.
@@ -151,14 +144,20 @@ Result<bool> FileTracker::match_content(Look& look, const FoundFile& found) cons
         !expired && found.path != f.home &&
         (found.named() ? is_rotation_of(found.path, f.home) : is_named_like(found.path, f.home));
     const bool related = rotation || unpacked_name(found.path) == unpacked_name(f.path) ||
-                         found.version.modified_ns == f.version.modified_ns;
+                         found.version.modified_ns == f.version.modified_ns ||
+                         (found.path == f.home && is_backup_of(f.path, f.home));
     if (!related && (expired || !has_packed_name(found.path) || has_packed_name(f.path))) continue;
     if (!start) {
       TRY_ASSIGN(start, start_of(found, TrackedFile::kLeadBytes));
     }
     if (!f.lead.begins(*start)) continue;
     TRY_ASSIGN(const bool same, holds(found, f, options_.whole || !related));
-    if (same) best = i;
+    if (!same) continue;
+    // The file that took its place continues it, rather than a copy of that one.
+    TRY_ASSIGN(const FoundFile* const original, original_of(look, f.home, found));
+    if (original == nullptr || original->path != f.home ||
+        std::ranges::count(look.unknown, original) == 0)
+      best = i;
   }
   if (best) look.matches[*best].at = &found;
   return best.has_value();
@@ -188,8 +187,10 @@ Result<bool> FileTracker::match_short_copy(Look& look, const FoundFile& found) c
 }
 
 /// The file that `found` is a compressed, unpacked or rotated copy of, if that still exists.
-Result<const FoundFile*> FileTracker::original_of(const Look& look, const FoundFile& found) const {
+Result<const FoundFile*> FileTracker::original_of(const Look& look, const std::string& home,
+                                                  const FoundFile& found) const {
   std::vector<std::string> names = rotation_bases(found.path);
+  if (is_rotation_with_extension(found.path, home)) names.push_back(home);
   names.insert(names.end(), {found.path + ".gz", found.path + ".zst"});
   for (const std::string& name : names) {
     const auto other = look.found.find(name);
@@ -197,7 +198,8 @@ Result<const FoundFile*> FileTracker::original_of(const Look& look, const FoundF
     const FoundFile& original = other->second;
     const auto match = std::ranges::find(look.matches, &original, &Match::at);
     const bool tracked = match != look.matches.end();
-    if (!tracked && (name != unpacked_name(found.path) || (found.named() && !original.named())))
+    const bool packed = name == unpacked_name(found.path);
+    if (!tracked && (found.named() ? !packed || !original.named() : !packed && name != home))
       continue;
     TRY_ASSIGN(const std::string ours, start_of(found, kTwinBytes));
     TRY_ASSIGN(const std::string theirs, start_of(original, kTwinBytes));
@@ -257,6 +259,7 @@ void FileTracker::report_strangers(const Look& look) const {
 
 /// A file is new if it is named, or if it is a rotation that no run has seen under the given name.
 std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile& found) const {
+  if (is_backup(found)) return std::nullopt;
   TrackedFile out;
   out.name = found.name;
   out.home = found.home;
@@ -276,11 +279,6 @@ std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile
     out.origin = f.origin;
     if (!found.named()) out.name = f.name;
   }
-  if (found.named() &&
-      is_backup_of(found.path, found.path.substr(0, found.path.find_last_of(".~"))) &&
-      !finder_.names(found.name))
-    for (const TrackedFile& f : files_)
-      if (is_backup_of(found.path, f.home)) return std::nullopt;
   if (found.named()) out.origin = absolute_name(found.name);
   if (!found.named() && (!rotates || found.version.modified_ns < out.since_ns)) return std::nullopt;
   out.path = found.path;
@@ -288,11 +286,24 @@ std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile
   return out;
 }
 
+/// Whether an editor has made a backup, and has not written enough of the new version to compare.
+bool FileTracker::is_being_saved(const Look& look, const FoundFile& found) const {
+  for (std::size_t i = 0; i < files_.size() && found.path == found.home; ++i) {
+    const FoundFile* const at = look.matches[i].at;
+    if (at == nullptr || !is_backup_of(at->path, found.path) ||
+        found.version.size >= files_[i].stored.bytes)
+      continue;
+    const auto file = OpenFile::open(found.path, found.version.id);
+    return found.version.size == 0 || !file || (*file)->writers() == OpenFile::Writers::kSome ||
+           (*file)->version() != found.version;
+  }
+  return false;
+}
+
 /// Errc::kDeleted if a file changed under its hands.
 Result<void> FileTracker::match(Look& look) {
   TRY(match_identities(look));
-  for (const auto matcher :
-       {&FileTracker::match_saved, &FileTracker::match_content, &FileTracker::match_short_copy}) {
+  for (const auto matcher : {&FileTracker::match_content, &FileTracker::match_short_copy}) {
     std::vector<const FoundFile*> left;
     for (const FoundFile* found : look.unknown) {
       TRY_ASSIGN(const bool matched, (this->*matcher)(look, *found));
@@ -300,10 +311,11 @@ Result<void> FileTracker::match(Look& look) {
     }
     look.unknown = std::move(left);
   }
+  std::erase_if(look.unknown, [&](const FoundFile* found) { return is_being_saved(look, *found); });
   for (const FoundFile* found : look.unknown) {
     auto file = as_new(look, *found);
     if (!file) continue;
-    TRY_ASSIGN(const FoundFile* const original, original_of(look, *found));
+    TRY_ASSIGN(const FoundFile* const original, original_of(look, file->home, *found));
     if (original != nullptr) {
       look.twins.emplace_back(found, original);
     } else {
@@ -331,6 +343,7 @@ Result<void> FileTracker::report(const Look& look, const TrackedFile& f, const M
     if (!options_.quiet) say(text);
     return Result<void>();
   };
+  if (match.at != nullptr && match.at->version.id == f.version.id) return {};
   if (match.at != nullptr && match.overwritten)
     return notice(
         fmt::format("'{}' was truncated; finishing it from '{}', but anything written between the "

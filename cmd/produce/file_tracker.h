@@ -69,16 +69,17 @@ class FileTracker {
   [[nodiscard]] Result<std::string> start_of(const FoundFile& found, std::size_t bytes) const;
   [[nodiscard]] Result<bool> holds(const FoundFile& found, const TrackedFile& file,
                                    bool exactly) const;
+  [[nodiscard]] bool is_backup(const FoundFile& found) const;
   [[nodiscard]] Result<void> match_identities(Look& look);
-  [[nodiscard]] Result<bool> match_saved(Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<bool> match_content(Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<bool> match_short_copy(Look& look, const FoundFile& found) const;
-  [[nodiscard]] Result<const FoundFile*> original_of(const Look& look,
+  [[nodiscard]] Result<const FoundFile*> original_of(const Look& look, const std::string& home,
                                                      const FoundFile& found) const;
   [[nodiscard]] Result<const FoundFile*> packed_from(const Look& look,
                                                      const FoundFile& found) const;
   void report_strangers(const Look& look) const;
   [[nodiscard]] std::optional<TrackedFile> as_new(const Look& look, const FoundFile& found) const;
+  [[nodiscard]] bool is_being_saved(const Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<void> match(Look& look);
   [[nodiscard]] bool still_valid(const FoundFiles& first, const FoundFiles& later) const;
   [[nodiscard]] Result<void> report(const Look& look, const TrackedFile& file,

@@ -58,13 +58,13 @@ def test_every_record_has_one_fate(root):
 
 
 def test_bulk_paths_count_too(root):
-    where, count = ["-d", root], 300_000
-    pathlib.Path(root, "..", "in").write_bytes(b"".join(b'{"n":%d,"pad":"%40d"}\n' % (n, n) for n in range(count)))
-    equal(counted(where, "produce", "t", f"{root}/../in")[0], (count, count, 0, 0, 0, 0))
+    where, count = ["-d", f"{root}/log"], 300_000
+    pathlib.Path(root, "in").write_bytes(b"".join(b'{"n":%d,"pad":"%40d"}\n' % (n, n) for n in range(count)))
+    equal(counted(where, "produce", "t", f"{root}/in")[0], (count, count, 0, 0, 0, 0))
     equal(counted(where, "consume", "t")[0], (count, count, 0, 0, 0, 0))
     equal(counted(where, "consume", "t", "--where", ".n < 7")[0], (count, 7, count - 7, 0, 0, 0))
     equal(counted(where, "consume", "t", "--grep", ":1234,")[0], (count, 1, count - 1, 0, 0, 0))
-    equal(counted(where, "replay", "t", "--verbatim", "--to-dir", f"{root}/../copy")[0], (count, count, 0, 0, 0, 0))
+    equal(counted(where, "replay", "t", "--verbatim", "--to-dir", f"{root}/copy")[0], (count, count, 0, 0, 0, 0))
 
 
 def test_strict_commits_only_what_precedes_a_skip(root):

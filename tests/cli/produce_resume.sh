@@ -107,7 +107,8 @@ loaded a f
 expect_err_has --complete
 loaded 'a b' f --complete
 printf '\3757zXZ\n' >f.xz
-loaded 'a b' f f.xz --source-header
+load f f.xz --source-header
+expect_status 5
 expect_err_has "xz files cannot be unpacked" 'had other options'
 
 scene parts
