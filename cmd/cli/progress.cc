@@ -53,13 +53,14 @@ std::string progress_line(std::int64_t bytes, std::int64_t records, const Progre
   const double seconds = static_cast<double>(std::max<std::int64_t>(elapsed_ms, 1)) / 1000;
   std::string text = fmt::format("{} records", records);
   if (part.matched) text += fmt::format(", {} matched", *part.matched);
-  if (bytes > 0) text += ", " + human_bytes(bytes);
+  const bool in_bytes = bytes > 0 || (records == 0 && !part.matched);
+  if (in_bytes) text += ", " + human_bytes(bytes);
   const bool known = part.total > 0 && part.done <= part.total;  // a file may have grown
   const double done = known ? static_cast<double>(part.done) / static_cast<double>(part.total) : 0;
   if (known) text += fmt::format(", {}%", static_cast<int>(done * 100));
-  const double rate = static_cast<double>(bytes > 0 ? bytes : records) / seconds;
-  text += bytes > 0 ? fmt::format(", {}/s", human_bytes(static_cast<std::int64_t>(rate)))
-                    : fmt::format(", {:.{}f}/s", rate, rate < 10 ? 1 : 0);
+  const double rate = static_cast<double>(in_bytes ? bytes : records) / seconds;
+  text += in_bytes ? fmt::format(", {}/s", human_bytes(static_cast<std::int64_t>(rate)))
+                   : fmt::format(", {:.{}f}/s", rate, rate < 10 ? 1 : 0);
   if (part.backlog) text += fmt::format(", backlog {}", *part.backlog);
   if (known && done > 0)
     text += fmt::format(

@@ -113,7 +113,8 @@ def test_a_follower_reports_while_it_runs(root):
 def test_trimming_what_was_committed_loses_nothing(root):
     spool(root, "produce", "t", input=b"1\n2\n")
     with subprocess.Popen([SPOOL, "consume", "-d", root, "t", "-f", "-g", "g", "--stream", "--to", "out", "--summary",
-                           "--exec", "while read v; do [ $v != bad ] || exit 1; echo $v; done", "--dead-letter", "dead"],
+                           "--exec", "while read v; do [ $v != bad ] || exit 1; echo $v; done",
+                               "--dead-letter", "dead"],
                           stderr=subprocess.PIPE) as follower:
         try:
             for _ in range(2):

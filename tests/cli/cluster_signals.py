@@ -160,6 +160,7 @@ def test_resumed_replay(root):
         timer = threading.Timer(late, front.let_go)
         timer.start()
         got, out, err = end(process)
+        err = b"".join(line for line in err.splitlines() if b"--speed max" not in line)
         equal((name, got, out, said in err, bool(err)), (name, status, b"", True, bool(said)))
         timer.cancel()
         front.let_go()

@@ -51,7 +51,7 @@ both 1 offsets b a -p 2
 expect_out 'a 2 3\n'
 run spool topics describe b nope a --format tsv -b "$b"
 expect_status 1
-expect_err "spool: topic 'nope' does not exist\n"
+expect_err "spool: topic 'nope' does not exist on the cluster at $b\n"
 expect_eq 'topic b a a a' "$(cut -f 1 out | tr '\n' ' ' | sed 's/ $//')" 'what is described'
 run spool topics describe nope -b "$b"
 expect_status 3

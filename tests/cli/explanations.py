@@ -116,9 +116,11 @@ def test_views_fit_80_columns(root):
     group, topic = "a-consumer-group-of-the-billing-service", "orders.of.the.european.shops.version-2"
     spool(root, "produce", topic, input=b"x\n" * 3)
     spool(root, "consume", topic, "-g", group, "-c", "1")
-    commands = [[name, "--help"] for name in ("produce", "consume", "topics", "groups", "reset-offsets", "replay", "serve")]
-    commands += [["serve", name, action, "--help"] for name in ("users", "acls", "quotas") for action in ("list", "delete")]
-    commands += [[], ["--help"], ["groups", "describe"], ["groups", "describe", "--long"], ["groups", "describe", "--members"]]
+    names = "produce", "consume", "topics", "groups", "reset-offsets", "replay", "serve"
+    commands = [[], ["--help"], *([name, "--help"] for name in names)]
+    commands += [["serve", name, action, "--help"]
+                 for name in ("users", "acls", "quotas") for action in ("list", "delete")]
+    commands += [["groups", "describe", *more] for more in ([], ["--long"], ["--members"])]
     for command in commands:
         shown = on_terminal(root, *command)[1]
         assert max(map(len, shown.splitlines())) <= 80, shown
@@ -143,7 +145,8 @@ def test_a_sheet_comes_back(root):
     equal(spool(root, "consume", "t", "--csv", '.id,."Unit Price",.value'), sheet.replace(b"=", b"'="))
     spool(root, "produce", "t", "--value", '{"id":89490200001234567890,"new":[1234567.123456789012,1.50]}')
     has(said(root, "consume", "t", "--csv", "offset,*"), "leaves out 'new'")
-    equal(spool(root, "consume", "t", "-n", "1", "-F", "%v{.id} %v{.new}"), b"89490200001234567890 [1234567.123456789012,1.5]")
+    equal(spool(root, "consume", "t", "-n", "1", "-F", "%v{.id} %v{.new}"),
+          b"89490200001234567890 [1234567.123456789012,1.5]")
     for pattern in ['{"id":8'], ['{"id":89{1}4'], ["[1234567.1", "--fixed-strings"]:
         equal(spool(root, "consume", "t", "-F", "%o", "--grep", *pattern), b"1")
 

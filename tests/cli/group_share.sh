@@ -103,7 +103,8 @@ expect_status 143
 eventually 40 members 't:0,1,2,3,4,5 '
 # From a place that was given: as soon as it has the partition.
 run timeout 40 spool consume t -g chosen -p 0 -o -1 -F '%p\n'
-expect_ok
+expect_status 0
+expect_err_has '1 record is repeated'
 expect_out '0\n'
 kill -TERM "$f"
 finish "$f" 40

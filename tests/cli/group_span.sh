@@ -64,7 +64,8 @@ check() {
 	expect_file all '0 0\n0 1\n0 2\n0 3\n1 2\n1 3\n'
 	printf 'two 0 3\ntwo 1 1\n' >offsets
 	run spool consume two --offsets-file offsets -o 2 -o 0=0 -o 0=stored -F '%p %o\n'
-	expect_ok
+	expect_status 0
+	expect_err_has '1 record is skipped'
 	sort out >all
 	expect_file all '0 3\n1 2\n1 3\n'
 	printf 'two 0 3\ntwo 1 1\n' >offsets

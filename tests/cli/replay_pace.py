@@ -116,7 +116,7 @@ def interrupted(which):
 
 
 def reader_leaves():
-    child = subprocess.Popen([SPOOL, "replay", "far"], stdout=subprocess.PIPE,
+    child = subprocess.Popen([SPOOL, "replay", "far", "-q"], stdout=subprocess.PIPE,
                              stderr=subprocess.PIPE)
     child.stdout.readline()
     child.stdout.close()
@@ -127,7 +127,7 @@ def reader_leaves():
 
 def times_out():
     for extra in [], ["--to-topic", "late"]:
-        done = spool("replay", "far", "--timeout", "200ms", *extra, status=124)
+        done = spool("replay", "far", "--timeout", "200ms", "-q", *extra, status=124)
         if done.stderr != b"spool: no record for 200 ms\n":
             fail(f"--timeout said {done.stderr!r}")
     if len(values("late")) != 1:

@@ -141,7 +141,7 @@ expect_ok
 expect_out 't\n'
 run spool topics delete t missing -y
 expect_status 1
-expect_err "spool: topic 'missing' does not exist\n"
+expect_err "spool: topic 'missing' does not exist in the directory '$SPOOL_DIR'\n"
 run spool topics list --regex t
 expect_ok
 expect_out ''
@@ -196,7 +196,7 @@ spool topics delete linked stuck -y
 for action in describe verify repair; do
 	run spool topics $action u missing c
 	expect_status 1
-	expect_err "spool: topic 'missing' does not exist\n"
+	expect_err "spool: topic 'missing' does not exist in the directory '$SPOOL_DIR'\n"
 	run spool topics $action missing
 	expect_status 3
 	expect_out ''

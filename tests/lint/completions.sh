@@ -61,7 +61,7 @@ for shell in bash zsh fish; do
 	fi
 	{
 		spool --help >"$dir/program"
-		sed -n '/^commands:$/,/^$/s/^  \([a-z-]*\) .*/\1/p' "$dir/program" |
+		sed -n '/^commands:$/,/^$/s/^  \([a-z][a-z-]*\) .*/\1/p' "$dir/program" |
 			LC_ALL=C sort >"$dir/help"
 		[ -s "$dir/help" ] || echo 'no command was found in the help text'
 		offered "$shell" '' >"$dir/offered"
