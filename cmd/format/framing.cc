@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "cli/context.h"
-#include "format/joined_lines.h"
-#include "format/json_input.h"
+#include "format/readers/joined_lines.h"
+#include "format/readers/json_input.h"
 
 namespace spool {
 

@@ -12,11 +12,11 @@
 
 #include "base/json_splitter.h"
 #include "base/result.h"
-#include "format/csv_input.h"
 #include "format/format_in.h"
 #include "format/json_record.h"
 #include "format/parsed_record.h"
-#include "format/record_reader.h"
+#include "format/readers/csv_input.h"
+#include "format/readers/record_reader.h"
 
 namespace spool {
 
@@ -82,6 +82,7 @@ class Framer {
   void resume(Mark mark, std::string_view dialect);
   /// For the files that begin from now on.
   [[nodiscard]] CsvOptions& csv() { return options_.csv; }
+  void set_on_bad(FramingOptions::OnBad on_bad) { options_.on_bad = on_bad; }
   /// Whether the input is text that JsonTranscoder must convert first.
   [[nodiscard]] bool transcodes() const { return options_.mode >= FramingOptions::Mode::kJson; }
   /// Whether a record may be complete although next() waits for the line that follows it.

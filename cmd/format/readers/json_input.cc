@@ -1,4 +1,4 @@
-#include "format/json_input.h"
+#include "format/readers/json_input.h"
 
 #include <algorithm>
 #include <bit>

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "format/cell_type.h"
-#include "format/record_reader.h"
+#include "format/readers/record_reader.h"
 
 namespace spool {
 

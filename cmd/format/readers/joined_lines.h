@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "format/pattern.h"
-#include "format/record_reader.h"
+#include "format/readers/record_reader.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "format/csv_input.h"
+#include "format/readers/csv_input.h"
 
 #include <algorithm>
 #include <array>

@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "format/record_reader.h"
+#include "format/readers/record_reader.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "format/joined_lines.h"
+#include "format/readers/joined_lines.h"
 
 #include <algorithm>
 #include <utility>
