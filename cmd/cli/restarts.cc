@@ -63,7 +63,9 @@ void Restarts::count_stored(Producer& producer, Account& account) {
     for (const auto& [name, topic] : producer.topics())
       stored += topic->acknowledged();
   }
-  account.set_written(stored - stored_at_start_.value_or(0));
+  stored -= stored_at_start_.value_or(0);
+  if (dead_letters_in_target) stored -= std::min(stored, account.totals().dead_lettered);
+  account.set_written(stored);
 }
 
 int Restarts::run(const std::function<int()>& attempt, const std::function<void()>& waiting) {

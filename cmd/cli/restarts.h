@@ -59,6 +59,7 @@ class Restarts {
   /// Sets the account's written records to what the target has from this command. Call it once the
   /// topics are open, and again when the producer has finished.
   void count_stored(Producer& producer, Account& account);
+  bool dead_letters_in_target = false;  ///< which count_stored() then leaves out
   [[nodiscard]] bool in_outage() const { return outage_since_ms_ >= 0; }
   /// Says what an earlier attempt has not said already. Any thread.
   void say_once(const std::string& message);

@@ -38,7 +38,7 @@ void FileFinder::warn_once(const std::string& text) {
 /// Null for the state file.
 Result<FoundFile*> FileFinder::add(const std::string& path, FoundFiles& out) const {
   if (const auto known = out.find(path); known != out.end()) return &known->second;
-  if (path == state_ || path == state_ + ".tmp") return static_cast<FoundFile*>(nullptr);
+  if (is_state(path)) return static_cast<FoundFile*>(nullptr);
   TRY_ASSIGN(const FileVersion version, version_of(path));
   if (::access(path.c_str(), R_OK) != 0)
     return fail(Error{errno == ENOENT ? Errc::kNotFound : Errc::kIo, errno,
@@ -49,8 +49,8 @@ Result<FoundFile*> FileFinder::add(const std::string& path, FoundFiles& out) con
   return &found;
 }
 
-/// `homes` gets each name that the arguments give, even if there is no such file.
-Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, FoundFiles& homes,
+/// `absent` gets the names that the arguments give, but that lead to no readable file.
+Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, FoundFiles& absent,
                                    FoundFiles& out) {
   for (const Argument& a : arguments_) {
     const auto [names, folders, unreadable] =
@@ -58,9 +58,8 @@ Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, Foun
     folders_.insert(folders.begin(), folders.end());
     for (const Error& error : unreadable)
       if (warned_.insert(error.context).second) unreadable_.push_back(error);
-    const bool none = std::ranges::all_of(names, [&](const std::string& name) {
-      return a.glob && (real_name(name) == state_ || real_name(name) == state_ + ".tmp");
-    });
+    const bool none = std::ranges::all_of(
+        names, [&](const std::string& name) { return a.glob && is_state(real_name(name)); });
     if (none && warned_.insert(a.text).second && !quiet_)
       say(fmt::format("no file matches '{}'{}", a.text, follow_ ? " yet" : ""));
     if (a.glob) warned_.insert(a.text);
@@ -71,14 +70,16 @@ Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, Foun
       const bool special = !found && found.error().code == Errc::kUnsupported;
       if (a.glob && (missing || special)) continue;
       folders_.insert(folder_name(path));
-      homes.try_emplace(path, FoundFile{path, {}, name, path, homes.size()});
+      if (FoundFile& home = found && *found != nullptr ? **found : absent[path]; !home.named())
+        home = {path, home.version, name, path, out.size() + absent.size()};
       const auto is_its = [&](const TrackedFile& f) { return f.origin == a.absolute; };
       // A file that was loaded before may have been rotated or compressed.
       if (found || (missing && std::ranges::any_of(tracked, is_its))) continue;
       Error error = found.error();
       error.code = special ? Errc::kUsage : Errc::kIo;
-      if (special || !follow_) return fail(error);
-      warn_once(fmt::format("warning: {}; waiting for it", error.message()));
+      if (special || (!follow_ && !a.glob)) return fail(error);
+      if (follow_) warn_once(fmt::format("warning: {}; waiting for it", error.message()));
+      if (!follow_ && warned_.insert(error.context).second) unreadable_.push_back(error);
     }
   }
   return {};
@@ -86,21 +87,23 @@ Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, Foun
 
 Result<FoundFiles> FileFinder::find(const std::vector<TrackedFile>& tracked, bool all) {
   FoundFiles out;
-  FoundFiles homes;
+  FoundFiles absent;
   folders_.clear();
-  TRY(add_named(tracked, homes, out));
-  for (auto& [path, file] : out) {
-    const FoundFile* home = &homes.at(path);
+  TRY(add_named(tracked, absent, out));
+  const auto named = [&](const std::string& path) -> const FoundFile* {
+    for (const FoundFiles* files : {&out, &absent})
+      if (const auto at = files->find(path); at != files->end() && at->second.named())
+        return &at->second;
+    return nullptr;
+  };
+  for (auto& [path, file] : out)
     for (const std::string& base : rotation_bases(path))
-      if (const auto named = homes.find(base); named != homes.end()) home = &named->second;
-    file.name = home->name;
-    file.home = home->home;
-    file.rank = home->rank;
-  }
+      if (const FoundFile* const home = named(base))
+        file = {path, file.version, home->name, home->home, home->rank};
   std::map<std::string, std::set<std::string>> changed;  // homes by folder
   std::set<std::uint64_t> moved;
   for (const TrackedFile& f : tracked) {
-    if (f.gone ? !homes.contains(f.home) : !f.wanted && !all) continue;
+    if (f.gone ? named(f.home) == nullptr : !f.wanted && !all) continue;
     const FoundFile* const now = f.gone ? nullptr : add(f.path, out).value_or(nullptr);
     if (now == nullptr || now->version.id != f.version.id) moved.insert(f.version.id.inode);
     if (f.wanted && (now == nullptr || now->version != f.version || f.rotated()))

@@ -36,7 +36,10 @@ class FileFinder {
   [[nodiscard]] bool names(const std::string& name) const;
   /// `all`: also look for the tracked files that are not wanted.
   [[nodiscard]] Result<FoundFiles> find(const std::vector<TrackedFile>& tracked, bool all);
-  /// The folders of globs that could not be listed, each once.
+  [[nodiscard]] bool is_state(const std::string& path) const {
+    return path == state_ || path == state_ + ".tmp";
+  }
+  /// The folders and files of globs that could not be read, each once.
   [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }
   /// Those that the last find() depended on.
   [[nodiscard]] const std::set<std::string>& folders() const { return folders_; }
@@ -48,7 +51,7 @@ class FileFinder {
     bool glob = false;
   };
   [[nodiscard]] Result<FoundFile*> add(const std::string& path, FoundFiles& out) const;
-  [[nodiscard]] Result<void> add_named(const std::vector<TrackedFile>& tracked, FoundFiles& homes,
+  [[nodiscard]] Result<void> add_named(const std::vector<TrackedFile>& tracked, FoundFiles& absent,
                                        FoundFiles& out);
   void warn_once(const std::string& text);
 

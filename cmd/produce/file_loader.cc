@@ -7,6 +7,9 @@
 
 #include "base/clock.h"
 #include "cli/context.h"
+#include "io/posix_fs.h"
+#include "produce/file_disposal.h"
+#include "produce/file_names.h"
 #include "produce/input.h"
 
 namespace spool {
@@ -18,14 +21,13 @@ constexpr std::int64_t kCheckpointMs = 500;
 /// A cluster shows records only once they are committed, so a follower that has caught up commits
 /// this soon after the last time.
 constexpr std::int64_t kCaughtUpCheckpointMs = 10;
-/// Between looks: at least, while a record waits for a timeout, and at most with inotify.
+/// A checkpoint copies the notes of all files, so with many they are further apart.
+constexpr std::int64_t kFilesPerCheckpointMs = 25;
+/// Between readings: at least, and while a record waits for a timeout.
 constexpr std::int64_t kLookRestMs = 10;
 constexpr std::int64_t kLookTimedMs = 200;
-constexpr std::int64_t kLookIdleMs = 1000;
-constexpr std::int64_t kLookIdleMaxMs = 60'000;
-/// With many files, looks may take this fraction of the time: while they change, and while idle.
-constexpr std::int64_t kBusyLookShare = 4;
-constexpr std::int64_t kIdleLookShare = 500;
+/// A follower turns to the other files after so much text, or more where a look takes long.
+constexpr std::int64_t kTurnBytes = std::int64_t{16} << 20;
 /// At most so many files stay open, and at most this fraction of the limit on descriptors.
 constexpr rlim_t kOpenFilesMax = 4096;
 constexpr rlim_t kOpenFilesShare = 8;
@@ -43,6 +45,21 @@ std::string_view last_bytes(std::string_view text) {
 
 }  // namespace
 
+FileLoader::Settings FileLoader::Settings::of(const Args& args) {
+  const auto text = [&](std::initializer_list<std::string_view> names) {
+    std::string out;
+    for (const std::string_view name : names)
+      if (args.has(name)) out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
+    return out;
+  };
+  return {text({"delimiter", "null", "whole", "json", "format", "input", "no-header"}),
+          text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
+                "key-schema", "null-marker", "on-bad", "partition", "partitioner", "columns",
+                "source-key", "dead-letter"}),
+          text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
+                "source-header", "subject", "schema-id", "columns", "source-key"})};
+}
+
 FileLoader::FileLoader(const ProduceOptions& options, FileTracker::Options tracking,
                        std::vector<TrackedFile> files, Framer& framer, TextTaker& taker,
                        Producer& producer)
@@ -52,15 +69,17 @@ FileLoader::FileLoader(const ProduceOptions& options, FileTracker::Options track
       framer_(framer),
       taker_(taker),
       producer_(producer),
-      watcher_(options.follow) {}
+      watch_(tracker_.finder(), options.follow) {}
 
 Result<std::unique_ptr<FileLoader>> FileLoader::open(const ProduceOptions& options,
                                                      FileTracker::Options tracking, Framer& framer,
                                                      TextTaker& taker, Producer& producer,
                                                      const Handles& handles) {
   const ResumeFile* const resume = producer.resume_file();
-  const auto notes = resume != nullptr ? resume->next.notes : std::vector<std::string>();
+  const std::vector<std::string> none;
+  const auto& notes = resume != nullptr ? resume->next.notes : none;
   std::vector<TrackedFile> files;
+  files.reserve(notes.size());
   for (const std::string& note : notes) {
     if (note.starts_with(kSettingsNote)) continue;
     auto file = TrackedFile::from_note(note);
@@ -74,7 +93,7 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const ProduceOptions& optio
   }
   std::unique_ptr<FileLoader> out(
       new FileLoader(options, std::move(tracking), std::move(files), framer, taker, producer));
-  out->saved_ = notes;
+  out->skipping_ = options.skip_existing && notes.empty();
   TRY(out->tracker_.check());
   return out;
 }
@@ -91,14 +110,23 @@ void FileLoader::notice(TrackedFile& file, const std::string& text) const {
 }
 
 Result<void> FileLoader::checkpoint(Save save) {
-  if (numbers_ == nullptr) return {};
-  std::vector<std::string> notes{settings_note_};
-  for (const TrackedFile& f : tracker_.files())
-    notes.push_back(f.note());
+  if (numbers_ == nullptr || skipping_) return {};
+  ResumeFile& file = *producer_.resume_file();
+  std::vector<std::string>& notes = file.next.notes;
+  const std::vector<TrackedFile>& files = tracker_.files();
+  bool changed = notes.size() != files.size() + 1;
+  notes.resize(files.size() + 1);
+  notes.front() = settings_note_;
+  const auto update = [&](const TrackedFile& f) {
+    std::string& note = notes[static_cast<std::size_t>(&f - files.data()) + 1];
+    const std::string before = std::exchange(note, f.note());
+    changed = changed || note != before;
+  };
+  if (!touched_) std::ranges::for_each(files, update);
+  if (touched_) std::ranges::for_each(*touched_, [&](const TrackedFile* f) { update(*f); });
+  touched_.emplace();
   dirty_ = false;
-  if (save != Save::kBeside || notes != saved_) {
-    ResumeFile& file = *producer_.resume_file();
-    file.next.notes = saved_ = std::move(notes);
+  if (save != Save::kBeside || changed) {
     file.ended = save == Save::kLast;
     const std::int64_t before = file.state.done.count;
     TRY(producer_.checkpoint(save));
@@ -111,6 +139,8 @@ Result<void> FileLoader::checkpoint(Save save) {
 
 Result<void> FileLoader::checkpoint_if_due() {
   if (numbers_ == nullptr || !dirty_) return {};
+  checkpoint_ms_ = std::max(
+      checkpoint_ms_, checkpointed_ms_ + std::ssize(tracker_.files()) / kFilesPerCheckpointMs);
   if (steady_ms() < checkpoint_ms_ && !producer_.checkpoint_due(false)) return {};
   return checkpoint(Save::kBeside);
 }
@@ -143,6 +173,7 @@ void FileLoader::keep_recent_open() {
 /// its end.
 Result<void> FileLoader::set_aside(const Error& why) {
   set_aside_ = why.code;
+  if (!told_.insert(why.message()).second) return {};
   return tracker_.account().skip_file(why.message(), true);
 }
 
@@ -185,6 +216,27 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
   return true;
 }
 
+/// Notes where the end of a file will end a record, so that one checkpoint serves all such files.
+/// True if that must be saved.
+bool FileLoader::plan_cut(TrackedFile& f) {
+  if (numbers_ == nullptr || f.failed || numbers_->is_ahead(f.source)) return false;
+  if (f.cut > f.stored.bytes) f.cut = 0;
+  if ((!options_.settle_ms && !framer_.joins_lines()) || f.version.size <= f.stored.bytes ||
+      options_.framing.mode == FramingOptions::Mode::kWhole)
+    return false;
+  const auto open = open_file(f);
+  if (!open) return false;
+  const auto text = FileText::open(**open, tracker_.decoding(f.path, f.path == f.home));
+  Buffer last;
+  if (!text || !text->plain() || (*open)->read(f.version.size - 1, 1, last) != 1U) return false;
+  const bool ended = last.text().back() == options_.framing.delimiter.back();
+  if (ended ? !framer_.joins_lines() || !f.idle_for(kRecordIdleMs)
+            : !options_.settle_ms || !is_finished(f, **open))
+    return false;
+  f.cut = f.version.size;
+  return true;
+}
+
 /// Moves the file's position behind what was taken.
 void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
   const auto pass = [&](std::string_view text) {
@@ -194,6 +246,7 @@ void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
   pass(buffer_.text().substr(0, taken.settled));
   if (taken.settled > 0) {
     TrackedFile& f = r.file;
+    if (touched_) touched_->insert(&f);
     f.stored = r.used;
     f.tail = Sample::of(r.recent);
     f.mark = taken.mark;
@@ -212,6 +265,7 @@ Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
   for (;;) {
     TextTaker::Taken taken;
     auto more = taker_.take(buffer_.text().substr(0, bytes), eof, taken);
+    if (taker_.take_lacking()) r.file.fate = TrackedFile::Fate::kLacking;
     advance(r, taken);
     if (!more || !*more) return more;
     TRY(checkpoint_if_due());
@@ -260,25 +314,26 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
        ((options_.settle_ms && (settles || !options_.follow) && is_finished(f, r.open)) ||
         tracker_.is_closed(f, r.open)));
   const std::size_t lines = framer_.joins_lines() ? buffer_.text().rfind('\n') + 1 : 0;
-  const bool idle = f.idle_for(kRecordIdleMs);
+  const bool idle = f.skips || f.idle_for(kRecordIdleMs);
   if (closed || resumed || (idle && lines > 0)) {
     const std::size_t bytes = closed || resumed ? buffer_.size() : lines;
     if (!complete && !resumed && bytes > 0) {
       f.cut = r.used.bytes + static_cast<std::int64_t>(bytes);
+      if (touched_) touched_->insert(&f);
       TRY(checkpoint(Save::kNow));
     }
     const auto more = take(r, bytes, true);
     if (!more) f.cut = 0;
     TRY(more);
     if (!*more) return Next::kStop;
-    if (resumed) return Next::kLookAgain;
+    if (resumed && !(r.text.plain() && f.cut == f.version.size)) return Next::kLookAgain;
   }
   if (numbers_ != nullptr) numbers_->abandon(f.source);
   if (closed && f.rotated()) f.open.reset();
   f.done = buffer_.empty() && framer_.at_record() && (complete || !whole);
   const bool timed = !f.done && (f.rotated() || (settles && options_.follow) ||
                                  (!idle && (lines > 0 || options_.follow)));
-  timed_ = timed_ || timed;
+  if (timed) timed_.insert(f.path);
   f.stalled = !f.done && !timed;
   dirty_ = true;
   if (!f.done && (last_pass_ || !timed) && (settles || whole))
@@ -314,7 +369,11 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
   framer_.csv().inherited = before != nullptr && before->path != f.home ? before->dialect : "";
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
   bool in_hole = before != nullptr && r.text.plain() && tracker_.decoding({}, true).unpack;
-  taker_.begin_file(f.path, f.name);
+  taker_.begin_file(f.path, f.name, f.skips);
+  // Reaching the position in a compressed file again costs as much as the turn.
+  const std::int64_t turn_end =
+      f.stored.bytes + std::max(kTurnBytes * (1 + watch_.look_ms() / kLookRestMs),
+                                r.text.plain() ? 0 : f.stored.bytes);
   if (f.stored.bytes > 0) framer_.resume(f.mark, f.dialect);
   if (numbers_ != nullptr) numbers_->select(f.source);
   for (;;) {
@@ -333,82 +392,154 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
     TRY_ASSIGN(const bool more, take(r, buffer_.size(), false));
     if (!more) return Next::kStop;
     taker_.show_progress(bytes_done_, bytes_total_);
+    if (options_.follow && !f.skips && f.stored.bytes >= turn_end && f.stored == r.used)
+      return Next::kBacklog;
   }
 }
 
-/// Errc::kDeleted if a file changed since the look.
-Result<FileLoader::Next> FileLoader::read_all() {
+Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   const std::int64_t began = steady_ms();
-  TRY_ASSIGN(const std::vector<TrackedFile*> files, tracker_.look());
-  look_ms_ = steady_ms() - began;
-  timed_ = false;
+  const bool first = tracker_.files().empty();
+  touched_.reset();
+  TRY_ASSIGN(std::vector<TrackedFile*> files, tracker_.look());
+  watch_.looked(began);
   for (const Error& error : tracker_.take_unreadable())
     TRY(set_aside(error));
   if (options_.follow) keep_recent_open();
+  rotating_ = false;
   for (TrackedFile& f : tracker_.files()) {
     if (f.rotated() && f.open && f.done && tracker_.is_closed(f, *f.open) && !f.gone)
       f.open.reset();
+    rotating_ = rotating_ || (f.rotated() && f.open);
+    if (skipping_ && first) f.skips = true;
     if (numbers_ == nullptr) continue;
-    TRY(numbers_->add(f.source));
+    numbers_->add(f.source);
     if (std::exchange(f.fresh, false) || (f.gone && !f.open)) numbers_->abandon(f.source);
   }
+  return files;
+}
+
+/// The files to read, in that order.
+Result<std::vector<TrackedFile*>> FileLoader::look(const Written& written) {
+  if (written && !rotating_ && !options_.after)
+    if (auto grown = tracker_.look_at(*written)) return std::move(*grown);
+  if (options_.follow && steady_ms() < watch_.rested_ms() && !taker_.pause(watch_.rested_ms(), -1))
+    return std::vector<TrackedFile*>();
+  return look_at_all();
+}
+
+/// Whether an error of a file lets the others go on.
+bool FileLoader::is_its_own(const Error& error) {
+  const bool alone = options_.files.size() == 1 && !is_file_glob(options_.files.front());
+  return (error.code == Errc::kInvalid || error.code == Errc::kTooLarge ||
+          error.code == Errc::kIo) &&
+         !producer_.failed() && !tracker_.account().strict() &&
+         (options_.framing.on_bad == FramingOptions::OnBad::kSkip || (options_.follow && !alone));
+}
+
+/// Errc::kDeleted if a file changed since the look.
+Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
+  TRY_ASSIGN(const std::vector<TrackedFile*> files, look(written));
+  timed_.clear();
   bytes_total_ = bytes_done_;
   for (TrackedFile* f : files) {
     TRY_ASSIGN(const bool changed, fingerprint(*f));
-    unsaved_start_ = unsaved_start_ || changed;
+    unsaved_start_ = plan_cut(*f) || changed || unsaved_start_;
+    if (touched_) touched_->insert(f);
     bytes_total_ += f->version.size;
   }
-  if (std::exchange(unsaved_start_, false)) TRY(checkpoint(Save::kNow));
+  if (!skipping_ && std::exchange(unsaved_start_, false)) TRY(checkpoint(Save::kNow));
+  std::set<std::string_view> behind;  // the homes of files with a backlog
   for (TrackedFile* f : files) {
-    if ((f->stalled && !f->rotated()) || (f->done && !f->gone) || f->failed) continue;
+    if ((f->stalled && !f->rotated()) || (f->done && !f->gone) || f->failed ||
+        f->skips != skipping_ || behind.contains(f->home))
+      continue;
     auto next = read(*f);
+    if (touched_) touched_->insert(f);
+    const bool moved = !next && next.error().code == Errc::kDeleted;
     // Text that is not stored may still be corrected.
     const bool ahead = numbers_ != nullptr && numbers_->is_ahead(f->source);
-    if (!ahead && f->stored.bytes < f->head.bytes && (next || next.error().code != Errc::kDeleted))
-      f->head = f->stored;
-    f->failed = !next && next.error().code == Errc::kInvalid && !producer_.failed() &&
-                options_.framing.on_bad == FramingOptions::OnBad::kSkip &&
-                !tracker_.account().strict();
+    if (!ahead && f->stored.bytes < f->head.bytes && !moved) f->head = f->stored;
+    f->failed = !next && is_its_own(next.error());
     if (f->failed) TRY(set_aside(next.error()));
-    if (!f->failed && (!next || *next != Next::kOn)) return next;
+    if (next == Next::kBacklog) behind.insert(f->home);
+    if (!f->failed && next != Next::kOn && next != Next::kBacklog) return next;
+    f->skips = false;
   }
-  return Next::kOn;
+  if (std::exchange(skipping_, false)) {
+    for (TrackedFile& f : tracker_.files())
+      f.skips = false;
+    return Next::kLookAgain;
+  }
+  return behind.empty() ? Next::kOn : Next::kBacklog;
+}
+
+/// --after
+Result<void> FileLoader::dispose() {
+  const std::string& folder = *options_.after;
+  std::vector<TrackedFile*> leaving;
+  for (TrackedFile& f : tracker_.files()) {
+    if (!f.wanted || !f.done || f.gone || f.failed) continue;
+    const auto open = open_file(f);
+    if (const std::string_view why = reason_to_stay(f); !why.empty()) {
+      notice(f, fmt::format("--after: '{}' stays, because {}", f.path, why));
+    } else if (open && is_finished(f, **open)) {
+      if (!folder.empty()) TRY(prepare_destination(folder, f, tracker_.finder()));
+      f.fate = TrackedFile::Fate::kLeaving;
+      leaving.push_back(&f);
+    } else if (options_.follow) {
+      timed_.insert(f.path);
+    }
+  }
+  if (leaving.empty()) return {};
+  touched_.reset();
+  TRY(checkpoint(Save::kNow));
+  std::set<std::string> folders;
+  if (!folder.empty()) folders.insert(folder);
+  for (TrackedFile* f : leaving) {
+    folders.insert(folder_name(f->path));
+    const auto done = dispose_of(*f, folder);
+    f->failed = !done && done.error().code != Errc::kDeleted;
+    if (f->failed) TRY(set_aside(done.error()));
+  }
+  for (const std::string& changed : folders)
+    TRY(posix_fs().sync_dir(changed));
+  tracker_.forget([](const TrackedFile& f) {
+    return f.gone && !f.open && f.fate == TrackedFile::Fate::kLeaving;
+  });
+  touched_.reset();
+  dirty_ = true;
+  return {};
 }
 
 /// Until a file may have changed. False to stop.
-bool FileLoader::wait() {
-  bool watched = true;
-  for (const std::string& folder : tracker_.folders())
-    watched = watcher_.add(folder, 0) && watched;
-  // What happened before a folder was watched is found by the next look.
-  const bool covered = watched && std::exchange(watched_, tracker_.folders()) == tracker_.folders();
+bool FileLoader::wait(Written& written) {
   const std::int64_t now = steady_ms();
-  const std::int64_t rest = std::max(kLookRestMs, look_ms_ * kBusyLookShare);
-  std::int64_t until =
-      now + (covered && !timed_ ? std::clamp(look_ms_ * kIdleLookShare, kLookIdleMs, kLookIdleMaxMs)
-                                : kLookTimedMs);
+  std::int64_t until = watch_.due_ms();
+  if (!timed_.empty()) until = std::min(until, now + kLookTimedMs);
   if (dirty_ && numbers_ != nullptr) until = std::min(until, checkpoint_ms_);
   if (!dirty_) taker_.note_working();
-  if (!taker_.pause(now + rest, -1) || !taker_.pause(until, watcher_.fd())) return false;
-  bool overflow = false;
-  if (watcher_.fd() >= 0) (void)watcher_.drain(overflow);
+  if (!taker_.pause(now + kLookRestMs, -1) || !taker_.pause(until, watch_.fd())) return false;
+  written = watch_.take_written();
+  if (written) written->insert(timed_.begin(), timed_.end());
   return true;
 }
 
 Result<void> FileLoader::load() {
-  for (;;) {
-    const auto next = read_all();
+  for (Written written;;) {
+    const auto next = read_all(std::exchange(written, std::nullopt));
     if (!next && (next.error().code != Errc::kDeleted || producer_.failed()))
       return fail(next.error());
     if (next == Next::kStop) return {};
+    if (next == Next::kOn && options_.after) TRY(dispose());
     if (next == Next::kOn && options_.follow && producer_.directory() == nullptr)
       checkpoint_ms_ = checkpointed_ms_ + kCaughtUpCheckpointMs;
     TRY(checkpoint_if_due());
     if (next != Next::kOn) {
       if (!taker_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {
-      if (!wait()) return {};
-    } else if (!timed_ || std::exchange(last_pass_, true) ||
+      if (!wait(written)) return {};
+    } else if (timed_.empty() || std::exchange(last_pass_, true) ||
                !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
       return set_aside_ ? fail(*set_aside_, "not every file could be loaded") : Result<void>();
     }
@@ -423,22 +554,22 @@ Result<void> FileLoader::run(const Settings& settings, RecordNumbers* numbers) {
   const std::string contents = fmt::format(" {:08x}", Sample::of(settings.contents).crc);
   const std::string records = fmt::format("{}{:08x}", framing, Sample::of(settings.records).crc);
   settings_note_ = records + contents;
+  const std::vector<std::string>& saved = producer_.resume_file()->next.notes;
   for (const TrackedFile& f : tracker_.files()) {
-    TRY(numbers_->add(f.source));
-    if (f.stored.bytes > 0 && !saved_.front().starts_with(framing))
+    numbers_->add(f.source);
+    if (f.stored.bytes > 0 && !saved.front().starts_with(framing))
       return fail(Errc::kConflict,
                   fmt::format("'{}' belongs to a load with other framing options, such as --input: "
                               "use the same options, or another file to load everything again",
                               *options_.resume));
-    if (numbers_->is_ahead(f.source) && !saved_.front().starts_with(records))
+    if (numbers_->is_ahead(f.source) && !saved.front().starts_with(records))
       return fail(Errc::kConflict,
                   fmt::format("the load of '{}' was interrupted, and had other options for "
                               "parsing, keys or partitions; finish it with the same options",
                               f.path));
   }
   const auto begun = [](const TrackedFile& f) { return f.stored.bytes > 0; };
-  if (!quiet_ && std::ranges::any_of(tracker_.files(), begun) &&
-      !saved_.front().ends_with(contents))
+  if (!quiet_ && std::ranges::any_of(tracker_.files(), begun) && !saved.front().ends_with(contents))
     say(
         fmt::format("warning: the last run with '{}' had other options for keys, schemas, "
                     "timestamps or --source-header; the new ones apply only to new records",
@@ -446,6 +577,7 @@ Result<void> FileLoader::run(const Settings& settings, RecordNumbers* numbers) {
   // Marks the run as unfinished before its first record.
   unsaved_start_ = true;
   auto loaded = load();
+  touched_.reset();
   if (!producer_.failed()) (void)checkpoint(Save::kLast);  // finish() has its error
   return producer_.failed() ? Result<void>() : loaded;
 }

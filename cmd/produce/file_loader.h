@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "io/watch.h"
 #include "produce/file_tracker.h"
+#include "produce/file_watch.h"
 #include "produce/produce_options.h"
 #include "produce/record_numbers.h"
 
@@ -26,8 +26,10 @@ class TextTaker {
   };
   virtual ~TextTaker() = default;
 
-  /// `path` is for messages, and `name` for --source-header.
-  virtual void begin_file(const std::string& path, const std::string& name) = 0;
+  /// `path` is for messages, and `name` for --source-header. With `skips`, no record is stored.
+  virtual void begin_file(const std::string& path, const std::string& name, bool skips) = 0;
+  /// Whether a record was not stored whole since the last call.
+  [[nodiscard]] virtual bool take_lacking() = 0;
   /// Looks for mistakes in the first bytes of a file.
   virtual void inspect(const std::string& path, std::string_view start) = 0;
   /// False to stop. `taken` is valid even after an error.
@@ -56,6 +58,7 @@ class FileLoader {
     std::string framing;   ///< must never change, because positions depend on them
     std::string records;   ///< must not change after a kill: which records, and their partitions
     std::string contents;  ///< a change is probably a mistake
+    [[nodiscard]] static Settings of(const Args& args);
   };
   /// `numbers` is null without --resume.
   [[nodiscard]] Result<void> run(const Settings& settings, RecordNumbers* numbers);
@@ -71,7 +74,13 @@ class FileLoader {
     std::int64_t guard_at = 0;
     Sample guard;  ///< of the bytes read last, which change if the file is truncated and refilled
   };
-  enum class Next : std::uint8_t { kOn, kLookAgain, kStop };
+  enum class Next : std::uint8_t {
+    kOn,
+    kBacklog,  ///< a file has more, after the others have had their turn
+    kLookAgain,
+    kStop,
+  };
+  using Written = std::optional<std::set<std::string>>;  ///< as FileWatch::take_written()
 
   FileLoader(const ProduceOptions& options, FileTracker::Options tracking,
              std::vector<TrackedFile> files, Framer& framer, TextTaker& taker, Producer& producer);
@@ -79,6 +88,7 @@ class FileLoader {
   [[nodiscard]] Result<void> checkpoint_if_due();
   [[nodiscard]] Result<std::shared_ptr<OpenFile>> open_file(TrackedFile& file);
   [[nodiscard]] Result<bool> fingerprint(TrackedFile& file);
+  [[nodiscard]] bool plan_cut(TrackedFile& file);
   void keep_recent_open();
   [[nodiscard]] Result<void> set_aside(const Error& why);
   [[nodiscard]] bool is_finished(const TrackedFile& file, const OpenFile& open);
@@ -87,8 +97,12 @@ class FileLoader {
   [[nodiscard]] Result<void> read_more(Reading& r, std::size_t& got);
   [[nodiscard]] Result<Next> finish_text(Reading& r);
   [[nodiscard]] Result<Next> read(TrackedFile& file);
-  [[nodiscard]] Result<Next> read_all();
-  [[nodiscard]] bool wait();
+  [[nodiscard]] Result<std::vector<TrackedFile*>> look_at_all();
+  [[nodiscard]] Result<std::vector<TrackedFile*>> look(const Written& written);
+  [[nodiscard]] bool is_its_own(const Error& error);
+  [[nodiscard]] Result<Next> read_all(const Written& written);
+  [[nodiscard]] Result<void> dispose();
+  [[nodiscard]] bool wait(Written& written);
   [[nodiscard]] Result<void> load();
   void notice(TrackedFile& file, const std::string& text) const;
 
@@ -99,20 +113,23 @@ class FileLoader {
   TextTaker& taker_;
   Producer& producer_;
   RecordNumbers* numbers_ = nullptr;  ///< with --resume
-  Watcher watcher_;
+  FileWatch watch_;
   Buffer buffer_;
   std::string settings_note_;
-  std::vector<std::string> saved_;
-  std::set<std::string> watched_;
+  /// The files whose notes may be out of date; nullopt for all.
+  std::optional<std::set<const TrackedFile*>> touched_;
+  /// The files in which a record will be complete after a while, without any change to them.
+  std::set<std::string> timed_;
+  std::set<std::string> told_;  ///< by set_aside()
+  bool rotating_ = false;       ///< a rotated file is still open
+  bool skipping_ = false;       ///< for --skip-existing, before the first checkpoint
   bool dirty_ = false;
   bool unsaved_start_ = false;  ///< a checkpoint must precede the next record
-  bool timed_ = false;  ///< a record will be complete after a while, without any change to a file
   bool last_pass_ = false;
   bool told_of_writers_ = false;
   std::optional<Errc> set_aside_;  ///< the error of a file or folder that did not stop the others
   std::int64_t checkpointed_ms_ = 0;
   std::int64_t checkpoint_ms_ = 0;
-  std::int64_t look_ms_ = 0;  ///< how long the last look took
   std::int64_t bytes_done_ = 0;
   std::int64_t bytes_total_ = 0;
 };

@@ -108,7 +108,11 @@ Result<FileText> FileText::open(const OpenFile& file, Decoding decoding, std::in
   Buffer magic;
   TRY(file.read(0, kMagicBytes, magic));
   if (decoding.unpack) text.unpacker_ = Unpacker::open(magic.text(), file.path());
-  if (!decoding.transcode) return text;
+  if (!decoding.transcode) {
+    if (decoding.marked && (text.unpacker_ || JsonTranscoder::has_mark(magic.text())))
+      text.transcoder_.emplace(true);
+    return text;
+  }
   const std::string before(magic.text());
   JsonTranscoder().convert(magic, 0, false);
   if (text.unpacker_ || magic.text() != before) text.transcoder_.emplace();
@@ -138,9 +142,9 @@ Result<std::size_t> FileText::read_unpacked(Buffer& out, std::size_t bytes) {
 Result<std::size_t> FileText::read(Buffer& out, std::size_t bytes) {
   if (bytes == 0) return bytes;
   std::size_t got = 0;
-  if (transcoder_) {
+  if (transcoder_ && !(transcoder_->passes_unchanged() && transcoded_.empty())) {
     while (transcoded_.empty()) {
-      TRY_ASSIGN(got, read_unpacked(transcoded_, bytes));
+      TRY_ASSIGN(got, read_unpacked(transcoded_, std::max(bytes, kMagicBytes)));
       transcoder_->convert(transcoded_, 0, got == 0 && unpacker_ && end());
       if (got == 0) break;
     }

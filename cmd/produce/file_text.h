@@ -60,7 +60,7 @@ struct Sample {
   [[nodiscard]] static Sample of(std::string_view text);
   void extend(std::string_view text);
   [[nodiscard]] bool begins(std::string_view text) const;
-  bool operator==(const Sample&) const = default;
+  auto operator<=>(const Sample&) const = default;
 };
 
 class FileText {
@@ -68,6 +68,7 @@ class FileText {
   struct Decoding {
     bool unpack = false;
     bool transcode = false;
+    bool marked = false;  ///< else UTF-16 is still transcoded if it has a byte order mark
   };
   static constexpr std::size_t kTailBytes = 1024;
 

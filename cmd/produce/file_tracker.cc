@@ -1,6 +1,7 @@
 #include "produce/file_tracker.h"
 
 #include <algorithm>
+#include <numeric>
 #include <tuple>
 #include <unistd.h>
 
@@ -25,6 +26,18 @@ bool has_packed_name(const std::string& path) {
   return unpacked_name(path) != path;
 }
 
+void set_version(TrackedFile& f, const FileVersion& version) {
+  if (std::exchange(f.version, version) == version) return;
+  f.done = f.stalled = f.failed = false;
+  if (f.fate == TrackedFile::Fate::kLeaving && !f.gone) f.fate = TrackedFile::Fate::kStored;
+  f.changed_ms = steady_ms();
+}
+
+/// The name that an editor's backup may belong to.
+std::string_view backup_base(std::string_view path) {
+  return path.substr(0, path.find_last_of(".~"));
+}
+
 }  // namespace
 
 FileTracker::FileTracker(Options options, std::vector<TrackedFile> files)
@@ -35,6 +48,23 @@ FileTracker::FileTracker(Options options, std::vector<TrackedFile> files)
     f.wanted = finder_.covers(f.origin);
     f.changed_ms = steady_ms();
   }
+  index();
+}
+
+void FileTracker::index() {
+  by_home_.resize(files_.size());
+  std::iota(by_home_.begin(), by_home_.end(), 0);
+  std::ranges::stable_sort(by_home_, {},
+                           [&](std::uint32_t i) { return std::string_view(files_[i].home); });
+}
+
+std::span<const std::uint32_t> FileTracker::with_home(std::string_view home) const {
+  return std::ranges::equal_range(
+      by_home_, home, {}, [&](std::uint32_t i) { return std::string_view(files_[i].home); });
+}
+
+void FileTracker::forget(const std::function<bool(const TrackedFile&)>& which) {
+  if (std::erase_if(files_, which) > 0) index();
 }
 
 Result<void> FileTracker::check() {
@@ -44,14 +74,14 @@ Result<void> FileTracker::check() {
 
 FileText::Decoding FileTracker::decoding(const std::string& path, bool at_home) const {
   const bool rotation = !at_home && !options_.whole && has_packed_name(path);
-  return {options_.decoding.unpack || rotation, options_.decoding.transcode};
+  return {options_.decoding.unpack || rotation, options_.decoding.transcode,
+          options_.decoding.marked};
 }
 
 Result<FileTracker::Opened> FileTracker::open(const FoundFile& found) const {
   TRY_ASSIGN(auto file, OpenFile::open(found.path, found.version.id));
-  const auto is_home = [&](const TrackedFile& f) { return f.home == found.path; };
   const bool at_home =
-      options_.decoding.unpack || found.path == found.home || std::ranges::any_of(files_, is_home);
+      options_.decoding.unpack || found.path == found.home || !with_home(found.path).empty();
   TRY_ASSIGN(FileText text, FileText::open(*file, decoding(found.path, at_home)));
   return Opened{std::move(file), std::move(text)};
 }
@@ -82,8 +112,7 @@ Result<bool> FileTracker::holds(const FoundFile& found, const TrackedFile& file,
 /// continues a file only if nothing else does, and is never a new one.
 bool FileTracker::is_backup(const FoundFile& found) const {
   const std::string& path = found.path;
-  return is_backup_of(path, path.substr(0, path.find_last_of(".~"))) &&
-         !(found.named() && finder_.names(found.name)) &&
+  return is_backup_of(path, backup_base(path)) && !(found.named() && finder_.names(found.name)) &&
          std::ranges::any_of(files_, [&](const auto& f) { return is_backup_of(path, f.home); });
 }
 
@@ -110,6 +139,9 @@ Result<void> FileTracker::match_identities(Look& look) {
     }
     match.lost = match.at == nullptr && (match.overwritten || f.gone || f.wanted || !looked_);
     if (match.lost && !f.gone) passed_.clear();
+    if (match.lost && f.head.bytes > 0 && f.fate != TrackedFile::Fate::kLeaving)
+      look.lost.emplace(f.head, i);
+    if (match.at == nullptr || match.at->path != f.home) look.away.push_back(i);
   }
   for (const auto& [id, found] : by_id) {
     // An empty rotation has nothing to recognize it by, and may be about to get another's text.
@@ -127,31 +159,38 @@ Result<void> FileTracker::match_identities(Look& look) {
   return {};
 }
 
-/// Looks for a lost file whose text `found` has. Equal text alone is not enough for that.
+/// Looks for a lost file whose text `found` has. Names decide only between several.
 Result<bool> FileTracker::match_content(Look& look, const FoundFile& found) const {
-  std::optional<std::string> start;
+  if (look.lost.empty()) return false;
+  TRY_ASSIGN(const std::string start,
+             start_of(found, static_cast<std::size_t>(look.lost.rbegin()->first.bytes)));
+  std::vector<std::size_t> alike;
+  Sample head;
+  for (auto next = look.lost.begin();
+       next != look.lost.end() && next->first.bytes <= std::ssize(start);
+       next = look.lost.lower_bound({head.bytes + 1, 0})) {
+    head.extend(
+        std::string_view(start).substr(static_cast<std::size_t>(head.bytes),
+                                       static_cast<std::size_t>(next->first.bytes - head.bytes)));
+    for (auto [same, end] = look.lost.equal_range(head); same != end; ++same)
+      alike.push_back(same->second);
+  }
   std::optional<std::size_t> best;
   const auto merit = [&](std::size_t i) {
-    return std::pair(!files_[i].gone, files_[i].stored.bytes);
-  };
-  for (std::size_t i = 0; i < files_.size(); ++i) {
     const TrackedFile& f = files_[i];
-    if (!look.matches[i].lost || look.matches[i].at != nullptr || f.head.bytes == 0 ||
-        (best && merit(i) <= merit(*best)))
+    return std::tuple(!f.gone, f.stored.bytes, is_named_like(found.path, f.home),
+                      found.path.ends_with(f.path.substr(f.path.rfind('/'))));
+  };
+  for (const std::size_t i : alike) {
+    const TrackedFile& f = files_[i];
+    // The successors of a rotated file may all begin with the little that it had.
+    const bool rotated = f.path != f.home && !is_backup_of(f.path, f.home) &&
+                         unpacked_name(found.path) != unpacked_name(f.path) &&
+                         (found.path == f.home || (f.gone && is_named_like(found.path, f.home)));
+    if (look.matches[i].at != nullptr || (best && merit(i) <= merit(*best)) ||
+        (rotated && found.version.modified_ns != f.version.modified_ns))
       continue;
-    const bool expired = f.gone && f.path != f.home;
-    const bool rotation =
-        !expired && found.path != f.home &&
-        (found.named() ? is_rotation_of(found.path, f.home) : is_named_like(found.path, f.home));
-    const bool related = rotation || unpacked_name(found.path) == unpacked_name(f.path) ||
-                         found.version.modified_ns == f.version.modified_ns ||
-                         (found.path == f.home && is_backup_of(f.path, f.home));
-    if (!related && (expired || !has_packed_name(found.path) || has_packed_name(f.path))) continue;
-    if (!start) {
-      TRY_ASSIGN(start, start_of(found, TrackedFile::kLeadBytes));
-    }
-    if (!f.lead.begins(*start)) continue;
-    TRY_ASSIGN(const bool same, holds(found, f, options_.whole || !related));
+    TRY_ASSIGN(const bool same, holds(found, f, options_.whole));
     if (!same) continue;
     // The file that took its place continues it, rather than a copy of that one.
     TRY_ASSIGN(const FoundFile* const original, original_of(look, f.home, found));
@@ -165,11 +204,11 @@ Result<bool> FileTracker::match_content(Look& look, const FoundFile& found) cons
 
 /// Text that was written and stored between a copy and a truncation is missing from the copy.
 Result<bool> FileTracker::match_short_copy(Look& look, const FoundFile& found) const {
-  for (std::size_t i = 0; i < files_.size() && !options_.whole; ++i) {
+  for (const std::size_t i : look.away) {
     const TrackedFile& f = files_[i];
     Match& match = look.matches[i];
-    if (!match.overwritten || match.at != nullptr || !is_rotation_of(found.path, f.home) ||
-        found.version.modified_ns < f.since_ns)
+    if (options_.whole || !match.overwritten || match.at != nullptr ||
+        !is_rotation_of(found.path, f.home) || found.version.modified_ns < f.since_ns)
       continue;
     TRY_ASSIGN(const std::string start, start_of(found, TrackedFile::kLeadBytes));
     if (!f.lead.begins(start)) continue;
@@ -214,18 +253,18 @@ Result<const FoundFile*> FileTracker::original_of(const Look& look, const std::s
 /// The rotated file that is being compressed into `found`, whatever their names are.
 Result<const FoundFile*> FileTracker::packed_from(const Look& look, const FoundFile& found) const {
   const FoundFile* const none = nullptr;
-  const auto is_rotated = [&](const Match& match) {
-    return match.at != nullptr &&
-           match.at->path != files_[static_cast<std::size_t>(&match - look.matches.data())].home;
+  const auto is_rotated = [&](std::size_t i) {
+    return look.matches[i].at != nullptr && look.matches[i].at->path != files_[i].home;
   };
-  if (options_.whole || std::ranges::none_of(look.matches, is_rotated)) return none;
+  if (options_.whole || std::ranges::none_of(look.away, is_rotated)) return none;
   TRY_ASSIGN(Opened opened, open(found));
   // Until its first bytes are written, only its name tells that it will be compressed.
   if (!opened.text.packed() && !has_packed_name(found.path)) return none;
   TRY_ASSIGN(const std::string ours, opened.text.start(kTwinBytes));
   const bool whole = opened.text.packed() && opened.text.end();
-  for (const Match& match : look.matches) {
-    if (!is_rotated(match)) continue;
+  for (const std::size_t i : look.away) {
+    if (!is_rotated(i)) continue;
+    const Match& match = look.matches[i];
     if (!opened.text.packed() && found.version.size < kPackedMagicBytes) return match.at;
     TRY_ASSIGN(const std::string theirs,
                start_of(*match.at, whole ? ours.size() + 1 : ours.size()));
@@ -238,17 +277,18 @@ Result<const FoundFile*> FileTracker::packed_from(const Look& look, const FoundF
 
 /// Names the files that may be rotations of a file that was replaced, but have no such name.
 void FileTracker::report_strangers(const Look& look) const {
-  for (std::size_t i = 0; i < files_.size(); ++i) {
+  for (const std::size_t i : look.away) {
     const TrackedFile& f = files_[i];
     const FoundFile* const at = look.matches[i].at;
-    if (!f.wanted || f.rotated() || (at != nullptr && at->path == f.home)) continue;
+    if (!f.wanted || f.rotated() || look.matches[i].held || (at != nullptr && at->path == f.home))
+      continue;
     for (const FoundFile* found : look.unknown) {
       const auto is_it = [&](const auto& pair) { return pair.first == found; };
       const std::string_view name = std::string_view(found->path).substr(found->path.rfind('/'));
       if (found->named() || !is_named_like(found->path, f.home) ||
           is_backup_of(found->path, f.home) || found->version.modified_ns < f.version.modified_ns ||
           name.find_first_of("0123456789") == std::string_view::npos ||
-          std::ranges::any_of(look.fresh, is_it) || std::ranges::any_of(look.twins, is_it))
+          std::ranges::count(look.fresh, found) > 0 || std::ranges::any_of(look.twins, is_it))
         continue;
       if (!options_.quiet)
         say(fmt::format("warning: '{}' is not loaded; if it is a rotation of '{}', name it too",
@@ -265,11 +305,10 @@ std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile
   out.home = found.home;
   out.since_ns = found.version.modified_ns;
   bool rotates = false;
-  for (std::size_t i = 0; i < files_.size(); ++i) {
+  for (const std::size_t i : found.named() ? with_home(found.home) : by_home_) {
     const TrackedFile& f = files_[i];
-    if (found.named() ? f.home != found.home
-                      : !f.wanted || !(is_rotation_of(found.path, f.home) ||
-                                       is_rotation_with_extension(found.path, f.home)))
+    if (!found.named() && (!f.wanted || !(is_rotation_of(found.path, f.home) ||
+                                          is_rotation_with_extension(found.path, f.home))))
       continue;
     const FoundFile* const at = look.matches[i].at;
     // A file with nothing stored may have been copied and truncated without a trace.
@@ -286,16 +325,28 @@ std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile
   return out;
 }
 
-/// Whether an editor has made a backup, and has not written enough of the new version to compare.
-bool FileTracker::is_being_saved(const Look& look, const FoundFile& found) const {
-  for (std::size_t i = 0; i < files_.size() && found.path == found.home; ++i) {
-    const FoundFile* const at = look.matches[i].at;
-    if (at == nullptr || !is_backup_of(at->path, found.path) ||
-        found.version.size >= files_[i].stored.bytes)
+/// Whether an editor or cp(1) is writing a file anew, and has not written enough to compare.
+Result<bool> FileTracker::is_being_rewritten(Look& look, const FoundFile& found) const {
+  for (const std::size_t i : with_home(found.path)) {
+    const TrackedFile& f = files_[i];
+    Match& match = look.matches[i];
+    const bool saved = match.at != nullptr && is_backup_of(match.at->path, found.path);
+    if (!(saved || (match.at == nullptr && match.lost && !f.rotated())) ||
+        found.version.size >= f.stored.bytes)
       continue;
-    const auto file = OpenFile::open(found.path, found.version.id);
-    return found.version.size == 0 || !file || (*file)->writers() == OpenFile::Writers::kSome ||
-           (*file)->version() != found.version;
+    TRY_ASSIGN(Opened opened, open(found));
+    TRY_ASSIGN(const std::string start, opened.text.start(TrackedFile::kHeadBytes));
+    const auto differs = [&](const Sample& s) {
+      return s.bytes <= std::ssize(start) && !s.begins(start);
+    };
+    const bool short_line =
+        std::ssize(start) < f.lead.bytes && start.find('\n') != std::string::npos;
+    if (differs(f.lead) || differs(f.head) || short_line || opened.text.packed() ||
+        !((saved && start.empty()) || opened.file->writers() == OpenFile::Writers::kSome ||
+          opened.file->version() != found.version))
+      continue;
+    if (!saved) match = {.held = true, .shorter = {}, .shorter_tail = {}};
+    return true;
   }
   return false;
 }
@@ -311,15 +362,17 @@ Result<void> FileTracker::match(Look& look) {
     }
     look.unknown = std::move(left);
   }
-  std::erase_if(look.unknown, [&](const FoundFile* found) { return is_being_saved(look, *found); });
-  for (const FoundFile* found : look.unknown) {
-    auto file = as_new(look, *found);
+  for (const FoundFile* found : std::exchange(look.unknown, {})) {
+    TRY_ASSIGN(const bool early, is_being_rewritten(look, *found));
+    if (early) continue;
+    look.unknown.push_back(found);
+    const auto file = as_new(look, *found);
     if (!file) continue;
     TRY_ASSIGN(const FoundFile* const original, original_of(look, file->home, *found));
     if (original != nullptr) {
       look.twins.emplace_back(found, original);
     } else {
-      look.fresh.emplace_back(found, std::move(*file));
+      look.fresh.push_back(found);
     }
   }
   return {};
@@ -343,13 +396,21 @@ Result<void> FileTracker::report(const Look& look, const TrackedFile& f, const M
     if (!options_.quiet) say(text);
     return Result<void>();
   };
-  if (match.at != nullptr && match.at->version.id == f.version.id) return {};
+  if (match.held && !f.failed && f.wanted)
+    return notice(
+        fmt::format("'{}' is being written again; waiting until it can be compared with "
+                    "the {} bytes that were stored from it",
+                    f.path, f.stored.bytes));
+  if (match.held || (match.at != nullptr && match.at->version.id == f.version.id) ||
+      f.fate == TrackedFile::Fate::kLeaving)
+    return {};
   if (match.at != nullptr && match.overwritten)
     return notice(
         fmt::format("'{}' was truncated; finishing it from '{}', but anything written between the "
                     "copy and the truncation is lost",
                     f.path, match.at->path));
-  if (match.at != nullptr && !has_packed_name(match.at->path) && f.stored.bytes > 0)
+  if (match.at != nullptr && f.stored.bytes > 0 &&
+      !(has_packed_name(match.at->path) && is_named_like(match.at->path, f.home)))
     return notice(fmt::format(
         "'{}' begins with the {} bytes that were stored from {}; skipping them", match.at->path,
         f.stored.bytes, f.path == match.at->path ? "the file it replaced" : "'" + f.path + "'"));
@@ -375,11 +436,6 @@ Result<void> FileTracker::report(const Look& look, const TrackedFile& f, const M
 
 /// `later` has newer sizes.
 void FileTracker::apply(Look& look, const FoundFiles& later) {
-  const auto set_version = [](TrackedFile& f, const FileVersion& version) {
-    if (std::exchange(f.version, version) == version) return;
-    f.done = f.stalled = f.failed = false;
-    f.changed_ms = steady_ms();
-  };
   // A writer finishes a rotated file before it begins the next, so that one is measured last.
   const auto place = [&](TrackedFile& f, const FoundFile& at) {
     if (std::exchange(f.path, at.path) != at.path) f.stalled = false;
@@ -390,9 +446,14 @@ void FileTracker::apply(Look& look, const FoundFiles& later) {
     const auto again = f.rotated() ? later.find(at.path) : later.end();
     set_version(f, again != later.end() ? again->second.version : at.version);
   };
+  std::vector<TrackedFile> fresh;
+  fresh.reserve(look.fresh.size());
+  for (const FoundFile* found : look.fresh)
+    place(fresh.emplace_back(*as_new(look, *found)), *found);
   for (std::size_t i = 0; i < files_.size(); ++i) {
     TrackedFile& f = files_[i];
     const Match& match = look.matches[i];
+    f.failed = f.failed || match.held;
     if (match.shorter) {
       f.cut = 0;
       if (match.shorter->bytes < f.stored.bytes) {
@@ -419,40 +480,72 @@ void FileTracker::apply(Look& look, const FoundFiles& later) {
       if (f.open) set_version(f, f.open->version().value_or(f.version));
     }
   }
+  std::ranges::sort(look.fresh);
   for (const FoundFile* found : look.unknown)
-    passed_.insert(found->version);
+    if (!std::ranges::binary_search(look.fresh, found)) passed_.insert(found->version);
   for (const auto& [copy, original] : look.twins) {
     const auto match = std::ranges::find(look.matches, original, &Match::at);
     if (!copy->named()) continue;
-    if (match != look.matches.end())
-      files_[static_cast<std::size_t>(match - look.matches.begin())].wanted = true;
+    if (match != look.matches.end()) {
+      TrackedFile& f = files_[static_cast<std::size_t>(match - look.matches.begin())];
+      f.wanted = f.twinned = true;
+    }
+    for (TrackedFile& f : fresh)
+      f.twinned = f.twinned || f.path == original->path;
     if (!options_.quiet && !has_packed_name(copy->path) &&
         reported_.insert(copy->version.id).second)
       say(fmt::format("'{}' is a copy of '{}'; skipping it", copy->path, original->path));
   }
-  if (look.fresh.empty()) return;
-  forget_oldest();
-  std::set<std::int32_t> used;
+  add_fresh(std::move(fresh));
+  index();
+}
+
+void FileTracker::add_fresh(std::vector<TrackedFile> fresh) {
+  const auto is_gone = [](const TrackedFile& f) { return f.gone && !f.open; };
+  std::int64_t excess = fresh.empty() ? 0 : std::ranges::count_if(files_, is_gone) - kGoneFilesMax;
+  std::erase_if(files_, [&](const TrackedFile& f) {
+    return is_gone(f) && (f.fate == TrackedFile::Fate::kLeaving || excess-- > 0);
+  });
+  std::vector<bool> used(files_.size() + fresh.size());
   for (const TrackedFile& f : files_)
-    used.insert(f.source);
-  std::int32_t source = 0;
-  for (auto& [found, file] : look.fresh) {
-    passed_.erase(found->version);
-    while (used.contains(source))
+    if (f.source < std::ssize(used)) used[static_cast<std::size_t>(f.source)] = true;
+  std::size_t source = 0;
+  for (TrackedFile& file : fresh) {
+    while (used[source])
       ++source;
-    file.source = source++;
+    file.source = static_cast<std::int32_t>(source++);
+  }
+  if (files_.empty()) return files_.swap(fresh);
+  for (TrackedFile& file : fresh) {
     // A rotation is older than the file at its home, even if that was seen first, while empty.
-    const auto newer = std::ranges::find_if(files_, [&fresh = file](const TrackedFile& f) {
-      return fresh.rotated() && f.home == fresh.home && !f.rotated() && f.stored.bytes == 0;
-    });
-    place(*files_.insert(newer, std::move(file)), *found);
+    const auto is_newer = [&](const TrackedFile& f) {
+      return f.home == file.home && !f.rotated() && f.stored.bytes == 0;
+    };
+    const auto place = file.rotated() ? std::ranges::find_if(files_, is_newer) : files_.end();
+    files_.insert(place, std::move(file));
   }
 }
 
-void FileTracker::forget_oldest() {
-  const auto is_gone = [](const TrackedFile& f) { return f.gone && !f.open; };
-  std::int64_t excess = std::ranges::count_if(files_, is_gone) - kGoneFilesMax;
-  std::erase_if(files_, [&](const TrackedFile& f) { return is_gone(f) && excess-- > 0; });
+std::optional<std::vector<TrackedFile*>> FileTracker::look_at(
+    const std::set<std::string>& written) {
+  std::vector<TrackedFile*> out;
+  for (const std::string& path : written) {
+    if (!std::ranges::binary_search(seen_, std::hash<std::string>()(path))) continue;
+    const auto same_home = with_home(path);
+    if (same_home.empty()) return std::nullopt;
+    TrackedFile& f = files_[same_home.back()];
+    const auto version = version_of(path);
+    if (f.rotated() || !f.open || f.failed || !version || version->id != f.version.id ||
+        version->size < f.version.size)
+      return std::nullopt;
+    if (*version != f.version) {
+      if (!holds({path, *version, f.name, f.home}, f, false).value_or(false)) return std::nullopt;
+      f.verified = true;
+      set_version(f, *version);
+    }
+    if (!f.done) out.push_back(&f);
+  }
+  return out;
 }
 
 Result<std::vector<TrackedFile*>> FileTracker::look() {
@@ -468,7 +561,8 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
       TRY_ASSIGN(const FoundFiles later, finder_.find(files_, !looked_));
       if (still_valid(look.found, later)) {
         for (std::size_t i = 0; i < files_.size(); ++i)
-          if (look.matches[i].lost) TRY(report(look, files_[i], look.matches[i]));
+          if (look.matches[i].lost || look.matches[i].held)
+            TRY(report(look, files_[i], look.matches[i]));
         report_strangers(look);
         apply(look, later);
         break;
@@ -478,29 +572,36 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
       return fail(Errc::kIo, "the input files are renamed faster than they can be listed");
   }
   looked_ = true;
-  std::map<std::string, std::size_t> ranks;
-  for (const auto& [path, found] : look.found)
-    if (found.named()) ranks.emplace(found.home, found.rank + 1);
+  std::vector<std::size_t> ranks(files_.size());
+  seen_.clear();
+  for (const auto& [path, found] : look.found) {
+    seen_.push_back(std::hash<std::string>()(path));
+    for (const std::size_t i : with_home(found.home))
+      ranks[i] = found.rank + 1;
+  }
+  std::ranges::sort(seen_);
   std::vector<TrackedFile*> out;
   for (TrackedFile& f : files_)
     if (f.wanted && !f.failed && (f.gone ? f.open != nullptr : !f.done)) out.push_back(&f);
-  std::ranges::stable_sort(
-      out, {}, [&](const TrackedFile* f) { return std::pair(ranks[f->home], !f->rotated()); });
+  std::ranges::stable_sort(out, {}, [&](const TrackedFile* f) {
+    return std::pair(ranks[static_cast<std::size_t>(f - files_.data())], !f->rotated());
+  });
   return out;
 }
 
 const TrackedFile* FileTracker::predecessor(const TrackedFile& file) const {
-  for (const TrackedFile* f = &file; f != files_.data();)
-    if (--f; f->home == file.home) return f;
-  return nullptr;
+  const TrackedFile* out = nullptr;
+  for (const std::size_t i : with_home(file.home))
+    if (&files_[i] < &file) out = &files_[i];
+  return out;
 }
 
 bool FileTracker::is_closed(const TrackedFile& file, const OpenFile& open) const {
   if (!file.rotated()) return false;
-  const auto succeeds = [&](const TrackedFile& f) {
-    return f.home == file.home && !f.gone && f.version.size > 0 && &f > &file;
+  const auto succeeds = [&](std::size_t i) {
+    return !files_[i].gone && files_[i].version.size > 0 && &files_[i] > &file;
   };
-  if (std::ranges::none_of(files_, succeeds)) {
+  if (std::ranges::none_of(with_home(file.home), succeeds)) {
     const OpenFile::Writers writers = open.writers();
     if (writers == OpenFile::Writers::kSome) return false;
     if (writers == OpenFile::Writers::kUnknown && !file.idle_for(kRotatedIdleMs)) return false;

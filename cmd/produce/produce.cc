@@ -17,14 +17,14 @@
 #include "cli/progress.h"
 #include "cli/restarts.h"
 #include "commands.h"
-#include "format/escapes.h"
+#include "produce/bad_records.h"
 #include "produce/feed_run.h"
-#include "produce/field_time.h"
 #include "produce/file_loader.h"
 #include "produce/input.h"
 #include "produce/produce_hints.h"
 #include "produce/produce_options.h"
 #include "produce/record_encoder.h"
+#include "produce/record_fields.h"
 #include "produce/reporter.h"
 #include "store/internal_topics.h"
 
@@ -32,6 +32,8 @@ namespace spool {
 namespace {
 
 constexpr int kFeedPause = 16;
+/// Attempts that may send a dead letter in place of a record that a broker has refused.
+constexpr int kRefusedLettersMax = 20;
 /// Linux keeps so much of a line that is being edited, and drops the rest without a sign.
 constexpr std::size_t kTerminalLineMax = 4095;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
@@ -46,21 +48,6 @@ bool unpacks(const Args& args) {
   return !args.has("whole") && !args.has("format") && !args.has("delimiter") && !args.has("null");
 }
 
-FileLoader::Settings record_settings(const Args& args) {
-  const auto text = [&](std::initializer_list<std::string_view> names) {
-    std::string out;
-    for (const std::string_view name : names)
-      if (args.has(name)) out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
-    return out;
-  };
-  return {text({"delimiter", "null", "whole", "json", "format", "input", "no-header"}),
-          text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
-                "key-schema", "null-marker", "on-bad", "partition", "partitioner", "columns",
-                "source-key"}),
-          text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
-                "source-header", "subject", "schema-id", "columns", "source-key"})};
-}
-
 /// What outlasts the ProduceLoops of a command.
 struct ProduceRun {
   Restarts restarts;
@@ -68,6 +55,7 @@ struct ProduceRun {
   std::optional<std::int64_t> stored_before = {};  ///< by earlier commands with the resume file
   /// By source, the place of the last skipped record, which a restart may read again.
   std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>> skipped = {};
+  std::map<std::pair<std::int32_t, Offset>, int> refused_letters = {};
 };
 
 class ProduceLoop final : private TextTaker {
@@ -83,7 +71,8 @@ class ProduceLoop final : private TextTaker {
         account_(*common.account),
         reporter_(reporter),
         args_(args),
-        input_(options.files, unpacks(args)),
+        unpacks_(unpacks(args)),
+        input_(options.files, unpacks_),
         input_bytes_(options.command.empty() ? input_.total_bytes() : 0),
         progress_(args, options.command.empty() && !options.follow && input_.reads_file()),
         framer_(std::move(framer)),
@@ -104,10 +93,14 @@ class ProduceLoop final : private TextTaker {
   /// Whether the next records need no parsing or validation beyond finding the delimiter.
   [[nodiscard]] bool at_plain_lines() const {
     return options_.plain_lines() && !topic_->needs_key() && framer_.at_record() &&
-           run_.restarts.refusals.empty();
+           run_.restarts.refusals.empty() && !skips_;
   }
   [[nodiscard]] std::size_t line_bytes_max() const {
     return std::min(options_.framing.record_bytes_max, topic_->record_bytes_max());
+  }
+  /// Lines are transcoded only in named files.
+  [[nodiscard]] bool transcodes() const {
+    return framer_.transcodes() || (unpacks_ && !input_.name().empty());
   }
   void flush() {
     if (producer_.flush()) flush_at_ms_ = 0;
@@ -126,10 +119,13 @@ class ProduceLoop final : private TextTaker {
   }
 
   [[nodiscard]] Result<void> on_skip(Error why);
+  [[nodiscard]] bool is_counted();
+  [[nodiscard]] Result<Flow> set_aside(std::string_view text);
   [[nodiscard]] Result<void> drop_cut_line(std::size_t from);
   [[nodiscard]] bool any_failed();
   [[nodiscard]] Flow wait_for_input(std::int64_t until_ms, int watch_fd);
-  void begin_file(const std::string& path, const std::string& name) override;
+  void begin_file(const std::string& path, const std::string& name, bool skips) override;
+  bool take_lacking() override { return std::exchange(lacking_, false); }
   void inspect(const std::string& path, std::string_view start) override;
   Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
   bool pause(std::int64_t until_ms, int fd) override {
@@ -141,10 +137,6 @@ class ProduceLoop final : private TextTaker {
   void note_working() override { run_.restarts.note_working(); }
   [[nodiscard]] Flow pace();
   void tee(std::string_view text);
-  void warn_about(const ParsedRecord& parsed);
-  [[nodiscard]] Result<TimestampMs> field_timestamp(std::string_view json);
-  [[nodiscard]] Result<void> take_fields(std::string_view json, ProducerRecord& record);
-  [[nodiscard]] Result<void> encode(std::string_view topic, ProducerRecord& record);
   [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
   [[nodiscard]] Flow take_plain_lines(std::string_view text, Taken& taken);
   [[nodiscard]] bool feed();
@@ -154,7 +146,6 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] Result<void> send_given();
   [[nodiscard]] Result<void> pump();
   [[nodiscard]] std::int64_t count_rest();
-  void say_counts(std::int64_t rest, bool closing_failed);
   void say_lost_output();
   bool check(const Result<void>& done);
   void finish(const Result<void>& pumped);
@@ -168,6 +159,7 @@ class ProduceLoop final : private TextTaker {
   const Reporter* const reporter_;
   const Args& args_;
   InputCommand command_;
+  const bool unpacks_;
   Input input_;
   const std::int64_t input_bytes_;
   Progress progress_;
@@ -175,14 +167,18 @@ class ProduceLoop final : private TextTaker {
   std::unique_ptr<FileLoader> loader_;    ///< with --resume or -f, instead of input_
   std::optional<RecordNumbers> numbers_;  ///< with --resume
   RecordEncoder encoder_;
+  RecordFields fields_{options_, framer_, encoder_, common_.quiet};
   decltype(ProduceRun::skipped) skipped_earlier_;
   JsonTranscoder transcoder_;
   Buffer buffer_;
   TopicProducer* topic_ = nullptr;  ///< of the last record
+  TopicProducer* dead_letters_ = nullptr;
+  std::optional<Error> bad_;      ///< why the last record is to go there
+  bool chose_partition_ = false;  ///< for that record
+  bool skips_ = false;            ///< the present file's text existed before --skip-existing
+  bool lacking_ = false;
   std::vector<HeaderView> headers_;
-  std::string field_key_;
   std::string source_name_;
-  std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
   SystemClock clock_;
   TimestampMs now_;
   int feed_pause_ = 0;      ///< reads before feed() tries again
@@ -192,7 +188,6 @@ class ProduceLoop final : private TextTaker {
   std::int64_t last_input_ms_ = 0;
   std::int64_t rate_start_ms_ = 0;
   std::size_t tee_lost_ = 0;  ///< bytes of the failed write to stdout
-  bool warned_of_seconds_ = false;
   bool timed_out_ = false;
   bool interrupted_ = false;  ///< exit by the pending signal, even after an error
   int output_problem_ = 0;
@@ -200,16 +195,53 @@ class ProduceLoop final : private TextTaker {
   std::string last_error_;
 };
 
+/// Whether an earlier attempt has counted this bad record.
+bool ProduceLoop::is_counted() {
+  if (!numbers_) return false;
+  const std::int32_t source = numbers_->upcoming().first;
+  const auto earlier = skipped_earlier_.find(source);
+  if (earlier != skipped_earlier_.end() && framer_.position() <= earlier->second) return true;
+  if (earlier != skipped_earlier_.end()) skipped_earlier_.erase(earlier);
+  run_.skipped[source] = framer_.position();
+  return false;
+}
+
 Result<void> ProduceLoop::on_skip(Error why) {
-  if (numbers_) {
-    const std::int32_t source = numbers_->upcoming().first;
-    const auto earlier = skipped_earlier_.find(source);
-    if (earlier != skipped_earlier_.end() && framer_.position() <= earlier->second) return {};
-    if (earlier != skipped_earlier_.end()) skipped_earlier_.erase(earlier);
-    run_.skipped[source] = framer_.position();
+  if (skips_) return {};
+  if (dead_letters_ != nullptr) {
+    bad_ = std::move(why);
+    return {};
   }
+  lacking_ = true;
+  if (is_counted()) return {};
   account_.take();
   return account_.skip(Account::Cause::kBadInput, std::move(why));
+}
+
+/// Sends the text of the record that `bad_` is about to the dead-letter topic.
+Result<ProduceLoop::Flow> ProduceLoop::set_aside(std::string_view text) {
+  const Error why = *std::exchange(bad_, std::nullopt);
+  DeadLetter letter(text, options_.framing, *dead_letters_, source_name_, framer_.position().first,
+                    why);
+  if (numbers_ && run_.restarts.refusals.contains(numbers_->upcoming()) &&
+      ++run_.refused_letters[numbers_->upcoming()] > kRefusedLettersMax)
+    return fail(Errc::kConflict, fmt::format("{}; '{}' does not take it either", why.message(),
+                                             dead_letters_->name()));
+  lacking_ = lacking_ || letter.truncated;
+  if (!is_counted()) {
+    account_.take();
+    account_.dead_letter();
+    if (account_.totals().dead_lettered == 1 && !common_.quiet)
+      say(fmt::format("{}; sent to '{}', as further bad records will be", why.message(),
+                      dead_letters_->name()));
+  }
+  // Each record number stands for one choice of the partitioner.
+  if (numbers_ && !std::exchange(chose_partition_, false))
+    (void)topic_->partition_for(std::nullopt);
+  const PartitionId partition = dead_letters_->info().partitions.front();
+  const bool sent = numbers_ ? numbers_->send(*dead_letters_, partition, letter.record)
+                             : dead_letters_->send(partition, letter.record);
+  return sent ? Flow::kOn : Flow::kStop;
 }
 
 /// A terminal gives one line to each read. One that it has cut is a bad record.
@@ -218,11 +250,14 @@ Result<void> ProduceLoop::drop_cut_line(std::size_t from) {
   if (buffer_.size() - from != kTerminalLineMax + 1 || !input_.name().empty() ||
       ::tcgetattr(STDIN_FILENO, &mode) != 0 || (mode.c_lflag & ICANON) == 0)
     return {};
+  const std::string line(buffer_.text().substr(from));
   buffer_.resize(from);
   framer_.count_lines(1);
-  return framer_.bad(Errc::kTooLarge, fmt::format("the terminal has cut the line at {} bytes; put "
-                                                  "it in a file, or pipe it to spool",
-                                                  kTerminalLineMax));
+  TRY(framer_.bad(Errc::kTooLarge, fmt::format("the terminal has cut the line at {} bytes; put "
+                                               "it in a file, or pipe it to spool",
+                                               kTerminalLineMax)));
+  if (bad_) TRY(set_aside(line));
+  return {};
 }
 
 /// Whether to stop reading. If only stdout has failed, the records already read are still stored.
@@ -280,75 +315,8 @@ void ProduceLoop::tee(std::string_view text) {
   tee_lost_ = text.size();
 }
 
-/// Points out likely mistakes in a record that is stored nevertheless.
-void ProduceLoop::warn_about(const ParsedRecord& parsed) {
-  const auto warn = [&](std::string_view what) {
-    progress_.clear();
-    if (!common_.quiet) say(fmt::format("warning: {}: {}", framer_.place(), what));
-  };
-  if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
-    warn(json->warning());
-  if (options_.timestamp_from) return;
-  const std::int64_t ms = parsed.timestamp && !options_.timestamp ? parsed.timestamp->value() : 0;
-  if (ms >= 1'000'000'000 && ms < 10'000'000'000 && !std::exchange(warned_of_seconds_, true))
-    warn(
-        fmt::format("timestamp {} is read as milliseconds, a date in 1970, so retention may delete "
-                    "the record at once; if it is in seconds, multiply it by 1000",
-                    ms));
-}
-
-Result<TimestampMs> ProduceLoop::field_timestamp(std::string_view json) {
-  std::string text;
-  TRY_ASSIGN(const bool number, options_.timestamp_from->extract(json, text));
-  const auto time = parse_field_time(text, number);
-  if (!time)
-    return fail(Errc::kInvalid,
-                fmt::format("--timestamp-from: {} is not a time from 1970 on in ISO 8601, or in "
-                            "epoch seconds, milliseconds, microseconds or nanoseconds",
-                            in_quotes(text)));
-  if (warned_of_seconds_ || common_.quiet) return *time;
-  const std::string doubt = field_time_warning(text, *time);
-  warned_of_seconds_ = !doubt.empty();
-  if (warned_of_seconds_) say(fmt::format("warning: {}: {}", framer_.place(), doubt));
-  return *time;
-}
-
-/// Applies --key-from and --timestamp-from. An error makes the record a bad one.
-Result<void> ProduceLoop::take_fields(std::string_view json, ProducerRecord& record) {
-  const bool keep = options_.framing.on_bad == FramingOptions::OnBad::kKeyless;
-  if (options_.key_from) {
-    const auto found = options_.key_from->extract(json, field_key_, options_.framing.schemas.key);
-    if (!found && !keep) return fail(found.error());
-    record.key = found ? std::optional<std::string_view>(field_key_) : std::nullopt;
-    const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
-    if (bytes > options_.framing.record_bytes_max)
-      return fail(Errc::kTooLarge,
-                  fmt::format("{} bytes with the key, and --max-record-bytes is {}", bytes,
-                              options_.framing.record_bytes_max));
-  }
-  if (options_.timestamp_from) {
-    const auto time = field_timestamp(json);
-    if (!time && !keep) return fail(time.error());
-    if (!time) ++untimed_;
-    record.timestamp = time.value_or(record.timestamp);
-  }
-  return {};
-}
-
-/// As take_fields(), and replaces the JSON key and value with their binary encodings.
-Result<void> ProduceLoop::encode(std::string_view topic, ProducerRecord& record) {
-  std::string_view json;
-  TRY(encoder_.encode_value(topic, record.value, json));
-  TRY(take_fields(json, record));
-  TRY(encoder_.encode_key(topic, record.key));
-  encoder_.drop_schema_ids(record.headers);
-  const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
-  if (bytes <= options_.framing.record_bytes_max) return {};
-  return fail(Errc::kTooLarge, fmt::format("{} bytes when encoded, and --max-record-bytes is {}",
-                                           bytes, options_.framing.record_bytes_max));
-}
-
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
+  if (skips_) return Flow::kOn;
   if (count_reached()) return Flow::kStop;
   if (options_.rate && pace() == Flow::kStop) {
     note_taken(1);
@@ -372,15 +340,11 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
   if (options_.key) record.key = *options_.key;
   if (options_.source_key) record.key = source_name_;
-  if (options_.framing.schemas.any()) {
-    if (const auto done = encode(options_.topic ? *options_.topic : *parsed.topic, record); !done) {
+  if (fields_.applies())
+    if (const auto done = fields_.apply(topic_->name(), record); !done) {
       if (status_of(done.error()) != status::kBadInput) return fail(done.error());
       return reject(done.error().code, done.error().context);
     }
-  } else if (options_.key_from || options_.timestamp_from) {
-    if (const auto taken = take_fields(record.value.value_or(""), record); !taken)
-      return reject(taken.error().code, taken.error().context);
-  }
   if (!options_.headers.empty() || options_.source_header) {
     headers_.assign(parsed.headers.begin(), parsed.headers.end());
     for (const HeaderArgument& h : options_.headers)
@@ -390,17 +354,18 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   }
   const auto partition = topic_->assign(record, parsed.partition, kProduceHints);
   if (!partition) return reject(partition.error().code, partition.error().context);
-  if (parsed.timestamp || framer_.json() != nullptr) warn_about(parsed);
+  if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
   if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
     if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
       TRY(reject(refusal->second.code, refusal->second.context));
-      numbers_->advance(1);
+      chose_partition_ = bad_.has_value();
+      if (!bad_) numbers_->advance(1);
       return Flow::kOn;
     }
   record.origin.offset = Offset(taken_);
   note_taken(1);
   const bool sent =
-      numbers_ ? numbers_->send(*partition, record) : topic_->send(*partition, record);
+      numbers_ ? numbers_->send(*topic_, *partition, record) : topic_->send(*partition, record);
   return sent && !count_reached() ? Flow::kOn : Flow::kStop;
 }
 
@@ -425,7 +390,8 @@ ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& ta
 
 /// Stores part of a large file of plain lines on two threads. False if it stored nothing.
 bool ProduceLoop::feed() {
-  if (!at_plain_lines() || options_.tee) return false;
+  if (!at_plain_lines() || options_.tee || (transcodes() && !transcoder_.passes_unchanged()))
+    return false;
   if (feed_pause_ > 0) {
     --feed_pause_;
     return false;
@@ -455,6 +421,9 @@ Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool 
     if (step.got == Framer::Got::kRecord) {
       TRY_ASSIGN(flow, accept(record));
     }
+    if (bad_) {
+      TRY_ASSIGN(flow, set_aside(text.substr(taken.used, step.consumed)));
+    }
     taken.used += step.consumed;
     if (step.consumed > 0 && framer_.at_record())
       taken = {taken.used, taken.used, false, framer_.mark()};
@@ -482,15 +451,17 @@ Result<bool> ProduceLoop::take(std::string_view text, bool eof, Taken& taken) {
   return flow == Flow::kOn && pending_signal() == 0 && !any_failed();
 }
 
-void ProduceLoop::begin_file(const std::string& path, const std::string& name) {
+void ProduceLoop::begin_file(const std::string& path, const std::string& name, bool skips) {
+  lacking_ = skips_ = skips;
+  framer_.set_on_bad(skips ? FramingOptions::OnBad::kSkip : options_.framing.on_bad);
   framer_.begin_file(path);
-  transcoder_ = {};
+  transcoder_ = JsonTranscoder(!framer_.transcodes());
   source_name_ = name;
 }
 
 void ProduceLoop::inspect(const std::string& path, std::string_view start) {
   progress_.clear();
-  if (unpacks(args_)) hint_if_packed(common_, path, start);
+  if (unpacks_) hint_if_packed(common_, path, start);
   hint_at_start(options_, common_, path, start);
 }
 
@@ -515,8 +486,10 @@ Result<void> ProduceLoop::send_given() {
   if (options_.one_tombstone) values.emplace_back(std::nullopt);
   for (const auto& value : values) {
     TRY_ASSIGN(const bool fits, framer_.take_given(value, record));
-    if (!fits) continue;
-    TRY_ASSIGN(const Flow flow, accept(record));
+    TRY_ASSIGN(Flow flow, fits ? accept(record) : Flow::kOn);
+    if (bad_) {
+      TRY_ASSIGN(flow, set_aside(value.value_or("")));
+    }
     if (flow == Flow::kStop) return {};
   }
   return {};
@@ -526,9 +499,10 @@ Result<void> ProduceLoop::pump() {
   if (!options_.read_input) return send_given();
   last_input_ms_ = steady_ms();
   if (count_reached()) return {};
-  if (loader_) return loader_->run(record_settings(args_), numbers_ ? &*numbers_ : nullptr);
+  if (loader_)
+    return loader_->run(FileLoader::Settings::of(args_), numbers_ ? &*numbers_ : nullptr);
   TRY(input_.open_next());
-  begin_file(input_.name(), input_.name());
+  begin_file(input_.name(), input_.name(), false);
   if (options_.framing.mode == FramingOptions::Mode::kWhole && input_.size_hint() > 0)
     buffer_.reserve(
         std::min(static_cast<std::size_t>(input_.size_hint()), options_.framing.record_bytes_max) +
@@ -555,7 +529,7 @@ Result<void> ProduceLoop::pump() {
     } else {
       tee(fresh);
     }
-    if (framer_.transcodes()) transcoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
+    if (transcodes()) transcoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
     const auto flow = take_buffer(buffer_.size(), got == Input::Got::kFileEnd);
     if (flow && *flow == Flow::kStop && count_reached()) {
       const std::size_t rest = transcoder_.input_bytes(buffer_.text());
@@ -572,7 +546,7 @@ Result<void> ProduceLoop::pump() {
         if (pending_signal() != 0) return {};
         return fail(opened.error());
       }
-      begin_file(input_.name(), input_.name());
+      begin_file(input_.name(), input_.name(), false);
       inspected = false;
     }
   }
@@ -593,24 +567,6 @@ std::int64_t ProduceLoop::count_rest() {
   }
   buffer_.consume_front(used);
   return rest;
-}
-
-/// After a failure: how many of the records are stored, and in which topics.
-/// `rest`: what was read and not looked at.
-void ProduceLoop::say_counts(std::int64_t rest, bool closing_failed) {
-  const std::int64_t read = taken_ + rest;
-  std::int64_t stored = 0;
-  for (const auto& [name, topic] : producer_.topics())
-    stored += topic->acknowledged();
-  if (stored == read && (!closing_failed || stored == 0)) return;
-  const std::string outcome = producer_.doubt().empty()
-                                  ? "are stored"
-                                  : fmt::format("were acknowledged; {}", producer_.doubt());
-  say(fmt::format("{} of {} records {}", stored, read, outcome));
-  if (producer_.topics().size() < 2) return;
-  for (const auto& [name, topic] : producer_.topics())
-    say(fmt::format("topic '{}': {} of {} records {}", name, topic->acknowledged(), topic->sent(),
-                    outcome));
 }
 
 /// After a signal: what stdout's reader did not get.
@@ -663,12 +619,15 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (run_.restarts.wanted() && status_ == status::kOk) return;
   if (!options_.resume) {
     // The input after a bad record does not count as read.
-    say_counts(pumped ? count_rest() : 0, closing_failed);
+    const std::int64_t rest = pumped ? count_rest() : 0;
+    say_counts(producer_, taken_ + rest + account_.totals().dead_lettered, closing_failed);
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
     say("run the same command again to store the rest");
   }
   if (account_.totals().skipped > 0 && taken_ == 0 && options_.resume && !common_.quiet)
     say("warning: every new record was bad, and a rerun will not read them again");
+  if (const std::int64_t n = account_.totals().dead_lettered; n > 1 && !common_.quiet)
+    say(fmt::format("{} records dead-lettered to '{}'", n, *options_.dead_letter));
   const bool good = status_ == status::kOk && !interrupted_;
   if (good) hint_after_input(options_, common_, framer_, taken_);
   if (pending_signal() != 0) say_lost_output();
@@ -708,7 +667,7 @@ int ProduceLoop::run() {
     if (!options_.tracks_files()) return input_.open_next();
     FileTracker::Options tracking{options_.files,
                                   options_.resume.value_or(""),
-                                  {unpacks(args_), framer_.transcodes()},
+                                  {unpacks_, framer_.transcodes(), unpacks_},
                                   options_.framing.mode == FramingOptions::Mode::kWhole,
                                   options_.follow,
                                   common_.quiet,
@@ -729,6 +688,10 @@ int ProduceLoop::run() {
           std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
       TRY_ASSIGN(topic_, producer_.open_topic(*options_.topic));
     }
+    if (options_.dead_letter) {
+      TRY_ASSIGN(dead_letters_,
+                 open_dead_letters(producer_, *options_.dead_letter, options_.producer));
+    }
     if (ResumeFile* const file = producer_.resume_file()) {
       numbers_.emplace(*file, *topic_);
       std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
@@ -736,7 +699,8 @@ int ProduceLoop::run() {
       });
       run_.restarts.count_stored(producer_, account_);
       if (!run_.stored_before) run_.stored_before = file->state.done.count;
-      taken_earlier_ = file->state.done.count - *run_.stored_before;
+      taken_earlier_ = std::max<std::int64_t>(
+          file->state.done.count - *run_.stored_before - account_.totals().dead_lettered, 0);
     }
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
   };
@@ -745,9 +709,7 @@ int ProduceLoop::run() {
     if (loader_) run_.handles = loader_->handles();
     return status_;
   }
-  if (untimed_ > 0 && !common_.quiet)
-    say(fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",
-                    untimed_, untimed_ == 1 ? "" : "s"));
+  fields_.report();
   if (status_ != status::kOk && !interrupted_) return status_;
   if (pending_signal() != 0) die_of(pending_signal());
   if (output_problem_ != 0) return report_unwritten(output_problem_);
@@ -784,8 +746,8 @@ int produce_at(const Endpoint& given, const Args& args) {
     if (!made) return usage_error("produce", made.error());
     reporter = std::move(*made);
     options->producer.report_contents = reporter->needs_contents();
-    options->producer.on_stored = [&reporter](const StoredRecord* stored) {
-      reporter->on_stored(stored);
+    options->producer.on_stored = [&](const StoredRecord* stored) {
+      if (stored == nullptr || stored->topic != options->dead_letter) reporter->on_stored(stored);
       return !reporter->failed();
     };
   }
@@ -793,6 +755,7 @@ int produce_at(const Endpoint& given, const Args& args) {
   install_signals();
   std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
   ProduceRun run{Restarts(endpoint.common, options->follow, "loading")};
+  run.restarts.dead_letters_in_target = true;
   if (options->resume) {
     run.restarts.attach(endpoint);
     options->producer.resume->fs = endpoint.common.fs;

@@ -87,4 +87,19 @@ void hint_after_input(const ProduceOptions& options, const Common& common, const
                     framer.lines_in_one(), options.framing.format, options.framing.format));
 }
 
+void say_counts(Producer& producer, std::int64_t read, bool closing_failed) {
+  std::int64_t stored = 0;
+  for (const auto& [name, topic] : producer.topics())
+    stored += topic->acknowledged();
+  if (stored == read && (!closing_failed || stored == 0)) return;
+  const std::string outcome = producer.doubt().empty()
+                                  ? "are stored"
+                                  : fmt::format("were acknowledged; {}", producer.doubt());
+  say(fmt::format("{} of {} records {}", stored, read, outcome));
+  if (producer.topics().size() < 2) return;
+  for (const auto& [name, topic] : producer.topics())
+    say(fmt::format("topic '{}': {} of {} records {}", name, topic->acknowledged(), topic->sent(),
+                    outcome));
+}
+
 }  // namespace spool

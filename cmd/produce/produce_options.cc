@@ -294,6 +294,17 @@ Result<void> read_creation(const Args& args, bool validate_config, ProduceOption
   return {};
 }
 
+Result<void> read_dead_letter(const Args& args, ProduceOptions& out) {
+  out.dead_letter = args.value("dead-letter");
+  if (!out.dead_letter) return {};
+  TRY(exclusive(args, {"dead-letter", "on-bad"}));
+  TRY(check_topic_name(*out.dead_letter));
+  if (out.dead_letter == out.topic)
+    return fail(Errc::kUsage, "--dead-letter needs another topic than the good records");
+  out.framing.on_bad = FramingOptions::OnBad::kSkip;
+  return {};
+}
+
 Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   TRY_ASSIGN(out.producer.resume, read_resume(args, ResumeKind::kProduce));
   out.resume = args.value("resume");
@@ -330,7 +341,22 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   if (out.settle_ms && !out.tracks_files())
     return fail(Errc::kUsage, fmt::format("--{} requires --resume or -f",
                                           args.has("settle") ? "settle" : "complete"));
+  out.skip_existing = args.has("skip-existing");
+  if (out.skip_existing && !out.tracks_files())
+    return fail(Errc::kUsage, "--skip-existing requires --resume or -f");
+  if (const auto after = args.value("after")) {
+    constexpr std::string_view kMove = "move=";
+    if (after != "delete" && (!after->starts_with(kMove) || after == kMove))
+      return fail(Errc::kUsage,
+                  fmt::format("--after takes delete or move=DIR, not {}", in_quotes(*after)));
+    if (!args.has("settle") || !out.resume)
+      return fail(
+          Errc::kUsage,
+          "--after requires --settle DUR, which says when a file is finished, and --resume");
+    out.after = after == "delete" ? "" : after->substr(kMove.size());
+  }
   if (!out.resume) return {};
+  out.producer.resume->side_target = out.dead_letter.value_or("");
   for (const std::string_view name : {"transaction", "tee", "report"})
     TRY(exclusive(args, {"resume", name}));
   if (out.producer.fsync.value_or(Fsync::kBatch) != Fsync::kBatch)
@@ -385,6 +411,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_json_fields(args, out));
   TRY(read_flow(args, out));
   TRY(read_creation(args, validate_config, out));
+  TRY(read_dead_letter(args, out));
   TRY(read_tracking(args, out));
   TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");

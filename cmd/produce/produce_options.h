@@ -24,6 +24,9 @@ struct ProduceOptions {
   std::optional<std::string> resume;  ///< the state file
   /// By --settle or --complete: a file without writers is finished after so long without a change.
   std::optional<std::int64_t> settle_ms;
+  std::optional<std::string> after;  ///< the folder for finished files; empty to delete them
+  bool skip_existing = false;
+  std::optional<std::string> dead_letter;
   bool source_key = false;
   bool follow = false;
   bool live_pipe = false;  ///< -f on standard input: a pause ends a record of --record-start

@@ -18,17 +18,26 @@ std::size_t partitions_to_use(ResumeFile& file, const TopicProducer& topic) {
 }  // namespace
 
 RecordNumbers::RecordNumbers(ResumeFile& file, TopicProducer& topic)
-    : file_(file), topic_(topic), partitions_(partitions_to_use(file, topic)) {}
+    : file_(file), topic_(topic), partitions_(partitions_to_use(file, topic)) {
+  std::int32_t source = 0;
+  for (const ResumePoint::Source& known : file.next.sources) {
+    const auto number = static_cast<std::size_t>(known.at.partition.value());
+    sources_.resize(std::max(sources_.size(), number + 1), -1);
+    sources_[number] = source++;
+  }
+}
 
-Result<void> RecordNumbers::add(std::int32_t file) {
-  if (sources_.contains(file)) return {};
-  TRY_ASSIGN(sources_[file], file_.add_source({std::string(kFilesTopic), PartitionId(file)},
-                                              std::nullopt, Offset(0)));
-  return {};
+void RecordNumbers::add(std::int32_t file) {
+  const auto number = static_cast<std::size_t>(file);
+  sources_.resize(std::max(sources_.size(), number + 1), -1);
+  if (sources_[number] >= 0) return;
+  sources_[number] = static_cast<std::int32_t>(file_.next.sources.size());
+  file_.next.sources.emplace_back().at = {std::string(kFilesTopic), PartitionId(file)};
+  file_.restart_source(sources_[number], Offset(0));
 }
 
 void RecordNumbers::select(std::int32_t file) {
-  selected_ = sources_.at(file);
+  selected_ = source_of(file);
   seed();
   for (std::int64_t i = 0; i < next().value() % kSeedRun; ++i)
     (void)topic_.partition_for(std::nullopt);  // round robin and random depend on the calls before
@@ -39,12 +48,12 @@ Offset RecordNumbers::stored_end(std::int32_t source) const {
 }
 
 bool RecordNumbers::is_ahead(std::int32_t file) {
-  return stored_end(sources_.at(file)) > file_.source(sources_.at(file)).next;
+  return stored_end(source_of(file)) > file_.source(source_of(file)).next;
 }
 
 void RecordNumbers::abandon(std::int32_t file) {
-  Offset& offset = file_.source(sources_.at(file)).next;
-  offset = std::max(offset, stored_end(sources_.at(file)));
+  Offset& offset = file_.source(source_of(file)).next;
+  offset = std::max(offset, stored_end(source_of(file)));
 }
 
 void RecordNumbers::seed() {
@@ -58,9 +67,9 @@ void RecordNumbers::advance(std::int64_t records) {
   if (records > 0 && next().value() % kSeedRun == 0) seed();
 }
 
-bool RecordNumbers::send(PartitionId partition, ProducerRecord& record) {
+bool RecordNumbers::send(TopicProducer& topic, PartitionId partition, ProducerRecord& record) {
   record.origin = {selected_, next()};
-  const bool sent = topic_.send(partition, record);
+  const bool sent = topic.send(partition, record);
   advance(1);
   return sent;
 }

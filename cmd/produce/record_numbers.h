@@ -2,9 +2,9 @@
 /// With --resume each input file is a source, and its records are numbered. A rerun must send the
 /// same records to the same partitions, so the partitioner is seeded by those numbers.
 
-#include <map>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "backend/producer.h"
 
@@ -16,7 +16,7 @@ class RecordNumbers {
   RecordNumbers(ResumeFile& file, TopicProducer& topic);
 
   /// A checkpoint must be saved between this and the file's first record.
-  [[nodiscard]] Result<void> add(std::int32_t file);
+  void add(std::int32_t file);
   /// The records that follow are the next ones of this file.
   void select(std::int32_t file);
   /// Whether the target has records of the file that have not been sent again yet.
@@ -29,20 +29,23 @@ class RecordNumbers {
   void advance(std::int64_t records);
 
   // As those of TopicProducer.
-  [[nodiscard]] bool send(PartitionId partition, ProducerRecord& record);
+  [[nodiscard]] bool send(TopicProducer& topic, PartitionId partition, ProducerRecord& record);
   [[nodiscard]] std::optional<BatchBuilder::Taken> send_delimited(
       std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
       std::size_t value_max);
 
  private:
   [[nodiscard]] Offset& next() { return file_.source(selected_).next; }
+  [[nodiscard]] std::int32_t source_of(std::int32_t file) const {
+    return sources_.at(static_cast<std::size_t>(file));
+  }
   [[nodiscard]] Offset stored_end(std::int32_t source) const;
   void seed();
 
   ResumeFile& file_;
   TopicProducer& topic_;
-  const std::size_t partitions_;                  ///< that an interrupted run chose from
-  std::map<std::int32_t, std::int32_t> sources_;  ///< by file
+  const std::size_t partitions_;       ///< that an interrupted run chose from
+  std::vector<std::int32_t> sources_;  ///< by file; -1 for none
   std::int32_t selected_ = -1;
 };
 

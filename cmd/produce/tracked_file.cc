@@ -1,9 +1,11 @@
 #include "produce/tracked_file.h"
 
+#include <iterator>
 #include <sstream>
 
 #include <fmt/format.h>
 
+#include "backend/resume_file.h"
 #include "base/clock.h"
 #include "format/escapes.h"
 
@@ -40,9 +42,11 @@ std::string TrackedFile::note() const {
           out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
         }
     } else {
-      out += fmt::format(" {:d}", field);
+      fmt::format_to(std::back_inserter(out), " {:d}", field);
     }
   });
+  fmt::format_to(std::back_inserter(out), " {}", static_cast<int>(fate));
+  out.shrink_to_fit();
   return out;
 }
 
@@ -61,7 +65,11 @@ std::optional<TrackedFile> TrackedFile::from_note(const std::string& note) {
       good = good && field >= 0;
     }
   });
-  if (!good || in >> word) return std::nullopt;
+  // Older versions did not note whether records were skipped.
+  if (!(in >> word)) word = out.stored.bytes > 0 ? "1" : "0";
+  if (word != "0" && word != "1" && word != "2") return std::nullopt;
+  out.fate = static_cast<Fate>(word[0] - '0');
+  if (!good || out.source > kSourceIdBits || in >> word) return std::nullopt;
   return out;
 }
 

@@ -34,6 +34,13 @@ struct TrackedFile {
   /// Where a record was ended by a pause or a rotation, and not by the text. It is saved before
   /// that record is sent, so that a rerun ends it at the same place.
   std::int64_t cut = 0;
+  /// What --after may do with it.
+  enum class Fate : std::uint8_t {
+    kStored,   ///< each record so far is in a topic
+    kLacking,  ///< one may not be, so the file stays
+    kLeaving,  ///< it is being disposed of, and is forgotten once it is gone
+  };
+  Fate fate = Fate::kStored;
 
   // Not saved.
   std::shared_ptr<OpenFile> open;  ///< with -f, so that it can be finished wherever it is moved
@@ -41,8 +48,10 @@ struct TrackedFile {
   bool verified = false;           ///< this process has checked its content
   bool fresh = false;              ///< its source may have belonged to a forgotten file
   bool superseded = false;         ///< its origin is a link that leads elsewhere now
+  bool twinned = false;            ///< a copy of it was skipped, and would be new without it
+  bool skips = false;              ///< --skip-existing has yet to pass over its text
   bool inspected = false;
-  bool failed = false;          ///< this version cannot be loaded, and the user was told
+  bool failed = false;          ///< this version is not to be read, and the user was told
   bool stalled = false;         ///< its unfinished last record waits for more text
   bool noticed = false;         ///< and the user was told
   std::int64_t changed_ms = 0;  ///< when this process saw a new version, by the steady clock

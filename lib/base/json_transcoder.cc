@@ -10,7 +10,17 @@ std::uint32_t JsonTranscoder::unit(std::size_t at) const {
 
 void JsonTranscoder::convert(Buffer& buffer, std::size_t start, bool eof) {
   if (form_ == Form::kUtf8) return;
-  held_ += buffer.text().substr(start);
+  if (form_ == Form::kUnknown && marked_only_) {
+    const std::string_view text = buffer.text().substr(start);
+    if (text.empty()) return;
+    form_ = !has_mark(text)     ? Form::kUtf8
+            : text[0] == '\xff' ? Form::kLittleEndian
+                                : Form::kBigEndian;
+    if (form_ == Form::kUtf8) return;
+    held_ = text.substr(2);
+  } else {
+    held_ += buffer.text().substr(start);
+  }
   buffer.resize(start);
   if (form_ == Form::kUnknown) {
     std::string zeros;

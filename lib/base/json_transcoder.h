@@ -13,6 +13,12 @@ namespace spool {
 /// Invalid UTF-16 becomes invalid JSON, so that the parser rejects only the affected record.
 class JsonTranscoder {
  public:
+  /// `marked_only` is for text that need not be JSON: it requires the mark, and drops it.
+  explicit JsonTranscoder(bool marked_only = false) : marked_only_(marked_only) {}
+  [[nodiscard]] static bool has_mark(std::string_view start) {
+    return start.starts_with("\xff\xfe") || start.starts_with("\xfe\xff");
+  }
+  [[nodiscard]] bool passes_unchanged() const { return form_ == Form::kUtf8; }
   /// Converts the bytes of `buffer` from `start` on. An incomplete character is held back.
   void convert(Buffer& buffer, std::size_t start, bool eof);
   /// The number of input bytes read since the start of `tail`, a suffix of the converted text.
@@ -22,6 +28,7 @@ class JsonTranscoder {
   enum class Form : std::uint8_t { kUnknown, kUtf8, kLittleEndian, kBigEndian };
   [[nodiscard]] std::uint32_t unit(std::size_t at) const;
 
+  bool marked_only_;
   Form form_ = Form::kUnknown;
   std::string held_;
 };

@@ -54,8 +54,15 @@ bool Watcher::add_watch(const std::string& path, std::uint32_t events, int token
 }
 
 std::vector<int> Watcher::drain(bool& all) {
-  all = false;
   std::set<int> out;
+  for (const Event& event : drain_events(all))
+    out.insert(event.token);
+  return {out.begin(), out.end()};
+}
+
+std::vector<Watcher::Event> Watcher::drain_events(bool& all) {
+  all = false;
+  std::vector<Event> out;
   alignas(inotify_event) std::array<char, 16384> raw{};
   for (;;) {
     const ssize_t n = ::read(fd_, raw.data(), raw.size());
@@ -63,13 +70,16 @@ std::vector<int> Watcher::drain(bool& all) {
     for (std::size_t at = 0; at < static_cast<std::size_t>(n);) {
       inotify_event event{};
       std::memcpy(&event, raw.data() + at, sizeof event);
+      const char* const name = event.len > 0 ? raw.data() + at + sizeof event : "";
       at += sizeof event + event.len;
       if ((event.mask & IN_Q_OVERFLOW) != 0) all = true;
-      if (const auto known = tokens_.find(event.wd); known != tokens_.end())
-        out.insert(known->second);
+      const auto known = tokens_.find(event.wd);
+      if (known == tokens_.end()) continue;
+      out.push_back({known->second, name, (event.mask & IN_MODIFY) != 0});
+      if ((event.mask & IN_IGNORED) != 0) tokens_.erase(known);
     }
   }
-  return {out.begin(), out.end()};
+  return out;
 }
 
 }  // namespace spool

@@ -32,6 +32,15 @@ class Watcher {
   /// Tokens of the folders in which something happened since the last call; empties the queue.
   /// `all` is set when events were lost: then anything may have changed.
   [[nodiscard]] std::vector<int> drain(bool& all);
+  struct Event {
+    int token = 0;
+    std::string name;      ///< in the folder; empty for the folder itself
+    bool written = false;  ///< else it was created, moved or removed
+  };
+  /// As drain(), in detail.
+  [[nodiscard]] std::vector<Event> drain_events(bool& all);
+  /// Grows when add() begins to watch a folder that was not watched, whatever its name.
+  [[nodiscard]] std::size_t watches() const { return tokens_.size(); }
   [[nodiscard]] const std::string& problem() const { return problem_; }
 
  private:

@@ -1,8 +1,10 @@
 #include "backend/checkpoint.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <limits>
+#include <span>
 #include <utility>
 
 #include <fmt/format.h>
@@ -15,6 +17,7 @@ namespace spool {
 namespace {
 
 constexpr std::string_view kPendingPrefix = "pending ";
+constexpr std::string_view kUpdateLine = "update\n";
 
 std::string_view command_of(ResumeKind kind) {
   return kind == ResumeKind::kReplay ? "replay" : "produce";
@@ -71,7 +74,19 @@ class ResumeFields {
   bool good_ = true;
 };
 
-bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out) {
+template <class Item>
+bool copy_same(ResumeFields& f, const std::vector<Item>& base, std::vector<Item>& out) {
+  const auto count = f.natural<std::size_t>();
+  if (out.size() > base.size() || count > base.size() - out.size()) return false;
+  const auto from = base.begin() + std::ssize(out);
+  out.insert(out.end(), from, from + static_cast<std::ptrdiff_t>(count));
+  return true;
+}
+
+bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out,
+                      const ResumePoint& base = {}) {
+  if (what == "same-sources") return copy_same(f, base.sources, out.sources);
+  if (what == "same-notes") return copy_same(f, base.notes, out.notes);
   if (what == "source") {
     auto& s = out.sources.emplace_back();
     s.at.topic = f.text();
@@ -115,12 +130,12 @@ bool parse_legacy_line(std::string_view what, ResumeFields& f, ResumeState& out)
   return true;
 }
 
-bool parse_line(std::string_view line, ResumeState& out) {
+bool parse_line(std::string_view line, const ResumePoint& base, ResumeState& out) {
   ResumeFields f(line);
   const std::string_view what = f.text();
   bool known = true;
   if (line.starts_with(kPendingPrefix)) {
-    known = parse_point_line(f.text(), f, out.pending ? *out.pending : out.pending.emplace());
+    known = parse_point_line(f.text(), f, out.pending ? *out.pending : out.pending.emplace(), base);
   } else if (what == "transactions") {
     out.transactional_id = f.text();
   } else if (what == "producer") {
@@ -131,20 +146,47 @@ bool parse_line(std::string_view line, ResumeState& out) {
   } else if (what == "next-producer") {
     out.next_producer_id = f.natural();
   } else {
-    known = parse_point_line(what, f, out.done) || (out.legacy && parse_legacy_line(what, f, out));
+    known = parse_point_line(what, f, out.done, base) ||
+            (out.legacy && parse_legacy_line(what, f, out));
   }
   return known && f.good();
 }
 
-void format_point(const ResumePoint& point, std::string_view prefix, std::string& text) {
+std::uint64_t item_hash(const std::string& note) {
+  return XXH3_64bits(note.data(), note.size());
+}
+
+std::uint64_t item_hash(const ResumePoint::Source& s) {
+  const Witness last = s.last.value_or(Witness{Offset(-1)});
+  const std::array<std::int64_t, 4> numbers{s.at.partition.value(), s.producer_id, s.next.value(),
+                                            last.offset.value()};
+  const std::uint64_t names = item_hash(s.id ? s.at.topic + s.id->text() : s.at.topic);
+  return XXH3_64bits_withSeed(numbers.data(), sizeof numbers, names + last.value);
+}
+
+/// Calls `format` for each item, but for runs that `base` has in the same places.
+void format_changed(const auto& items, std::span<const std::uint64_t> base, const std::string& same,
+                    std::string& text, const auto& format) {
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    const std::size_t from = i;
+    while (i < std::min(items.size(), base.size()) && item_hash(items[i]) == base[i])
+      ++i;
+    if (i > from) text += fmt::format("{} {}\n", same, i - from);
+    if (i < items.size()) format(items[i]);
+  }
+}
+
+void format_point(const ResumePoint& point, const ResumeDigest& base, const std::string& prefix,
+                  std::string& text) {
   const auto id = [](const std::optional<Uuid>& uuid) { return uuid ? uuid->text() : "-"; };
   const auto witness = [](const std::optional<Witness>& w) {
     return w ? fmt::format("{} {}", w->offset.value(), w->value) : "-";
   };
   const auto out = std::back_inserter(text);
-  for (const auto& s : point.sources)
+  format_changed(point.sources, base.sources, prefix + "same-sources", text, [&](const auto& s) {
     fmt::format_to(out, "{}source {} {} {} {} {} {}\n", prefix, s.at.topic, id(s.id),
                    s.at.partition.value(), s.producer_id, s.next.value(), witness(s.last));
+  });
   for (const auto& [name, t] : point.targets)
     fmt::format_to(out, "{}target {} {} {} {}\n", prefix, name, id(t.id), t.keep ? "keep" : "hash",
                    t.partitions);
@@ -153,11 +195,26 @@ void format_point(const ResumePoint& point, std::string_view prefix, std::string
                    e.offset.value(), witness(e.last),
                    e.leader_epoch < Epoch(0) ? "-" : std::to_string(e.leader_epoch.value()));
   fmt::format_to(out, "{}count {}\n", prefix, point.count);
-  for (const std::string& note : point.notes)
-    fmt::format_to(out, "{}note {}\n", prefix, note);
+  format_changed(point.notes, base.notes, prefix + "same-notes", text,
+                 [&](const auto& note) { fmt::format_to(out, "{}note {}\n", prefix, note); });
+}
+
+/// Removes the text up to the end of the first checksum line, or all of it.
+std::string_view take_checksummed(std::string_view& text) {
+  const std::size_t end = text.find('\n', std::min(text.find("\nxxh3 "), text.size()) + 1);
+  const std::string_view out = text.substr(0, std::min(end, text.size()) + 1);
+  text.remove_prefix(out.size());
+  return out;
 }
 
 }  // namespace
+
+ResumeDigest::ResumeDigest(const ResumePoint& point) {
+  for (const auto& source : point.sources)
+    sources.push_back(item_hash(source));
+  for (const auto& note : point.notes)
+    notes.push_back(item_hash(note));
+}
 
 std::uint64_t record_checksum(const std::optional<std::string_view>& key,
                               const std::optional<std::string_view>& value) {
@@ -178,9 +235,13 @@ bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id) {
   return !id || noted == id;
 }
 
-std::string format_resume_state(const ResumeState& state) {
-  std::string out = fmt::format("spool {} {}\n", command_of(state.kind), version_of(state.kind));
-  format_point(state.done, "", out);
+std::string format_resume_state(const ResumeState& state, const ResumeDigest* base) {
+  const ResumeDigest none({});
+  std::string out = base != nullptr ? std::string(kUpdateLine)
+                                    : fmt::format("spool {} {}\n", command_of(state.kind),
+                                                  version_of(state.kind));
+  if (base == nullptr) base = &none;
+  format_point(state.done, *base, "", out);
   if (state.transactional_id.empty()) {
     out += fmt::format("next-producer {}\n", state.next_producer_id);
   } else {
@@ -189,7 +250,7 @@ std::string format_resume_state(const ResumeState& state) {
   if (state.producer_id >= 0)
     out += fmt::format("producer {} {}\n", state.producer_id, state.producer_epoch);
   if (state.commits) out += fmt::format("commits {}\n", *state.commits);
-  if (state.pending) format_point(*state.pending, kPendingPrefix, out);
+  if (state.pending) format_point(*state.pending, *base, std::string(kPendingPrefix), out);
   return with_checksum(std::move(out));
 }
 
@@ -200,7 +261,7 @@ Result<ResumeState> parse_resume_state(std::string_view text, const std::string&
                                              "the name, or restore the file",
                                              path, command_of(kind)));
   };
-  const auto body = without_checksum(text, path);
+  const auto body = without_checksum(take_checksummed(text), path);
   if (!body) return bad();
   std::string_view rest = *body;
   std::string_view head = next_line(rest);
@@ -214,8 +275,19 @@ Result<ResumeState> parse_resume_state(std::string_view text, const std::string&
   out.kind = kind;
   out.legacy = version < version_of(kind);
   while (!rest.empty())
-    if (!parse_line(next_line(rest), out)) return bad();
-  return out;
+    if (!parse_line(next_line(rest), {}, out)) return bad();
+  // The last update counts. Only the very last one may be torn, by a crash during its save.
+  while (!text.empty()) {
+    const auto update = without_checksum(take_checksummed(text), path);
+    if (out.legacy || (update ? !update->starts_with(kUpdateLine) : !text.empty())) return bad();
+    if (update) rest = update->substr(kUpdateLine.size());
+  }
+  if (rest.empty()) return out;
+  ResumeState updated;
+  updated.kind = kind;
+  while (!rest.empty())
+    if (!parse_line(next_line(rest), out.done, updated)) return bad();
+  return updated;
 }
 
 }  // namespace spool

@@ -85,8 +85,17 @@ struct ResumeState {
 /// now is noted.
 [[nodiscard]] bool is_noted(std::optional<Uuid>& noted, const std::optional<Uuid>& id);
 
-/// With its checksum.
-[[nodiscard]] std::string format_resume_state(const ResumeState& state);
+/// Hashes of the sources and notes of a checkpoint, by their places.
+struct ResumeDigest {
+  explicit ResumeDigest(const ResumePoint& point);
+  std::vector<std::uint64_t> sources;
+  std::vector<std::uint64_t> notes;
+};
+
+/// With its checksum. With a `base`, the text is an update: it is to be appended to a file that
+/// begins with that checkpoint, and refers to the sources and notes that are the same there.
+[[nodiscard]] std::string format_resume_state(const ResumeState& state,
+                                              const ResumeDigest* base = nullptr);
 /// Errc::kConflict for any other text.
 [[nodiscard]] Result<ResumeState> parse_resume_state(std::string_view text, const std::string& path,
                                                      ResumeKind kind);

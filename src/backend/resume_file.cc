@@ -18,6 +18,8 @@ namespace {
 
 constexpr std::uint32_t kResumeMode = 0644;
 constexpr const char* kTempSuffix = ".tmp";
+/// A file of this size gets updates appended, until they have doubled it.
+constexpr std::int64_t kUpdatedBytesMin = std::int64_t{64} << 10;
 
 /// Far from the producer ids of brokers and of other files.
 std::int64_t first_source_id() {
@@ -92,7 +94,8 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   ResumeState& state = out->state;
   out->loaded_ = saved.has_value();
   if (saved) state = std::move(*saved);
-  // A run may have died between its rename and the sync, and this one is about to act on the file.
+  // A run may have died before its sync, and this one is about to act on the file.
+  if (saved) TRY(out->locked_->sync());
   if (saved) TRY(out->fs_.sync_dir(parent_path(out->real_path_)));
   if (saved && state.transactional_id.empty() == to_cluster)
     return fail(Errc::kConflict, fmt::format("'{}' belongs to a {} into {}: use another file",
@@ -120,21 +123,37 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
 }
 
 Result<void> ResumeFile::save(const ResumeState& saved) {
+  if (base_) {
+    const std::string update = format_resume_state(saved, &*base_);
+    const auto held = locked_->stat();
+    const auto named = fs_.stat(real_path_);
+    if (bytes_ + std::ssize(update) <= 2 * base_bytes_ && held && named &&
+        named->same_file(*held) && held->size == bytes_) {
+      TRY(locked_->write_at(as_bytes(update), bytes_));
+      bytes_ += std::ssize(update);
+      return locked_->sync();
+    }
+    base_.reset();
+  }
   const std::string temp = real_path_ + kTempSuffix;
   const auto replace = [&]() -> Result<void> {
     TRY_ASSIGN(auto file, fs_.open(temp, OpenMode::kReplace, mode_));
     file->give_to_owner_of(real_path_);
     TRY(file->lock(LockKind::kExclusive, 0, 0));
-    TRY(file->write_at(as_bytes(format_resume_state(saved)), 0));
+    const std::string text = format_resume_state(saved);
+    TRY(file->write_at(as_bytes(text), 0));
     TRY(file->sync());
     TRY(fs_.rename(temp, real_path_));
     locked_ = std::move(file);
     created_ = false;
+    bytes_ = base_bytes_ = std::ssize(text);
     return {};
   };
   auto done = replace();
   if (!done) (void)fs_.unlink(temp);
-  return done ? fs_.sync_dir(parent_path(real_path_)) : done;
+  if (done) done = fs_.sync_dir(parent_path(real_path_));
+  if (done && bytes_ >= kUpdatedBytesMin) base_.emplace(saved.done);
+  return done;
 }
 
 Result<std::int32_t> ResumeFile::add_source(const TopicPartition& at, const std::optional<Uuid>& id,
@@ -167,7 +186,7 @@ void ResumeFile::restart_source(std::int32_t number, Offset start) {
 Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* found) {
   const auto target = next.targets.find(name);
   if (target == next.targets.end()) {
-    if (!state.done.targets.empty() && !options.accepts_new_topics)
+    if (!state.done.targets.empty() && !options.accepts_new_topics && name != options.side_target)
       return fail(
           Errc::kConflict,
           fmt::format("'{}' belongs to a {} into topic '{}', not '{}': use another file",

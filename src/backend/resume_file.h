@@ -28,6 +28,7 @@ struct ResumeOptions {
   bool skip_doubtful = false;
   bool at_least_once = false;             ///< on a cluster: without transactions
   std::string transactional_prefix = {};  ///< of a new file's id
+  std::string side_target = {};           ///< may be added to a file that has another target
   bool traces_refusal = false;            ///< an earlier attempt met RecordOrigin::kUntraced
 };
 
@@ -113,7 +114,8 @@ class ResumeFile {
   [[nodiscard]] Result<void> accept_outdated(const std::string& evidence);
   void notice(const std::string& text) const { notice_(text); }
 
-  /// Replaces the file; durable on return. Any thread, one call at a time.
+  /// Replaces the file, or appends to a large one; durable on return. Any thread, one call at a
+  /// time.
   [[nodiscard]] Result<void> save(const ResumeState& saved);
 
  private:
@@ -123,7 +125,10 @@ class ResumeFile {
   Fs& fs_;
   const std::string real_path_;
   const Notice notice_;
-  std::unique_ptr<File> locked_;  ///< the file that the path names
+  std::unique_ptr<File> locked_;      ///< the file that the path names
+  std::optional<ResumeDigest> base_;  ///< what it begins with, if this process wrote that
+  std::int64_t base_bytes_ = 0;
+  std::int64_t bytes_ = 0;
   std::uint32_t mode_ = 0;
   bool loaded_ = false;
   bool created_ = false;   ///< by open(), and still empty

@@ -45,6 +45,26 @@ ResumeState example() {
   return s;
 }
 
+TEST(ResumeFile, TheLastWholeUpdateCounts) {
+  ResumeState state = example();
+  const ResumeDigest base(state.done);
+  std::string text = format_resume_state(state);
+  for (const char* note : {"first", "second"}) {
+    const std::string before = format_resume_state(state);
+    state.done.notes[1] = note;
+    state.done.notes.emplace_back(note);
+    state.pending->sources[0].next = state.pending->sources[0].next + 1;
+    const std::string update = format_resume_state(state, &base);
+    EXPECT_EQ(update.find("a b"), std::string::npos);
+    for (std::size_t torn = 0; torn < update.size(); ++torn)
+      ASSERT_EQ(format_resume_state(must(parse(text + update.substr(0, torn)))), before);
+    text += update;
+    EXPECT_EQ(format_resume_state(must(parse(text))), format_resume_state(state));
+  }
+  text[text.find("first")] = 'F';
+  EXPECT_FALSE(parse(text));
+}
+
 TEST(ResumeFile, ReadsWhatItWrote) {
   const ResumeState state = example();
   const std::string text = format_resume_state(state);

@@ -1,0 +1,89 @@
+#include "produce/record_fields.h"
+
+#include <fmt/format.h>
+
+#include "cli/context.h"
+#include "format/escapes.h"
+#include "produce/field_time.h"
+
+namespace spool {
+
+/// Points out likely mistakes in a record that is stored nevertheless.
+void RecordFields::warn_about(const ParsedRecord& parsed) {
+  const auto warn = [&](std::string_view what) {
+    if (!quiet_) say(fmt::format("warning: {}: {}", framer_.place(), what));
+  };
+  if (const auto* json = framer_.json(); json != nullptr && !json->warning().empty())
+    warn(json->warning());
+  if (options_.timestamp_from) return;
+  const std::int64_t ms = parsed.timestamp && !options_.timestamp ? parsed.timestamp->value() : 0;
+  if (ms >= 1'000'000'000 && ms < 10'000'000'000 && !std::exchange(warned_of_seconds_, true))
+    warn(
+        fmt::format("timestamp {} is read as milliseconds, a date in 1970, so retention may delete "
+                    "the record at once; if it is in seconds, multiply it by 1000",
+                    ms));
+}
+
+Result<TimestampMs> RecordFields::field_timestamp(std::string_view json) {
+  std::string text;
+  TRY_ASSIGN(const bool number, options_.timestamp_from->extract(json, text));
+  const auto time = parse_field_time(text, number);
+  if (!time)
+    return fail(Errc::kInvalid,
+                fmt::format("--timestamp-from: {} is not a time from 1970 on in ISO 8601, or in "
+                            "epoch seconds, milliseconds, microseconds or nanoseconds",
+                            in_quotes(text)));
+  if (warned_of_seconds_ || quiet_) return *time;
+  const std::string doubt = field_time_warning(text, *time);
+  warned_of_seconds_ = !doubt.empty();
+  if (warned_of_seconds_) say(fmt::format("warning: {}: {}", framer_.place(), doubt));
+  return *time;
+}
+
+/// Applies --key-from and --timestamp-from. An error makes the record a bad one.
+Result<void> RecordFields::take_fields(std::string_view json, ProducerRecord& record) {
+  const bool keep = options_.framing.on_bad == FramingOptions::OnBad::kKeyless;
+  if (options_.key_from) {
+    const auto found = options_.key_from->extract(json, field_key_, options_.framing.schemas.key);
+    if (!found && !keep) return fail(found.error());
+    record.key = found ? std::optional<std::string_view>(field_key_) : std::nullopt;
+    const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
+    if (bytes > options_.framing.record_bytes_max)
+      return fail(Errc::kTooLarge,
+                  fmt::format("{} bytes with the key, and --max-record-bytes is {}", bytes,
+                              options_.framing.record_bytes_max));
+  }
+  if (options_.timestamp_from) {
+    const auto time = field_timestamp(json);
+    if (!time && !keep) return fail(time.error());
+    if (!time) ++untimed_;
+    record.timestamp = time.value_or(record.timestamp);
+  }
+  return {};
+}
+
+/// As take_fields(), and replaces the JSON key and value with their binary encodings.
+Result<void> RecordFields::encode(std::string_view topic, ProducerRecord& record) {
+  std::string_view json;
+  TRY(encoder_.encode_value(topic, record.value, json));
+  TRY(take_fields(json, record));
+  TRY(encoder_.encode_key(topic, record.key));
+  encoder_.drop_schema_ids(record.headers);
+  const std::size_t bytes = content_bytes(record.key, record.value, record.headers);
+  if (bytes <= options_.framing.record_bytes_max) return {};
+  return fail(Errc::kTooLarge, fmt::format("{} bytes when encoded, and --max-record-bytes is {}",
+                                           bytes, options_.framing.record_bytes_max));
+}
+
+Result<void> RecordFields::apply(std::string_view topic, ProducerRecord& record) {
+  return options_.framing.schemas.any() ? encode(topic, record)
+                                        : take_fields(record.value.value_or(""), record);
+}
+
+void RecordFields::report() const {
+  if (untimed_ > 0 && !quiet_)
+    say(fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",
+                    untimed_, untimed_ == 1 ? "" : "s"));
+}
+
+}  // namespace spool
