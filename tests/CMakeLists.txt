@@ -161,6 +161,9 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   endif()
   spool_test(sim.writer COMMAND $<TARGET_FILE:spool_writer_sim> 1 ${spool_schedules}
     LABELS sim COST 30 TIMEOUT 600)
+  math(EXPR spool_schedules "${spool_schedules} / 2")
+  spool_test(sim.workers COMMAND $<TARGET_FILE:spool_writer_sim> --workers 1 ${spool_schedules}
+    LABELS sim COST 30 TIMEOUT 600)
 endif()
 
 # Bytes that others wrote: the corpora, and some thousand changes of them. For long:
@@ -207,7 +210,7 @@ spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.p
 # Many processes on one partition or on the list of topics; many members of one group that come, go,
 # stop and die, swap all they have, and are reset; and transactions whose processes are killed.
 # SPOOL_STRESS_SECONDS and SPOOL_STRESS_KILLS make them longer.
-foreach(name writers topics verify members swap force transactions dead_letters)
+foreach(name writers topics verify members swap force transactions dead_letters workers)
   spool_test(stress.${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py
     LABELS stress threads COST 30 TIMEOUT 600)
 endforeach()

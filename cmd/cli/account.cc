@@ -55,7 +55,8 @@ void Account::begin(const Args& args) {
   verbose_ = args.has("verbose");
   if (const std::lock_guard guard(running_account_mutex); !time_is_simulated())
     running_account = shared_from_this();
-  if (!summary_) return;
+  answers_signal_ = summary_ || args.has("exec");
+  if (!answers_signal_) return;
   const sigset_t set = summary_signal();
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
   start_reporter();
@@ -164,7 +165,7 @@ void Account::start_reporter() {
   const SignalsBlocked blocked;
   reporter_ = std::thread([this] {
     const sigset_t set = summary_signal();
-    const int signals = summary_ ? ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK) : -1;
+    const int signals = answers_signal_ ? ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK) : -1;
     std::int64_t interval = kFirstTallyMs;
     std::int64_t reported = 0;
     for (std::int64_t due = steady_ms() + interval;;) {
@@ -174,8 +175,11 @@ void Account::start_reporter() {
       wait.at_most(due - steady_ms());
       wait.wait();
       if (wait.fds.front().revents != 0) break;
-      if (signalfd_siginfo info{}; signals >= 0 && ::read(signals, &info, sizeof info) > 0)
-        print_summary();
+      if (signalfd_siginfo info{}; signals >= 0 && ::read(signals, &info, sizeof info) > 0) {
+        const std::lock_guard guard(status_mutex_);
+        if (print_status_) print_status_();
+        if (summary_) print_summary();
+      }
       if (steady_ms() < due) continue;
       report_tallies(false);
       const std::int64_t dropped = skipped_.get() + lost_.get();

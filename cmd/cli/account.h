@@ -8,6 +8,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -55,6 +56,11 @@ class Account : public std::enable_shared_from_this<Account> {
   /// Prints the last reports of the account that has begun, if any. Further calls do nothing.
   static void end();
   [[nodiscard]] bool strict() const { return strict_; }
+  /// With --exec: what else SIGUSR1 does, on the other thread.
+  void set_status(std::function<void()> print) {
+    const std::lock_guard guard(status_mutex_);
+    print_status_ = std::move(print);
+  }
 
   void take(std::int64_t records = 1) { taken_.add(records); }
   void give_back(std::int64_t records) { taken_.add(-records); }
@@ -107,6 +113,9 @@ class Account : public std::enable_shared_from_this<Account> {
 
   bool strict_ = false;
   bool summary_ = false;
+  bool answers_signal_ = false;
+  std::mutex status_mutex_;  ///< held while `print_status_` changes or runs
+  std::function<void()> print_status_;
   bool quiet_ = false;
   bool verbose_ = false;
   Counter taken_, copied_, processed_, results_, filtered_, skipped_, dead_lettered_, lost_, files_;

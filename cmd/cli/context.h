@@ -51,6 +51,8 @@ void show_status(std::string_view text);
 [[nodiscard]] std::optional<std::string> environment(const char* name);
 
 /// What the common options say.
+class Process;
+
 struct Common {
   std::string dir;
   bool quiet = false;
@@ -62,6 +64,7 @@ struct Common {
   // A simulator's, instead of the real ones: for log directories and state files, and for clusters.
   Fs* fs = nullptr;
   client::Transport* transport = nullptr;
+  std::function<std::unique_ptr<Process>()> make_process = {};  ///< and for --stream
 };
 [[nodiscard]] Result<Common> read_common(const Args& args);
 

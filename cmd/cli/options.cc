@@ -188,6 +188,12 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
                                               option_hint(command, seen.unknown)));
       if (i + seen.takes > args.size())
         return fail(Errc::kUsage, fmt::format("option '{}' needs a value", word));
+      if (seen.defs.back()->kind == OptionKind::kRest) {
+        std::vector<std::string>& rest = out.values_[std::string(seen.defs.back()->name)];
+        if (seen.attached) rest.push_back(*seen.attached);
+        rest.insert(rest.end(), args.begin() + static_cast<std::ptrdiff_t>(i) + 1, args.end());
+        break;
+      }
       if (seen.is_long && seen.attached) {
         const std::string name = word.substr(0, word.find('='));
         if (seen.defs.back()->kind == OptionKind::kFlag)

@@ -22,6 +22,7 @@ enum class OptionKind : std::uint8_t {
   kValue,     ///< the last one given counts
   kList,      ///< repeatable, order kept
   kOptional,  ///< a flag that may carry a value, with '=' only
+  kRest,      ///< takes the rest of the command line
 };
 
 struct OptionDef {
@@ -50,7 +51,7 @@ struct OptionDef {
 }
 
 [[nodiscard]] inline bool takes_value(const OptionDef& o) {
-  return o.kind == OptionKind::kValue || o.kind == OptionKind::kList;
+  return o.kind != OptionKind::kFlag && o.kind != OptionKind::kOptional;
 }
 
 struct CommandDef {

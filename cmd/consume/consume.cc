@@ -176,8 +176,9 @@ bool ConsumeLoop::skips(ConsumedPartition& p) {
 
 void ConsumeLoop::deliver(ConsumedPartition& p, bool bulk) {
   if (const auto record = decoder_.select(p, p.counted); !record) {
-    decode_error_ = record.error();
-    stop_ = true;
+    const auto why = group_.dead_letter ? decoder_.take_undecodable() : std::nullopt;
+    if (!why) decode_error_ = record.error();
+    if (!why || !sink_->reject(p, *why)) stop_ = true;
   } else if (*record != nullptr) {
     if (progress_.enabled() && shares_stdout_ && !group_.exec)
       progress_.make_way(delivery_.is_pipe());
@@ -519,8 +520,8 @@ int consume_at(const Endpoint& endpoint, const Args& args) {
   auto serdes = schema::open_serdes(endpoint.schemas);
   if (!serdes) return report_failure("consume", serdes.error());
 
-  if (options->group.exec)
-    if (const auto valid = check_command(*options->group.exec); !valid)
+  if (options->group.exec && !endpoint.common.make_process)
+    if (const auto valid = check_command(options->group); !valid)
       return report_failure("consume", valid.error());
 
   if (const auto opened =

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/context.h"
 #include "cli/endpoint.h"
 #include "cli/offset_spec.h"
 #include "cli/values.h"
@@ -17,6 +18,8 @@ namespace {
 
 constexpr std::int64_t kBatchMax = 1'000'000;
 constexpr std::int64_t kJobsMax = 1024;
+constexpr std::int64_t kFailuresMax = 10'000;
+constexpr std::int64_t kStatusMax = 255;
 constexpr std::int64_t kFdMax = 1 << 20;
 constexpr std::int64_t kExecRetriesMax = INT32_MAX;
 constexpr std::int64_t kExecDurationMaxMs = std::int64_t{365} * 24 * 3600 * 1000;
@@ -45,7 +48,18 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   if (!out.name) return fail(Errc::kUsage, "--to requires -g");
   for (const std::string_view other : {"offsets-file", "ack-fd", "commit"})
     TRY(exclusive(args, {"to", other}));
-  TRY(check_topic_name(*out.to));
+  for (const std::string& name : args.list("to")) {
+    TRY(check_topic_name(name));
+    if (name != out.to) out.other_outputs.insert(name);
+  }
+  if (!out.other_outputs.empty() && !(out.exec && args.has("json"))) {
+    out.other_outputs.clear();
+    if (!args.has("quiet"))
+      say(
+          fmt::format("warning: only the last --to, '{}', gets records; several need --exec and "
+                      "-J, so that each result can name its topic",
+                      *out.to));
+  }
   if (out.exec) return {};
   for (const std::string_view name :
        {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "control"})
@@ -61,8 +75,9 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
 }
 
 Result<void> read_exec_options(const Args& args, GroupOptions& out) {
-  for (const std::string_view name : {"batch", "linger", "stream", "jobs", "keep-metadata", "grace",
-                                      "retries", "retry-delay", "exec-timeout"})
+  for (const std::string_view name :
+       {"batch", "linger", "stream", "jobs", "keep-metadata", "grace", "retries", "retry-delay",
+        "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures"})
     if (args.has(name) && !out.exec)
       return fail(Errc::kUsage, fmt::format("--{} requires --exec", name));
   if (const auto n = args.value("batch")) {
@@ -78,7 +93,15 @@ Result<void> read_exec_options(const Args& args, GroupOptions& out) {
   if (const auto grace = args.value("grace")) {
     TRY_ASSIGN(out.grace_ms, read_exec_duration("grace", *grace, 1));
   }
+  if (auto rate = args.value("rate")) {
+    if (rate->ends_with("/s")) rate->resize(rate->size() - 2);
+    TRY_ASSIGN(out.rate, read_number("rate", *rate, 1, kBatchMax));
+  }
+  out.joblog = args.value("joblog");
   out.stream = args.has("stream");
+  out.tagged = args.has("tagged");
+  if (out.tagged && !out.stream) return fail(Errc::kUsage, "--tagged requires --stream");
+  TRY(exclusive(args, {"stream", "rate"}));
   TRY(exclusive(args, {"stream", "batch"}));
   TRY(exclusive(args, {"stream", "tail"}));
   if (out.stream && args.value("delimiter") == "")
@@ -93,12 +116,40 @@ Result<void> read_exec_options(const Args& args, GroupOptions& out) {
   return read_to(args, out);
 }
 
+Result<std::set<int>> read_statuses(const Args& args, std::string_view name) {
+  std::set<int> out;
+  for (const std::string& list : args.list(name))
+    for (const std::string_view item :
+         list.empty() ? std::vector<std::string_view>{""} : split(list, ',')) {
+      TRY_ASSIGN(const std::int64_t status, read_number(name, item, 1, kStatusMax));
+      out.insert(static_cast<int>(status));
+    }
+  return out;
+}
+
 Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
+  TRY_ASSIGN(out.retry_on, read_statuses(args, "retry-on"));
+  TRY_ASSIGN(out.reject_on, read_statuses(args, "reject-on"));
+  for (const int status : out.retry_on)
+    if (out.reject_on.contains(status))
+      return fail(Errc::kUsage,
+                  fmt::format("--retry-on and --reject-on both have status {}", status));
+  for (const std::string_view name : {"reject-on", "max-failures"})
+    if (args.has(name) && !args.has("dead-letter"))
+      return fail(
+          Errc::kUsage,
+          fmt::format(
+              "--{} requires --dead-letter; without it, the first failed record stops spool",
+              name));
+  if (const auto n = args.value("max-failures")) {
+    TRY_ASSIGN(out.max_failures, read_number("max-failures", *n, 1, kFailuresMax));
+  }
   if (const auto n = args.value("retries")) {
     TRY_ASSIGN(out.retries, read_number("retries", *n, 0, kExecRetriesMax));
   }
   if (const auto delay = args.value("retry-delay")) {
-    if (!args.has("retries")) return fail(Errc::kUsage, "--retry-delay requires --retries");
+    if (!args.has("retries") && !args.has("retry-on"))
+      return fail(Errc::kUsage, "--retry-delay requires --retries or --retry-on");
     TRY_ASSIGN(out.retry_delay_ms, read_exec_duration("retry-delay", *delay, 0));
   }
   if (const auto limit = args.value("exec-timeout")) {
@@ -112,7 +163,8 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
     return fail(Errc::kUsage, "--dead-letter requires -g and --exec, or the target of a replay");
   TRY(exclusive(args, {"dead-letter", "offsets-file"}));
   TRY(check_topic_name(topic));
-  if (topic == out.to) return fail(Errc::kUsage, "--dead-letter and --to need different topics");
+  if (topic == out.to || out.other_outputs.contains(topic))
+    return fail(Errc::kUsage, "--dead-letter and --to need different topics");
   if (std::ranges::count(args.words(), topic) + std::ranges::count(args.list("topic"), topic) > 0)
     return fail(Errc::kUsage, fmt::format("--dead-letter: topic '{}' is also being consumed, so "
                                           "failed records would loop; use another topic",
@@ -159,6 +211,7 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
                : commit == "never" ? CommitRule::kNever
                                    : CommitRule::kWritten;
   out.exec = args.value("exec");
+  out.run = args.list("run");
   TRY(read_exec_options(args, out));
   TRY(read_exec_failure_options(args, out));
   if (const auto fd = args.value("ack-fd")) {
@@ -178,6 +231,8 @@ Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_
   if (!schemas.value_schema || !out.to) return {};
   TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(schemas));
   out.encoder = std::make_shared<RecordEncoder>(std::move(serdes), json_records);
+  for (const std::string& topic : out.other_outputs)
+    TRY(out.encoder->prepare(topic));
   return out.encoder->prepare(*out.to);
 }
 

@@ -4,7 +4,9 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <vector>
 
 #include "backend/group_start.h"
 #include "cli/options.h"
@@ -22,17 +24,25 @@ struct GroupOptions {
   std::optional<TimestampMs> reset_time;  ///< with kLatest: stands for the end of the log
   CommitRule commit = CommitRule::kWritten;
   std::optional<std::string> exec;
+  std::vector<std::string> run;  ///< with --run: the command's words; `exec` is then only set
   std::int64_t batch = 1;
   std::int64_t linger_ms = 0;
   bool stream = false;
+  bool tagged = false;
   std::optional<std::int64_t> jobs;
+  std::optional<std::int64_t> rate;  ///< starts a second
+  std::optional<std::string> joblog;
   bool keep_metadata = false;
   std::optional<std::int64_t> grace_ms;
   std::optional<int> ack_fd;
-  std::optional<std::string> to;  ///< the topic that gets what the commands print, or a copy
-  bool to_may_be_time = false;    ///< --to was probably meant as --until
-  std::int64_t retries = 0;       ///< attempts after the first
+  std::optional<std::string> to;        ///< the topic that gets what the commands print, or a copy
+  std::set<std::string> other_outputs;  ///< for the results that name them
+  bool to_may_be_time = false;          ///< --to was probably meant as --until
+  std::int64_t retries = 0;             ///< attempts after the first
   std::int64_t retry_delay_ms = 1000;
+  std::set<int> retry_on;
+  std::set<int> reject_on;
+  std::optional<std::int64_t> max_failures;
   std::optional<std::int64_t> exec_timeout_ms;
   std::optional<std::string> dead_letter;
   std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema

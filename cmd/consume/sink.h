@@ -33,6 +33,10 @@ struct SinkContext {
   void notice(const std::string& text) const {
     if (!common.quiet) say(text);
   }
+  /// Whether the reader of what commands print has gone.
+  [[nodiscard]] bool stdout_closed() const { return !options.group.to && delivery.reader_gone(); }
+  /// Whether commands may now fail whatever their records are.
+  [[nodiscard]] bool stopping() const { return pending_signal() != 0 || stdout_closed(); }
   [[nodiscard]] bool counted() const { return options.count && records >= *options.count; }
   /// Whether a record is waiting to be delivered.
   [[nodiscard]] bool has_input() const { return !counted() && subscription.has_records(); }
@@ -50,6 +54,10 @@ class Sink {
   /// `record` is the form to print, which differs from the partition's if there is a schema.
   [[nodiscard]] virtual bool deliver(ConsumedPartition& partition, const RecordView& record,
                                      bool bulk) = 0;
+  /// With --dead-letter: takes the current record, which cannot be decoded. False as deliver().
+  [[nodiscard]] virtual bool reject(ConsumedPartition& /*partition*/, const Error& /*why*/) {
+    return false;
+  }
   /// Takes many batches straight from the segment files. False if it took none.
   [[nodiscard]] virtual bool deliver_segments(ConsumedPartition& /*partition*/) { return false; }
   [[nodiscard]] virtual bool accepts(const ConsumedPartition& /*partition*/) const { return true; }

@@ -63,10 +63,7 @@ std::vector<std::string> Subscription::topic_names() const {
 }
 
 bool Subscription::has_records() const {
-  return std::ranges::any_of(partitions_, [](const ConsumedPartition& p) {
-    return p.state == State::kReading &&
-           (p.rewound || (!p.finished && (!p.caught_up || p.fetcher->ready)));
-  });
+  return std::ranges::any_of(partitions_, &ConsumedPartition::has_records);
 }
 
 bool Subscription::all_finished() const {

@@ -34,6 +34,10 @@ struct ConsumedPartition : PartitionReader {
   [[nodiscard]] bool owned() const { return state >= State::kReading; }
   /// Whether --exec or --ack-fd have yet to confirm a record.
   [[nodiscard]] bool in_flight() const { return processed < delivered; }
+  /// Whether a record is waiting to be delivered.
+  [[nodiscard]] bool has_records() const {
+    return state == State::kReading && (rewound || (!finished && (!caught_up || fetcher->ready)));
+  }
 
   std::size_t topic_partitions = 0;  ///< all of its topic, when it was assigned
   int id = -1;                       ///< for the Committer; each assignment gets a new one

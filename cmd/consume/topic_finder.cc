@@ -60,8 +60,9 @@ Result<void> TopicFinder::discover_matching(bool last) {
   TRY(all);
   for (const TopicInfo& topic : *all) {
     // The command would read its own output for ever.
-    const bool written =
-        topic.name == options_.group.to || topic.name == options_.group.dead_letter;
+    const bool written = topic.name == options_.group.to ||
+                         topic.name == options_.group.dead_letter ||
+                         options_.group.other_outputs.contains(topic.name);
     if (written || is_internal_topic(topic.name) || !pattern.matches(topic.name)) continue;
     const auto known = topics_.find(topic.name);
     if (known == topics_.end() || topic.partitions.size() > known->second.partitions.size())

@@ -78,14 +78,19 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
   return out;
 }
 
-}  // namespace
-
-bool CommandEnd::by_shutdown_signal() const {
-  const int signal = status - status::kSignal;
-  return signal == SIGINT || signal == SIGTERM || signal == SIGHUP;
+std::vector<std::string> command_words(const GroupOptions& options) {
+  const std::string trap = options.grace_ms ? "trap '' INT; " : "";
+  if (options.run.empty()) return {"sh", "-c", trap + *options.exec};
+  std::vector<std::string> words = options.run;
+  if (!trap.empty()) words.insert(words.begin(), {"sh", "-c", trap + "exec \"$@\"", "sh"});
+  return words;
 }
 
-Result<void> check_command(const std::string& command) {
+}  // namespace
+
+Result<void> check_command(const GroupOptions& options) {
+  if (!options.run.empty()) return {};
+  const std::string& command = *options.exec;
   if (command.find_first_not_of(" \t\n") == std::string::npos)
     return fail(Errc::kUsage, "--exec needs a command, but it is empty");
   TRY_ASSIGN(const int pid, spawn({"sh", "-n", "-c", command}, {}));
@@ -152,10 +157,9 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
     if (output != Output::kOurs) TRY(open_pipe(output_fd_, their_output, false));
     if (options.dead_letter) TRY(open_pipe(errors_fd_, their_errors, false));
     runner_.guard_->watch(processes_.id, 0);
-    return spawn({"sh", "-c", (options.grace_ms ? "trap '' INT; " : "") + *options.exec},
-                 {{unread_fd_, their_output, their_errors},
-                  options.exec_timeout_ms.has_value(),
-                  environment.data()});
+    return spawn(command_words(options), {{unread_fd_, their_output, their_errors},
+                                          options.exec_timeout_ms.has_value(),
+                                          environment.data()});
   }();
   close_fd(their_output);
   close_fd(their_errors);
@@ -232,6 +236,14 @@ Result<std::size_t> Command::read(Buffer& into) {
   return into.size() - before;
 }
 
+std::size_t Command::shed() {
+  close_fd(unread_fd_);
+  Buffer exact;
+  exact.append(kept_.bytes());
+  kept_ = std::move(exact);
+  return sizeof *this + kept_.capacity() + (spill_fd_ >= 0 ? kDescriptorBytes : 0);
+}
+
 void Command::terminate() {
   if (std::exchange(terminated_, true)) return;
   processes_.signal(SIGTERM);
@@ -269,7 +281,10 @@ const std::optional<CommandEnd>& Command::poll() {
     if (!kept_whole_) stop(false);
     if (!kept_whole_ || status_) close_fd(output_fd_);
   }
-  if (!status_ && signal_overdue()) terminate();
+  if (!status_ && signal_overdue()) {
+    interrupted_ = true;
+    terminate();
+  }
   const bool overdue = kill_at_ms_ && steady_ms() >= *kill_at_ms_;
   const bool left = terminated_ && (status_ || overdue) && processes_.signal(overdue ? SIGKILL : 0);
   if (!status_ || left) return end_;
@@ -278,6 +293,7 @@ const std::optional<CommandEnd>& Command::poll() {
   close_input();
   runner_.guard_->forget(processes_.id);
   ending_.status = ending_.timed_out ? status::kTimeout : *status_;
+  ending_.interrupted = interrupted_;
   return end_ = std::move(ending_);
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-/// One run of `sh -c CMD` for --exec: its pipes, its environment, and the end of all its processes.
+/// One run of the command of --exec: its pipes, its environment, and the end of all its processes.
 
 #include <cstdint>
 #include <memory>
@@ -8,33 +8,11 @@
 #include <string_view>
 #include <vector>
 
-#include "backend/consumer.h"
-#include "base/buffer.h"
 #include "consume/group_options.h"
 #include "exec/job_guard.h"
+#include "exec/process.h"
 
 namespace spool {
-
-/// What a command finds in SPOOL_TOPIC and its like. Missing ones are unset.
-struct JobVariables {
-  std::int64_t attempt = 1;
-  const TopicPartition* at = nullptr;
-  Offset offset = {};
-  TimestampMs timestamp = {};
-  std::optional<std::string_view> key = {};
-};
-
-/// How a run ended.
-struct CommandEnd {
-  int status = 0;  ///< as a shell says it: 128 + n for signal n, and 124 after a timeout
-  bool timed_out = false;
-  std::string errors = {};  ///< the end of its standard error, with --dead-letter
-
-  /// Whether the shell could not find or execute it.
-  [[nodiscard]] bool cannot_run() const { return status == 126 || status == 127; }
-  /// Whether the signal that ended it may be on its way to spool too.
-  [[nodiscard]] bool by_shutdown_signal() const;
-};
 
 /// What all runs share. It must outlive them. Not thread-safe.
 class CommandRunner {
@@ -59,38 +37,34 @@ class CommandRunner {
 };
 
 /// Errc::kUsage for an empty command or a shell syntax error.
-[[nodiscard]] Result<void> check_command(const std::string& command);
+[[nodiscard]] Result<void> check_command(const GroupOptions& options);
 
-/// Never blocks, except that destroying a running command kills it and waits for that.
-class Command {
+class Command final : public Process {
  public:
-  enum class Output : std::uint8_t { kOurs, kKept, kPipe };
   explicit Command(CommandRunner& runner) : runner_(runner) {}
-  ~Command();
+  ~Command() override;
   Command(const Command&) = delete;
   Command& operator=(const Command&) = delete;
 
-  [[nodiscard]] Result<void> start(Output output, const JobVariables& variables);
-
-  /// Returns how much of `input` the pipe took.
-  [[nodiscard]] std::size_t write(std::string_view input);
-  void close_input();
-  /// The bytes in its input pipe, also after its end.
-  [[nodiscard]] std::size_t unread() const;
-  /// For a command that moves much data.
-  void widen_pipes() const;
-  /// Appends the next piece of its output, and returns its size: 0 if there is no more for now.
-  [[nodiscard]] Result<std::size_t> read(Buffer& into);
+  Result<void> start(Output output, const JobVariables& variables) override;
+  std::size_t write(std::string_view input) override;
+  void close_input() override;
+  std::size_t unread() const override;
+  void widen_pipes() const override;
+  Result<std::size_t> read(Buffer& into) override;
+  /// After its end: lets go of all but its output. Returns what keeping that costs in memory, a
+  /// descriptor counting as kDescriptorBytes.
+  [[nodiscard]] std::size_t shed();
+  static constexpr std::size_t kDescriptorBytes = std::size_t{128} << 10;
   /// With Output::kKept, makes read() start at the beginning again.
   void rewind() { read_bytes_ = 0; }
   /// An error if the output could not be kept. The command is then stopped.
   [[nodiscard]] const Result<void>& kept_whole() const { return kept_whole_; }
 
-  /// SIGTERM to all its processes now, and SIGKILL after a second.
-  void stop(bool timed_out);
-  /// Sends the signals that are due. Set once the command has ended.
-  [[nodiscard]] const std::optional<CommandEnd>& poll();
-  void prepare_wait(WaitSet& wait, bool writes, bool reads) const;
+  void stop(bool timed_out) override;
+  const std::optional<CommandEnd>& poll() override;
+  bool interrupted() const override { return interrupted_; }
+  void prepare_wait(WaitSet& wait, bool writes, bool reads) const override;
 
  private:
   [[nodiscard]] Result<std::size_t> read_pipe(Buffer& into, std::size_t most);
@@ -113,6 +87,7 @@ class Command {
   Result<void> kept_whole_;
   std::size_t read_bytes_ = 0;
   bool terminated_ = false;
+  bool interrupted_ = false;
   std::optional<std::int64_t> kill_at_ms_;
   std::optional<int> status_;  ///< of the shell
   CommandEnd ending_;

@@ -57,8 +57,8 @@ bool CrashCount::cautious() const {
 }
 
 Result<CrashCount::Verdict> CrashCount::begin(const ConsumedPartition& p, Offset first,
-                                              std::int64_t records) {
-  if (!suspects(p.id)) return Verdict::kRun;
+                                              std::int64_t records, bool held) {
+  if (!suspects(p.id) || held) return Verdict::kRun;
   Lane& lane = lanes_.at(p.id);
   if (first != lane.marked) lane.crashes = 0;
   if (lane.crashes >= kCrashesMax && records == 1) return Verdict::kDeadLetter;
@@ -77,13 +77,11 @@ void CrashCount::survived(int id, std::int64_t records) {
   if (lane.cautious_for <= 0 && steady_ms() >= lane.cautious_until_ms) suspects_.erase(id);
 }
 
-CommandEnd CrashCount::crash() {
-  return {status::kSignal + SIGKILL};
-}
-
-std::string CrashCount::describe() {
-  return fmt::format("spool was killed {} times in a row while it ran this record alone",
-                     kCrashesMax);
+Failure CrashCount::crash() {
+  return {
+      fmt::format("spool was killed {} times in a row while it ran this record alone", kCrashesMax),
+      {status::kSignal + SIGKILL},
+      kCrashesMax};
 }
 
 void CrashCount::finish() {

@@ -12,7 +12,7 @@
 #include <set>
 
 #include "consume/sink.h"
-#include "exec/command.h"
+#include "exec/outcome.h"
 
 namespace spool {
 
@@ -32,13 +32,13 @@ class CrashCount {
   [[nodiscard]] std::int64_t limit(int id) const { return lanes_.at(id).limit; }
 
   enum class Verdict : std::uint8_t { kRun, kNotNow, kDeadLetter };
+  /// `held`: an earlier record's dead letter is held back, so that no mark may pass it.
   [[nodiscard]] Result<Verdict> begin(const ConsumedPartition& partition, Offset first,
-                                      std::int64_t records);
+                                      std::int64_t records, bool held);
   /// The run that begin() allowed has ended, and spool is alive.
   void survived(int id, std::int64_t records);
   /// For the dead letter after Verdict::kDeadLetter.
-  [[nodiscard]] static CommandEnd crash();
-  [[nodiscard]] static std::string describe();
+  [[nodiscard]] static Failure crash();
   /// Clears the metadata of partitions that made no progress.
   void finish();
 

@@ -3,17 +3,16 @@
 /// keeps polling the group.
 
 #include <algorithm>
-#include <list>
 #include <map>
 #include <unistd.h>
-#include <unordered_set>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "consume/sink.h"
 #include "exec/crash_count.h"
-#include "exec/job.h"
+#include "exec/job_lane.h"
+#include "exec/job_log.h"
 #include "exec/results.h"
 #include "format/record_output.h"
 
@@ -23,11 +22,12 @@ namespace {
 constexpr int kJobPollMs = 50;
 /// Without -j, so many partitions are processed at once.
 constexpr std::int64_t kParallelPartitions = 16;
-/// With -j, a partition reads this far ahead of a slow job or a busy key.
-constexpr std::size_t kJobsAheadPerCommand = 8;
+/// With -j, a partition reads ahead until so many jobs could run, or memory forbids it.
+constexpr std::size_t kOpenJobsPerCommand = 2;
 constexpr std::size_t kJobsAheadBytes = std::size_t{32} << 20;
-/// Each finished job that waits for an earlier one has two descriptors.
-constexpr std::size_t kJobsAheadMax = 256;
+/// The user is told of a job that keeps finished ones from being committed for so long.
+constexpr std::int64_t kHoldsUpMs = 10'000;
+constexpr std::int64_t kNsPerMs = 1'000'000;
 
 class ExecSink final : public Sink {
  public:
@@ -36,36 +36,16 @@ class ExecSink final : public Sink {
         options_(context.options.group),
         runner_(options_, backend.scratch_dir()),
         results_(context, backend),
-        crashes_(context) {}
+        crashes_(context),
+        log_(context.account()) {}
 
-  bool deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) override {
-    Lane& lane = lanes_[p.id];
-    if (!fills(lane)) {
-      lane.emplace_back(options_, p.at(), ++serial_);
-      ++jobs_;
-    }
-    Job& job = lane.back();
-    bytes_ -= job.bytes();
-    context_.printer.print(record_context(p, record, ++context_.records),
-                           job.add(p.record(), record));
-    bytes_ += job.bytes();
-    p.delivered = p.record().offset + 1;
-    return true;
+  bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
+  bool reject(ConsumedPartition& p, const Error& why) override;
+  bool accepts(const ConsumedPartition& p) const override;
+  bool busy(int id) const override;
+  bool idle() const override {
+    return lanes_.empty() && results_.empty() && !(results_.holds_back() && context_.input_ended());
   }
-  bool accepts(const ConsumedPartition& p) const override {
-    const auto lane = lanes_.find(p.id);
-    if (lane == lanes_.end() || fills(lane->second)) return true;
-    const auto commands = static_cast<std::size_t>(options_.jobs.value_or(0));
-    return bytes_ < kJobsAheadBytes && lane->second.size() < commands * kJobsAheadPerCommand &&
-           jobs_ < commands + kJobsAheadMax;
-  }
-  bool busy(int id) const override {
-    const auto lane = lanes_.find(id);
-    return results_.has(id) ||
-           (lane != lanes_.end() && std::ranges::any_of(lane->second, &Job::holds_partition) &&
-            (!lane->second.front().yields() || std::ranges::any_of(lane->second, &Job::running)));
-  }
-  bool idle() const override { return lanes_.empty() && results_.empty(); }
   bool working() const override { return !idle(); }
 
   Result<void> poll() override {
@@ -74,120 +54,136 @@ class ExecSink final : public Sink {
     return start_jobs();
   }
   void prepare_wait(WaitSet& wait) override;
-  Result<void> settle() override { return results_.settle(); }
+  Result<void> settle() override {
+    TRY(log_.open(options_.joblog));
+    return results_.settle();
+  }
   Result<void> finish(bool clean) override;
 
  private:
-  enum class Stage : std::uint8_t {
-    kNew,      ///< has not run, and may take more records
-    kWaiting,  ///< runs again at due_ms
-    kRunning,
-    kSignalled,  ///< is dead-lettered at due_ms, unless spool is signalled too
-    kDone,       ///< waits for the earlier jobs of its partition
-    kFailed,     ///< ends the consumer
-  };
-  struct Job : ExecJob {
-    Job(const GroupOptions& options, TopicPartition partition, std::int64_t number)
-        : ExecJob(options, std::move(partition)), serial(number) {}
+  using Job = LaneJob;
+  using Stage = LaneJob::Stage;
 
-    const std::int64_t serial;
-    Stage stage = Stage::kNew;
-    std::int64_t due_ms = steady_ms();  ///< while it runs: when it started
-    std::optional<std::int64_t> revoked_ms;
-    std::unique_ptr<Command> command;  ///< of the latest run
-    std::size_t written = 0;
-    CommandEnd last;
-
-    bool running() const { return stage == Stage::kRunning; }
-    bool holds_partition() const { return stage != Stage::kNew; }
-    /// Whether the remaining records are left to the partition's next owner.
-    bool yields() const {
-      return stage == Stage::kWaiting && revoked_ms && due_ms > *revoked_ms + kRevokedJobMs;
-    }
-  };
-  using Lane = std::list<Job>;
-
-  static bool fills(const Lane& lane) {
-    return !lane.empty() && lane.back().stage == Stage::kNew && !lane.back().full();
+  static bool fills(const JobLane& lane) {
+    return !lane.jobs.empty() && lane.jobs.back().stage == Stage::kNew && !lane.jobs.back().full();
   }
   std::int64_t commands_max() const { return options_.jobs.value_or(kParallelPartitions); }
-  static void schedule(Job& job, Stage stage, std::int64_t delay_ms = 0) {
-    job.stage = stage;
-    job.due_ms = steady_ms() + delay_ms;
-  }
-  void find_runnable(ConsumedPartition& p, Lane& lane, std::vector<std::pair<Job*, int>>& out);
+  void find_runnable(ConsumedPartition& p, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
   Result<void> start_jobs();
-  Result<void> start(Job& job);
+  Result<void> start(JobLane& lane, Job& job);
   Result<void> collect();
-  Result<void> poll_command(int id, Job& job);
+  Result<void> poll_command(int id, JobLane& lane, Job& job);
   void check_input_was_read(Job& job);
-  Result<void> on_failure(Job& job);
-  Result<void> complete_front(int id, Lane& lane);
-  Result<void> add_output(Job& job, bool send);
+  Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
+  Result<void> complete_front(int id, JobLane& lane);
+  void tell_of_front(JobLane& lane);
+  Result<void> add_output(int id, Job& job, bool send);
   Result<void> print_output(Job& job);
-  void drop_front(Lane& lane);
 
   SinkContext& context_;
   const GroupOptions& options_;
   CommandRunner runner_;
   Results results_;
   CrashCount crashes_;
-  std::map<int, Lane> lanes_;  ///< by assignment; none is empty
+  JobLog log_;
+  std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
   std::int64_t serial_ = 0;
-  std::size_t jobs_ = 0;
-  std::size_t bytes_ = 0;
   std::int64_t running_ = 0;
+  std::int64_t next_start_ns_ = 0;  ///< for --rate
   bool finishing_ = false;
   bool told_unread_ = false;
   Buffer output_;
 };
 
-void ExecSink::drop_front(Lane& lane) {
-  bytes_ -= lane.front().bytes();
-  --jobs_;
-  lane.pop_front();
+bool ExecSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) {
+  if (const auto refusal = results_.refusal(p)) return reject(p, *refusal);
+  JobLane& lane = lanes_[p.id];
+  Job& job = fills(lane) ? lane.jobs.back() : lane.add(options_, p.at(), ++serial_);
+  context_.printer.print(record_context(p, record, ++context_.records),
+                         job.add(p.record(), record));
+  if (record.key && options_.jobs) lane.add_key(*record.key);
+  lane.recount(job);
+  p.delivered = p.record().offset + 1;
+  return true;
+}
+
+bool ExecSink::reject(ConsumedPartition& p, const Error& why) {
+  JobLane& lane = lanes_[p.id];
+  Job& job = lane.add(options_, p.at(), ++serial_);
+  (void)job.add(p.record(), p.record());
+  job.failure = Failure{why.message()};
+  job.stage = Stage::kDone;
+  lane.recount(job);
+  ++context_.records;
+  p.delivered = p.record().offset + 1;
+  return true;
+}
+
+bool ExecSink::accepts(const ConsumedPartition& p) const {
+  const auto found = lanes_.find(p.id);
+  if (found == lanes_.end() || fills(found->second)) return true;
+  const JobLane& lane = found->second;
+  // Each has its share, so that one that is held up leaves room for the others.
+  return lane.open.size() <
+             static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand &&
+         lane.bytes < kJobsAheadBytes / lanes_.size();
+}
+
+/// Work that has begun is completed, unless that takes long. The rest is left to the next owner.
+bool ExecSink::busy(int id) const {
+  const auto found = lanes_.find(id);
+  if (results_.has(id) || found == lanes_.end()) return results_.has(id);
+  const JobLane& lane = found->second;
+  if (std::ranges::any_of(lane.open, [](const auto& job) { return job.second->running(); }))
+    return true;
+  const Job& front = lane.jobs.front();
+  if (front.stage == Stage::kDone || front.stage == Stage::kSignalled) return true;
+  const std::int64_t starts = front.stage == Stage::kWaiting ? front.due_ms : 0;
+  return front.serial <= lane.last_begun &&
+         (!lane.revoked_ms || std::max(starts, steady_ms()) <= *lane.revoked_ms + kRevokedJobMs);
 }
 
 /// A new job is ready when it is full, or its partition has no more records and --linger is over.
-/// It waits for all earlier jobs that have one of its keys.
-void ExecSink::find_runnable(ConsumedPartition& p, Lane& lane,
+void ExecSink::find_runnable(ConsumedPartition& p, JobLane& lane,
                              std::vector<std::pair<Job*, int>>& out) {
   const std::int64_t now = steady_ms();
   const bool revoked = !finishing_ && p.state == ConsumedPartition::State::kRevoking;
   const bool ended = finishing_ || p.finished || context_.counted();
-  // While finishing after a failure, only the jobs before it are still needed.
-  const auto failed = std::ranges::find(lane, Stage::kFailed, &Job::stage);
-  const auto last_begun = std::ranges::find_if(lane.rbegin(), lane.rend(), &Job::holds_partition);
-  std::unordered_set<std::size_t> taken;
-  for (auto job = lane.begin(); job != (revoked ? last_begun.base() : lane.end()); ++job) {
-    if (job == failed) break;
-    job->revoked_ms = revoked ? std::optional(job->revoked_ms.value_or(now)) : std::nullopt;
-    if (job->stage == Stage::kDone && job->is_last()) continue;
-    bool ready = job->stage == Stage::kWaiting && job->due_ms <= now && !job->yields();
+  lane.revoked_ms = revoked ? std::optional(lane.revoked_ms.value_or(now)) : std::nullopt;
+  if (revoked && now > *lane.revoked_ms + kRevokedJobMs) return;
+  for (const auto& [serial, job] : lane.open) {
+    // While finishing after a failure, only the jobs before it are still needed.
+    if (serial >= lane.failed || (revoked && serial > lane.last_begun)) break;
+    bool ready = job->stage == Stage::kWaiting && job->due_ms <= now;
     if (job->stage == Stage::kNew)
-      ready = job->full() || ended || (p.caught_up && now >= job->due_ms + options_.linger_ms);
-    if (lane.size() > 1) {
-      for (const std::size_t key : job->keys())
-        ready = taken.insert(key).second && ready;
-    }
-    if (ready) out.emplace_back(&*job, p.id);
+      ready = job->full() || ended || job != &lane.jobs.back() ||
+              (p.caught_up && now >= job->due_ms + options_.linger_ms);
+    if (ready) out.emplace_back(job, p.id);
+    if (!options_.jobs) break;
   }
 }
 
-Result<void> ExecSink::start(Job& job) {
+Result<void> ExecSink::start(JobLane& lane, Job& job) {
   const bool captured = options_.to || options_.jobs > 1;
   job.command = std::make_unique<Command>(runner_);
   TRY(job.command->start(captured ? Command::Output::kKept : Command::Output::kOurs,
                          job.variables()));
   ++running_;
-  schedule(job, Stage::kRunning);
+  if (options_.rate) {
+    // A wait is in whole milliseconds, so so much lateness is made up for.
+    next_start_ns_ =
+        std::max(next_start_ns_, steady_ns() - 2 * kNsPerMs) + 1000 * kNsPerMs / *options_.rate;
+  }
+  job.schedule(Stage::kRunning);
+  lane.last_begun = std::max(lane.last_begun, job.serial);
+  log_.running(job.serial, job.variables(), job.count(), job.due_ms);
   job.written = job.command->write(job.input());
   if (job.written == job.input().size()) job.command->close_input();
   return {};
 }
 
 Result<void> ExecSink::start_jobs() {
-  if (pending_signal() != 0 || running_ >= commands_max()) return {};
+  if (pending_signal() != 0) return {};
   std::vector<std::pair<Job*, int>> runnable;
   for (auto& [id, lane] : lanes_) {
     ConsumedPartition* const p = context_.subscription.find(id);
@@ -199,17 +195,17 @@ Result<void> ExecSink::start_jobs() {
   const bool cautious = crashes_.cautious();
   if (cautious && running_ == 0) TRY(results_.commit());
   for (const auto& [job, id] : runnable) {
-    if (running_ >= (cautious ? 1 : commands_max())) break;
+    if (running_ >= (cautious ? 1 : commands_max()) || steady_ns() < next_start_ns_) break;
     ConsumedPartition* const p = context_.subscription.find(id);
-    if (p == nullptr || (cautious && (!results_.empty() || job != &lanes_.at(id).front())))
-      continue;
+    JobLane& lane = lanes_.at(id);
+    if (p == nullptr || (cautious && (!results_.empty() || job != &lane.jobs.front()))) continue;
     if (crashes_.suspects(id)) job->limit(crashes_.limit(id));
-    TRY_ASSIGN(const auto verdict, crashes_.begin(*p, job->first(), job->count()));
-    if (verdict == CrashCount::Verdict::kRun) TRY(start(*job));
+    TRY_ASSIGN(const auto verdict,
+               crashes_.begin(*p, job->first(), job->count(), results_.holds_back()));
+    if (verdict == CrashCount::Verdict::kRun) TRY(start(lane, *job));
     if (verdict != CrashCount::Verdict::kDeadLetter) continue;
-    job->command.reset();
-    job->last = CrashCount::crash();
-    schedule(*job, Stage::kDone);
+    job->failure = CrashCount::crash();
+    job->schedule(Stage::kDone);
   }
   return {};
 }
@@ -228,34 +224,38 @@ void ExecSink::check_input_was_read(Job& job) {
       again ? "the others go to the next command" : "all count as processed"));
 }
 
-Result<void> ExecSink::on_failure(Job& job) {
+/// `why` is empty if the command's status says it.
+Result<void> ExecSink::on_failure(Job& job, Outcome outcome, const CommandEnd& end,
+                                  std::string why) {
   using Action = ExecJob::Action;
-  switch (interrupted(context_) ? Action::kStop : job.on_failure(job.last)) {
+  const Action action = job.on_failure(outcome);
+  const std::int64_t failures = job.attempts().failures;
+  if (why.empty()) why = describe_failure(end, options_, failures, context_.stdout_closed());
+  switch (action) {
     case Action::kRetry: {
-      const std::int64_t delay_ms = retry_delay_ms(options_, job.failures());
+      const std::int64_t delay_ms = job.attempts().delay_ms(outcome, options_);
       context_.notice(fmt::format("{} offset {}: {}; retrying in {} ms", job.name(),
-                                  job.first().value(),
-                                  describe_failure(context_, job.last, job.failures()), delay_ms));
-      schedule(job, Stage::kWaiting, delay_ms);
+                                  job.first().value(), why, delay_ms));
+      job.schedule(Stage::kWaiting, delay_ms);
       return {};
     }
     case Action::kRunFirstHalf:
-      schedule(job, Stage::kWaiting);
+      job.schedule(Stage::kWaiting);
       return {};
     case Action::kDeadLetter:
-      schedule(job, job.last.by_shutdown_signal() ? Stage::kSignalled : Stage::kDone,
-               kShutdownSkewMs);
+      job.failure = Failure{std::move(why), end, failures};
+      job.schedule(shutdown_skew_ms(end) > 0 ? Stage::kSignalled : Stage::kDone,
+                   shutdown_skew_ms(end));
       return {};
     case Action::kStop:
       break;
   }
-  schedule(job, Stage::kFailed);
-  return fail(Errc::kCancelled, fmt::format("--exec: {}; {} is not committed from offset {}",
-                                            describe_failure(context_, job.last, job.failures()),
+  job.schedule(Stage::kFailed);
+  return fail(Errc::kCancelled, fmt::format("--exec: {}; {} is not committed from offset {}", why,
                                             job.name(), job.first().value()));
 }
 
-Result<void> ExecSink::poll_command(int id, Job& job) {
+Result<void> ExecSink::poll_command(int id, JobLane& lane, Job& job) {
   Command& command = *job.command;
   const std::string_view input = job.input();
   job.written += command.write(input.substr(job.written));
@@ -268,20 +268,31 @@ Result<void> ExecSink::poll_command(int id, Job& job) {
   }
   --running_;
   crashes_.survived(id, job.count());
-  job.last = *end;
-  schedule(job, Stage::kDone);
+  log_.ended(job.serial);
+  log_.add(job.variables(), job.count(), end->status, job.due_ms);
+  job.schedule(Stage::kDone);
   if (context_.subscription.find(id) == nullptr) return {};  // its next owner runs it again
   if (auto kept = command.kept_whole(); !kept) {
     job.stage = Stage::kFailed;
     return kept;
   }
-  if (end->status == 0) {
-    check_input_was_read(job);
-    return {};
+  const Outcome outcome = outcome_of(*end, options_, context_.stopping());
+  if (outcome == Outcome::kDone) check_input_was_read(job);
+  lane.recount(job, command.shed());
+  if (outcome != Outcome::kDone) {
+    const auto printed = options_.to ? Result<void>() : print_output(job);
+    TRY(on_failure(job, outcome, *end, {}));
+    return printed;
   }
-  const auto printed = options_.to ? Result<void>() : print_output(job);
-  TRY(on_failure(job));
-  return printed;
+  // Validated first, because the transaction also has the results of earlier jobs.
+  auto valid = options_.to ? add_output(id, job, false) : Result<void>();
+  if (valid) return {};
+  if (options_.dead_letter && is_bad_record(valid.error()))
+    return on_failure(job, Outcome::kRejected, *end, valid.error().message());
+  job.stage = Stage::kFailed;
+  valid.error().context +=
+      fmt::format("; {} is not committed from offset {}", job.name(), job.first().value());
+  return valid;
 }
 
 Result<void> ExecSink::print_output(Job& job) {
@@ -295,10 +306,11 @@ Result<void> ExecSink::print_output(Job& job) {
   }
 }
 
-Result<void> ExecSink::add_output(Job& job, bool send) {
+Result<void> ExecSink::add_output(int id, Job& job, bool send) {
   TRY_ASSIGN(Framer framer, results_.framer());
   framer.begin_file("--exec");
   Results::Origin origin{job.at.partition, options_.keep_metadata ? &job.original() : nullptr};
+  if (job.count() == 1) origin.input = {id, job.first()};
   job.command->rewind();
   output_.clear();
   for (bool first = true, end = false; !end; first = false) {
@@ -318,31 +330,37 @@ Result<void> ExecSink::add_output(Job& job, bool send) {
   return {};
 }
 
-Result<void> ExecSink::complete_front(int id, Lane& lane) {
-  Job& job = lane.front();
+Result<void> ExecSink::complete_front(int id, JobLane& lane) {
+  Job& job = lane.jobs.front();
   job.stage = Stage::kFailed;  // unless all of this succeeds
-  if (!job.command) {
-    TRY(results_.add_dead_letter(job.at, job.original(), job.last, CrashCount::kCrashesMax,
-                                 CrashCount::describe()));
-  } else if (job.last.status != 0) {
-    TRY(results_.add_dead_letter(job.at, job.original(), job.last, job.failures(),
-                                 describe_failure(context_, job.last, job.failures())));
-  } else if (options_.to) {
-    // Validated first, because the transaction also has the results of earlier jobs.
-    if (auto valid = add_output(job, false); !valid) {
-      valid.error().context +=
-          fmt::format("; {} is not committed from offset {}", job.name(), job.first().value());
-      return valid;
-    }
-    if (const auto added = add_output(job, true); !added) return results_.spoil(added.error());
+  if (job.failure) {
+    TRY(results_.set_aside(
+        {id, job.at, job.original(), *std::exchange(job.failure, std::nullopt)}));
   } else {
-    TRY(print_output(job));
+    TRY(results_.end_failures());
+    if (!options_.to) TRY(print_output(job));
+    if (options_.to)
+      if (const auto added = add_output(id, job, true); !added)
+        return results_.spoil(added.error());
+    results_.complete(id, job.next(), job.count());
   }
-  results_.complete(id, job.next(), job.command && job.last.status == 0 ? job.count() : 0);
   job.advance();
-  schedule(job, Stage::kWaiting);
-  if (job.remaining() == 0) drop_front(lane);
+  job.schedule(Stage::kWaiting);
+  if (job.remaining() == 0) lane.drop_front();
   return {};
+}
+
+void ExecSink::tell_of_front(JobLane& lane) {
+  if (lane.jobs.empty() || lane.told_of_front || steady_ms() - lane.front_ms < kHoldsUpMs) return;
+  const Job& front = lane.jobs.front();
+  if (lane.last_begun <= front.serial || front.stage == Stage::kDone) return;
+  const auto done = std::ranges::count(lane.jobs, Stage::kDone, &Job::stage);
+  lane.told_of_front = done > 0;
+  if (done > 0)
+    context_.notice(fmt::format(
+        "{} offset {} has not finished for {} s, and holds up the commit of {} later job{}",
+        front.name(), front.first().value(), (steady_ms() - lane.front_ms) / 1000, done,
+        done == 1 ? "" : "s"));
 }
 
 Result<void> ExecSink::collect() {
@@ -352,20 +370,30 @@ Result<void> ExecSink::collect() {
   };
   runner_.relay_daemons();
   for (auto& [id, lane] : lanes_) {
-    for (Job& job : lane) {
-      if (job.running()) note(poll_command(id, job));
+    for (auto next = lane.open.begin(); next != lane.open.end();) {
+      Job& job = *next++->second;
+      if (job.running()) note(poll_command(id, lane, job));
       if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
         job.stage = Stage::kDone;
+      if (job.stage == Stage::kFailed) lane.failed = std::min(lane.failed, job.serial);
+      if (job.stage == Stage::kDone && job.is_last()) lane.finish(job);
     }
     const bool lost = context_.subscription.find(id) == nullptr;
-    while (lost && !lane.empty() && !lane.front().running()) {
-      context_.give_back(lane.front().remaining());
-      drop_front(lane);
+    while (lost && !lane.jobs.empty() && !lane.jobs.front().running()) {
+      context_.give_back(lane.jobs.front().remaining());
+      lane.drop_front();
     }
-    while (!lost && !lane.empty() && lane.front().stage == Stage::kDone && results_.accepts())
+    while (!lost && !lane.jobs.empty() && lane.jobs.front().stage == Stage::kDone &&
+           results_.accepts())
       note(complete_front(id, lane));
+    if (!lane.jobs.empty() && lane.jobs.front().stage == Stage::kFailed) lane.failed = 0;
+    tell_of_front(lane);
   }
-  std::erase_if(lanes_, [](const auto& lane) { return lane.second.empty(); });
+  note(log_.flush());
+  std::erase_if(lanes_, [](const auto& lane) { return lane.second.jobs.empty(); });
+  if (result && lanes_.empty() && results_.holds_back() && results_.accepts() &&
+      context_.input_ended() && pending_signal() == 0)
+    note(results_.end_failures());
   const bool pauses = lanes_.empty() && !context_.has_input();
   if (results_.due() || !results_.accepts() || pauses) note(results_.commit());
   return result;
@@ -374,12 +402,13 @@ Result<void> ExecSink::collect() {
 void ExecSink::prepare_wait(WaitSet& wait) {
   runner_.prepare_wait(wait);
   if (!idle()) wait.at_most(results_.empty() ? kJobPollMs : Committer::kPipeTickMs);
+  if (const std::int64_t ns = next_start_ns_ - steady_ns(); ns > 0) wait.at_most(ns / kNsPerMs + 1);
   const std::int64_t now = steady_ms();
   for (const auto& [id, lane] : lanes_) {
-    if (lane.front().stage == Stage::kDone && results_.accepts()) wait.at_most(0);
-    for (const Job& job : lane) {
-      if (job.running()) job.command->prepare_wait(wait, true, false);
-      const std::int64_t due = job.due_ms + (job.stage == Stage::kNew ? options_.linger_ms : 0);
+    if (lane.jobs.front().stage == Stage::kDone && results_.accepts()) wait.at_most(0);
+    for (const auto& [serial, job] : lane.open) {
+      if (job->running()) job->command->prepare_wait(wait, true, false);
+      const std::int64_t due = job->due_ms + (job->stage == Stage::kNew ? options_.linger_ms : 0);
       if (due > now) wait.at_most(due - now);
     }
   }
@@ -392,16 +421,16 @@ Result<void> ExecSink::finish(bool clean) {
   for (bool in_group = true;;) {
     if (!clean || !result)
       for (auto& [id, lane] : lanes_)
-        if (std::ranges::count(lane, Stage::kFailed, &Job::stage) == 0)
-          for (Job& job : lane)
-            if (job.stage == Stage::kNew || job.stage == Stage::kWaiting)
-              job.stage = Stage::kFailed;
+        if (lane.failed == INT64_MAX) lane.failed = 0;
     const auto started = in_group ? start_jobs() : Result<void>();
     if (result) result = started;
+    const auto goes_on = [](const auto& entry) {
+      const Job& front = entry.second.jobs.front();
+      return front.serial < entry.second.failed || front.stage == Stage::kDone ||
+             front.stage == Stage::kSignalled;
+    };
     const bool pending = started && in_group && pending_signal() == 0 && results_.accepts() &&
-                         std::ranges::any_of(lanes_, [](const auto& lane) {
-                           return lane.second.front().stage != Stage::kFailed;
-                         });
+                         std::ranges::any_of(lanes_, goes_on);
     if (running_ == 0 && !pending) break;
     WaitSet wait;
     prepare_wait(wait);
@@ -416,7 +445,7 @@ Result<void> ExecSink::finish(bool clean) {
   if (!results_.in_doubt()) crashes_.finish();
   if (clean && result && pending_signal() == 0)
     for (const auto& [id, lane] : lanes_)
-      for (const Job& job : lane)
+      for (const Job& job : lane.jobs)
         context_.give_back(job.remaining());
   return result;
 }

@@ -49,7 +49,7 @@ std::string_view ExecJob::input() const {
 
 JobVariables ExecJob::variables() const {
   const Entry& first = entries_[begin_];
-  JobVariables out{failures_ + 1, &at, first.offset, first.timestamp};
+  JobVariables out{attempts_.failures + 1, &at, first.offset, first.timestamp};
   if (count() == 1) out.key = first.key;
   return out;
 }
@@ -66,23 +66,23 @@ std::pair<std::int64_t, bool> ExecJob::records_within(std::size_t bytes) const {
           after[-1].input_begin == position};
 }
 
-ExecJob::Action ExecJob::on_failure(const CommandEnd& end) {
-  ++failures_;
-  if (end.cannot_run()) return Action::kStop;
+ExecJob::Action ExecJob::on_failure(Outcome outcome) {
   // Retrying at each level of the bisection would only multiply the delays.
   const bool part = options_.dead_letter && count() > 1 && count() < std::ssize(entries_);
-  if (!part && failures_ <= options_.retries) return Action::kRetry;
-  if (!options_.dead_letter) return Action::kStop;
+  if (part && outcome == Outcome::kBadRecord) outcome = Outcome::kRejected;
+  const Attempts::Action action = attempts_.count(outcome, options_);
+  if (action == Attempts::Action::kRetry) return Action::kRetry;
+  if (action == Attempts::Action::kStop) return Action::kStop;
   if (count() == 1) return Action::kDeadLetter;
   limit(count() / 2);
-  failures_ = 0;
+  attempts_ = {};
   return Action::kRunFirstHalf;
 }
 
 void ExecJob::advance() {
   begin_ = end();
   if (!splits_.empty()) splits_.pop_back();
-  failures_ = 0;
+  attempts_ = {};
 }
 
 }  // namespace spool

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "consume/group_options.h"
-#include "exec/command.h"
+#include "exec/outcome.h"
 #include "exec/record_copy.h"
 
 namespace spool {
@@ -28,7 +28,9 @@ class ExecJob {
   /// `shown` is the record after decoding.
   [[nodiscard]] std::string& add(const RecordView& record, const RecordView& shown);
   [[nodiscard]] bool full() const;
-  [[nodiscard]] std::size_t bytes() const { return input_.size() + copied_bytes_; }
+  [[nodiscard]] std::size_t bytes() const {
+    return input_.size() + copied_bytes_ + entries_.size() * sizeof(Entry);
+  }
   /// The number of records that are not completed.
   [[nodiscard]] std::int64_t remaining() const {
     return static_cast<std::int64_t>(entries_.size() - begin_);
@@ -43,7 +45,7 @@ class ExecJob {
   [[nodiscard]] bool is_last() const { return end() == entries_.size(); }
   [[nodiscard]] Offset first() const { return entries_[begin_].offset; }
   [[nodiscard]] Offset next() const { return entries_[end() - 1].offset + 1; }
-  [[nodiscard]] std::int64_t failures() const { return failures_; }
+  [[nodiscard]] const Attempts& attempts() const { return attempts_; }
   [[nodiscard]] JobVariables variables() const;
   /// Its first record. Requires --dead-letter or --keep-metadata.
   [[nodiscard]] const RecordCopy& original() const { return originals_[begin_]; }
@@ -55,7 +57,7 @@ class ExecJob {
 
   enum class Action : std::uint8_t { kRetry, kRunFirstHalf, kDeadLetter, kStop };
   /// Counts a failed run of the current range, and decides what follows.
-  [[nodiscard]] Action on_failure(const CommandEnd& end);
+  [[nodiscard]] Action on_failure(Outcome outcome);
   /// Completes the current range.
   void advance();
 
@@ -79,7 +81,7 @@ class ExecJob {
   std::size_t copied_bytes_ = 0;
   std::size_t begin_ = 0;
   std::vector<std::size_t> splits_;  ///< the ends of pending ranges, nearest last
-  std::int64_t failures_ = 0;
+  Attempts attempts_;
 };
 
 }  // namespace spool

@@ -7,11 +7,13 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "format/escapes.h"
 
 namespace spool {
 namespace {
 
-constexpr std::int64_t kRetryDoublingsMax = 5;
+/// Without --max-failures, so many dead letters in a row are worth a warning.
+constexpr std::int64_t kFailuresWarned = 10;
 constexpr std::int64_t kCaughtUpCommitMs = 10;
 /// So many records without a result are worth a warning before the input pauses.
 constexpr std::int64_t kFruitlessRecords = 10'000;
@@ -56,32 +58,7 @@ std::string transactional_name_of(const GroupOptions& group) {
   return out;
 }
 
-bool stdout_closed(const SinkContext& context) {
-  return !context.options.group.to && context.delivery.reader_gone();
-}
-
 }  // namespace
-
-std::string describe_failure(const SinkContext& context, const CommandEnd& end,
-                             std::int64_t attempt) {
-  const GroupOptions& options = context.options.group;
-  std::string text =
-      end.timed_out ? fmt::format("the command timed out after {} ms", *options.exec_timeout_ms)
-                    : fmt::format("the command exited with status {}", end.status);
-  if (end.cannot_run()) return text + " (not found or not executable)";
-  if (stdout_closed(context)) return text + " (standard output is closed)";
-  if (options.retries > 0 && attempt > 0 && pending_signal() == 0)
-    text += fmt::format(" (attempt {} of {})", attempt, options.retries + 1);
-  return text;
-}
-
-bool interrupted(const SinkContext& context) {
-  return pending_signal() != 0 || stdout_closed(context);
-}
-
-std::int64_t retry_delay_ms(const GroupOptions& options, std::int64_t failures) {
-  return options.retry_delay_ms << std::min(failures - 1, kRetryDoublingsMax);
-}
 
 Result<void> Results::open() {
   const ConsumeOptions& options = context_.options;
@@ -113,8 +90,13 @@ Result<void> Results::open() {
                             .timestamps = keeps_partition || group.stream || group.keep_metadata};
     TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
     if (backend_.store() != nullptr) spec.config.erase("retention.ms");  // it keeps all by default
-    TRY_ASSIGN(topic_, open_like(*group.to, std::move(spec)));
-    framing_ = framing_of_outputs(options, topic_->record_bytes_max());
+    TRY_ASSIGN(topic_, open_like(*group.to, spec));
+    std::size_t record_bytes_max = topic_->record_bytes_max();
+    for (const std::string& name : group.other_outputs) {
+      TRY_ASSIGN(other_outputs_[name], open_like(name, spec));
+      record_bytes_max = std::max(record_bytes_max, other_outputs_[name]->record_bytes_max());
+    }
+    framing_ = framing_of_outputs(options, record_bytes_max);
     TRY(framer());
   }
   // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
@@ -143,12 +125,27 @@ Result<void> Results::send(TopicProducer& to, PartitionId partition, const Produ
   return fail(Errc::kCancelled, "cancelled");
 }
 
+TopicProducer& Results::output_for(const ParsedRecord& parsed) {
+  if (!parsed.topic || *parsed.topic == checked_topic_) return *topic_;
+  if (const auto other = other_outputs_.find(*parsed.topic); other != other_outputs_.end())
+    return *other->second;
+  checked_topic_ = *parsed.topic;
+  if (checked_topic_ != topic_->name() && context_.subscription.readers(checked_topic_).empty() &&
+      !std::exchange(warned_of_topic_, true))
+    context_.notice(
+        fmt::format("warning: a result names the topic {}, but goes to '{}'; to write "
+                    "to both, give --to for each",
+                    in_quotes(checked_topic_), topic_->name()));
+  return *topic_;
+}
+
 Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Origin& origin,
                           bool send) {
   const JsonRecordParser* const json = framer.json();
   if (!parsed.value_given) return framer.bad(Errc::kInvalid, json->missing_value());
   ProducerRecord record{parsed.timestamp.value_or(kNoTimestamp), parsed.key, parsed.value,
-                        parsed.headers};
+                        parsed.headers, origin.input};
+  TopicProducer& topic = output_for(parsed);
   std::optional<PartitionId> named = parsed.partition;
   if (const RecordCopy* const kept = origin.kept) {
     if (!parsed.timestamp) record.timestamp = kept->timestamp;
@@ -159,16 +156,16 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
         headers_.push_back({name, value});
       record.headers = headers_;
     }
-    if (!named && !record.key) named = topic_->partition_like(origin.partition);
+    if (!named && !record.key) named = topic.partition_like(origin.partition);
   }
   if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
   if (const GroupOptions& group = context_.options.group; group.encoder) {
     std::string_view text;
-    if (const auto done = group.encoder->encode_value(*group.to, record.value, text); !done)
+    if (const auto done = group.encoder->encode_value(topic.name(), record.value, text); !done)
       return framer.bad(done.error().code, done.error().context);
     group.encoder->drop_schema_ids(record.headers);
   }
-  const auto partition = topic_->assign(record, named, {});
+  const auto partition = topic.assign(record, named, {});
   if (!partition) return framer.bad(partition.error().code, partition.error().context);
   if (!send) return {};
   if (context_.options.schemas.key && parsed.key && !std::exchange(warned_of_key_schema_, true))
@@ -184,7 +181,7 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
   if (json != nullptr && !json->warning().empty())
     say("warning: " + framer.place() + ": " + json->warning());
   if (!origin.same_key && parsed.partition && record.key && !warned_of_key_ &&
-      topic_->partition_for(record.key) != *partition) {
+      topic.partition_for(record.key) != *partition) {
     warned_of_key_ = true;
     say(
         fmt::format("warning: a result with a changed key keeps partition {}, so records with that "
@@ -192,7 +189,7 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
                     "del(.partition)",
                     partition->value()));
   }
-  return this->send(*topic_, *partition, record);
+  return this->send(topic, *partition, record);
 }
 
 Result<void> Results::copy(const ConsumedPartition& from) {
@@ -209,10 +206,67 @@ Result<void> Results::copy(const ConsumedPartition& from) {
                                                   r.offset.value(), partition.error().context));
 }
 
-Result<void> Results::add_dead_letter(const TopicPartition& at, const RecordCopy& original,
-                                      const CommandEnd& end, std::int64_t attempts,
-                                      const std::string& failure) {
+Result<void> Results::set_aside(DeadLetter letter) {
+  const auto& limit = context_.options.group.max_failures;
+  if (++failures_ == kFailuresWarned && !limit)
+    say(
+        fmt::format("warning: {} records in a row have failed, and the rest may follow them into "
+                    "'{}'; --max-failures N stops instead, and --retry-on waits for an outage",
+                    failures_, *context_.options.group.dead_letter));
+  if (!limit) return add_dead_letter(letter);
+  held_.push_back(std::move(letter));
+  if (failures_ < *limit) {
+    const DeadLetter& last = held_.back();
+    if (failures_ == 1 && context_.options.follow)
+      context_.notice(fmt::format(
+          "{}-{} offset {}: {}; it is dead-lettered once another record succeeds", last.at.topic,
+          last.at.partition.value(), last.record.offset.value(), last.failure.text));
+    return {};
+  }
+  const auto held = std::exchange(held_, {});
+  return fail(
+      Errc::kCancelled,
+      fmt::format("--max-failures: {} record{} in a row failed, and none of them is committed "
+                  "or dead-lettered; the first is {}-{} offset {}: {}",
+                  failures_, failures_ == 1 ? "" : "s", held.front().at.topic,
+                  held.front().at.partition.value(), held.front().record.offset.value(),
+                  held.front().failure.text));
+}
+
+Result<void> Results::end_failures() {
+  // Nothing may be committed past the records that have stopped the command.
+  if (failures_ >= context_.options.group.max_failures.value_or(INT64_MAX))
+    return fail(Errc::kCancelled, "stopped by --max-failures");
+  failures_ = 0;
+  if (held_.empty()) return {};
+  for (const DeadLetter& letter : std::exchange(held_, {})) {
+    if (context_.subscription.find(letter.id) == nullptr) {
+      context_.give_back(1);
+    } else if (const auto added = add_dead_letter(letter); !added) {
+      return spoil(added.error());
+    }
+  }
+  return {};
+}
+
+std::optional<Error> Results::refusal(const ConsumedPartition& p) const {
+  if (refusals_.empty()) return std::nullopt;
+  const auto found = refusals_.find({p.at(), p.record().offset});
+  return found == refusals_.end() ? std::nullopt : std::optional(found->second);
+}
+
+/// Notes the record whose result a broker has refused, so that it is set aside when it comes again.
+bool Results::trace_refusal(const Error& error) {
+  const auto input = dead_letters_ != nullptr ? producer_->refused() : std::nullopt;
+  const ConsumedPartition* const p =
+      input && input->source >= 0 ? context_.subscription.find(input->source) : nullptr;
+  return p != nullptr && refusals_.try_emplace({p->at(), input->offset}, error).second;
+}
+
+Result<void> Results::add_dead_letter(const DeadLetter& letter) {
   const GroupOptions& group = context_.options.group;
+  const auto& [id, at, original, failure] = letter;
+  const CommandEnd& end = failure.end;
   const std::array<std::pair<std::string_view, std::string>, 7> facts{{
       {"spool.dlq.topic", at.topic},
       {"spool.dlq.partition", std::to_string(at.partition.value())},
@@ -220,13 +274,14 @@ Result<void> Results::add_dead_letter(const TopicPartition& at, const RecordCopy
       {"spool.dlq.timestamp", std::to_string(original.timestamp.value())},
       {"spool.dlq.group", *group.name},
       {"spool.dlq.exit-status", std::to_string(end.status)},
-      {"spool.dlq.attempts", std::to_string(attempts)},
+      {"spool.dlq.attempts", std::to_string(failure.attempts)},
   }};
   std::vector<HeaderView> headers;
   for (const auto& [name, value] : original.headers)
     if (!name.starts_with(kDeadLetterPrefix)) headers.push_back({name, value});
   for (const auto& [name, value] : facts)
     headers.push_back({name, value});
+  if (end.status == 0) headers.push_back({"spool.dlq.error", failure.text});
   if (!end.errors.empty()) headers.push_back({"spool.dlq.stderr", end.errors});
   ProducerRecord record{dead_letter_timestamp(original.timestamp, dead_letters_->config()),
                         original.key, original.value, headers};
@@ -240,14 +295,16 @@ Result<void> Results::add_dead_letter(const TopicPartition& at, const RecordCopy
                             *group.dead_letter, partition.error().context, at.topic,
                             at.partition.value(), original.offset.value()));
   notices_.push_back(fmt::format("{}-{} offset {}: {}; sent to '{}'", at.topic,
-                                 at.partition.value(), original.offset.value(), failure,
+                                 at.partition.value(), original.offset.value(), failure.text,
                                  *group.dead_letter));
-  return send(*dead_letters_, *partition, record);
+  TRY(send(*dead_letters_, *partition, record));
+  complete(id, original.offset + 1, 0);
+  return {};
 }
 
 void Results::complete(int id, Offset next, std::int64_t records) {
   staged_records_ += records;
-  staged_[id] = next;
+  staged_[id] = std::max(staged_[id], next);
   if (!context_.options.group.to && !holds_records_) committed();
 }
 
@@ -282,6 +339,8 @@ void Results::committed() {
   waiting_.reset();
   committed_ms_ = steady_ms();
   if (topic_ != nullptr) topic_->rotate();
+  for (const auto& [name, other] : other_outputs_)
+    other->rotate();
 }
 
 void Results::warn_if_fruitless() {
@@ -341,6 +400,12 @@ Result<void> Results::try_commit() {
   in_doubt_ = !done;
   if (done) committed();
   if (done || done.error().code == Errc::kRebalancing) return {};
+  if (trace_refusal(done.error())) {
+    (void)producer_->abort_transaction();  // else its timeout does
+    abandon();
+    broken_ = true;
+    return {};
+  }
   if (!subscription.outlasts(done.error(), true)) return done;
   context_.notice(done.error().message() + "; continuing from the committed offsets");
   abandon();
@@ -370,6 +435,7 @@ Result<void> Results::finish() {
     result = context_.subscription.poll_group();
     if (result) result = commit();
   }
+  context_.give_back(std::ssize(std::exchange(held_, {})));
   if (producer_) (void)producer_->close();  // all that counts is committed
   warn_if_fruitless();
   if (const std::int64_t n = context_.account().totals().dead_lettered; n > 0)

@@ -10,7 +10,7 @@
 #include "backend/producer.h"
 #include "base/long_wait.h"
 #include "consume/sink.h"
-#include "exec/command.h"
+#include "exec/outcome.h"
 #include "exec/record_copy.h"
 #include "format/framing.h"
 
@@ -36,16 +36,27 @@ class Results {
     PartitionId partition;
     const RecordCopy* kept = nullptr;  ///< supplies what the result does not say
     bool same_key = true;              ///< as one of the command's input records
+    RecordOrigin input = {};           ///< its assignment and offset, if it is one record
   };
   /// Adds the record that `framer` has just returned, or with `send` false only validates it.
   [[nodiscard]] Result<void> add(const ParsedRecord& parsed, Framer& framer, const Origin& origin,
                                  bool send = true);
   /// Adds the partition's current record unchanged.
   [[nodiscard]] Result<void> copy(const ConsumedPartition& from);
-  /// `failure` is for the notice that follows the commit.
-  [[nodiscard]] Result<void> add_dead_letter(const TopicPartition& at, const RecordCopy& record,
-                                             const CommandEnd& end, std::int64_t attempts,
-                                             const std::string& failure);
+  struct DeadLetter {
+    int id = 0;  ///< of the assignment
+    TopicPartition at;
+    RecordCopy record;
+    Failure failure;
+  };
+  /// Adds a dead letter, and completes its record. With --max-failures it is held back until
+  /// end_failures(), and the one that reaches the limit is an error.
+  [[nodiscard]] Result<void> set_aside(DeadLetter letter);
+  /// A record has succeeded, or none will follow.
+  [[nodiscard]] Result<void> end_failures();
+  [[nodiscard]] bool holds_back() const { return !held_.empty(); }
+  /// Why a broker has refused a result of the partition's current record, if one has.
+  [[nodiscard]] std::optional<Error> refusal(const ConsumedPartition& partition) const;
   /// All that the assignment's records below `next` have led to was added. `records` of them are
   /// new since the last call, and are no dead letters.
   void complete(int id, Offset next, std::int64_t records);
@@ -70,6 +81,9 @@ class Results {
   [[nodiscard]] Result<void> open();
   [[nodiscard]] Result<void> send(TopicProducer& to, PartitionId partition,
                                   const ProducerRecord& record);
+  [[nodiscard]] TopicProducer& output_for(const ParsedRecord& parsed);
+  [[nodiscard]] Result<void> add_dead_letter(const DeadLetter& letter);
+  [[nodiscard]] bool trace_refusal(const Error& error);
   [[nodiscard]] Result<void> try_commit();
   void committed();
   void warn_if_fruitless();
@@ -79,7 +93,12 @@ class Results {
   Backend& backend_;
   std::unique_ptr<Producer> producer_;
   TopicProducer* topic_ = nullptr;
+  std::map<std::string, TopicProducer*, std::less<>> other_outputs_;
   TopicProducer* dead_letters_ = nullptr;
+  std::vector<DeadLetter> held_;
+  std::int64_t failures_ = 0;  ///< records in a row
+  std::map<std::pair<TopicPartition, Offset>, Error> refusals_;
+  std::string checked_topic_;  ///< the last one that a result has named
   FramingOptions framing_;
   std::vector<HeaderView> headers_;
   std::map<int, Offset> staged_;      ///< by assignment
@@ -94,21 +113,10 @@ class Results {
   bool broken_ = false;  ///< by an outage; settle() replaces the producer
   bool spoiled_ = false;
   bool warned_of_key_ = false;
+  bool warned_of_topic_ = false;
   bool warned_of_key_schema_ = false;
   std::optional<LongWait> waiting_;
   std::int64_t committed_ms_ = 0;
 };
-
-/// "the command exited with status 1", and what is known of the cause.
-[[nodiscard]] std::string describe_failure(const SinkContext& context, const CommandEnd& end,
-                                           std::int64_t attempt);
-/// Whether commands may now fail whatever their records are.
-[[nodiscard]] bool interrupted(const SinkContext& context);
-/// After so many failed attempts.
-[[nodiscard]] std::int64_t retry_delay_ms(const GroupOptions& options, std::int64_t failures);
-/// A supervisor may signal the command this much earlier than it signals spool.
-inline constexpr std::int64_t kShutdownSkewMs = 250;
-/// Retries may start for this long after their partition is revoked.
-inline constexpr std::int64_t kRevokedJobMs = 10'000;
 
 }  // namespace spool

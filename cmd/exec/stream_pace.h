@@ -58,6 +58,8 @@ class StreamPace {
     if (!testing_) unpaused_until_ = now + kUnpausedFactor * 2 * patience_ms_;
     patience_ms_ = std::min(2 * patience_ms_, kPatienceMsMax);
   }
+  /// Another command starts. How long the last one was tested says nothing about it.
+  void forget_tests() { patience_ms_ = kFirstPatienceMs; }
   /// The counts start again.
   void restart(bool committed) {
     commits_ += committed ? 1 : 0;
@@ -71,6 +73,7 @@ class StreamPace {
   static constexpr std::int64_t kRoundMax = 1 << 20;
   static constexpr std::int64_t kFastRound = 4096;
   static constexpr std::int64_t kUnpausedFactor = 40;
+  static constexpr std::int64_t kFirstPatienceMs = 10;
   static constexpr std::int64_t kPatienceMsMax = 3'600'000;
   static constexpr std::int64_t kFirstQuietMs = 20;
   static constexpr std::int64_t kQuietMsMax = 250;
@@ -82,7 +85,7 @@ class StreamPace {
   std::int64_t round_begin_ = 0;
   std::int64_t round_begin_ms_ = 0;
   std::int64_t record_ms_ = 0;
-  std::int64_t patience_ms_ = 10;
+  std::int64_t patience_ms_ = kFirstPatienceMs;
   std::int64_t unpaused_until_ = 0;
   std::int64_t commits_ = 0;
   std::int64_t tested_ms_ = 0;

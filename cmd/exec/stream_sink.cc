@@ -1,64 +1,55 @@
-/// --exec --stream: keeps commands running, and commits at points where all records are answered.
+/// --exec --stream: keeps commands running, and commits what they have answered.
 ///
-/// After a failure everything since the last commit is read again, in trials: runs of a fixed
-/// number of records, each with its own command, that end by closing its input. They narrow down to
-/// the record that fails alone. Then the stream flows again.
+/// The window is what was taken since the last commit. Its results and dead letters are in the open
+/// transaction, and are committed or dropped together; a dropped window is read again. StreamTrials
+/// says how many records a run gets, and StreamSteering when it commits or ends.
 
 #include <algorithm>
 #include <map>
 
 #include <fmt/format.h>
 
-#include "base/json_splitter.h"
+#include "base/check.h"
 #include "consume/sink.h"
+#include "exec/command.h"
 #include "exec/crash_count.h"
+#include "exec/job_log.h"
 #include "exec/results.h"
-#include "exec/stream_pace.h"
+#include "exec/stream_answers.h"
 #include "exec/stream_run.h"
+#include "exec/stream_steering.h"
+#include "exec/stream_trials.h"
 #include "format/record_output.h"
 
 namespace spool {
 namespace {
 
-constexpr int kStreamPollMs = 50;
-constexpr std::int64_t kStreamCommitMs = 200;
-/// After so long without an answer, a follower is told why that may be.
-constexpr std::int64_t kSilenceNoticeMs = 3000;
-/// After so long without an answer, closing the input is the only way to go on.
-constexpr std::int64_t kSilenceCloseMs = 1000;
-/// The input is closed when a follower could not commit, or another got no answer, for so long.
-constexpr std::int64_t kUncommittedCloseMs = 10'000;
-/// A reader of the results that takes nothing for so long is blocked.
-constexpr std::int64_t kReaderBlockedMs = 5000;
 constexpr std::int64_t kFastAnswers = 100'000;
+constexpr std::size_t kLetterBytesMax = std::size_t{4} << 20;
+/// A command without input is watched for so long, and twice the time that its first line took.
+constexpr std::int64_t kProbeMs = 500;
+constexpr std::int64_t kProbeEndMs = 10'000;
 
 class StreamSink final : public Sink {
  public:
-  StreamSink(SinkContext& context, Backend& backend)
-      : context_(context),
-        options_(context.options.group),
-        delimiter_(context.options.json || context.options.format ? "\n"
-                                                                  : context.options.delimiter),
-        runner_(options_, backend.scratch_dir()),
-        results_(context, backend),
-        crashes_(context),
-        pace_(options_.jobs.value_or(1)) {
-    if (!options_.to) context.output.never_block();
-  }
+  StreamSink(SinkContext& context, Backend& backend);
 
   bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
+  bool reject(ConsumedPartition& p, const Error& why) override {
+    return take_unsent(p, {why.message()});
+  }
   bool accepts(const ConsumedPartition& p) const override {
-    if (only_lane_ && *only_lane_ != p.id) return false;
-    return open_ && sent_ < trial_.value_or(pace_.allowed()) && (!run_ || run_->has_room());
+    return sent_ < allowed_ && may_send(p.id) && has_room();
   }
   bool busy(int id) const override {
-    return (lanes_.contains(id) && !blocked_) || results_.has(id);
+    return (lanes_.contains(id) && !answers_.blocked()) || results_.has(id);
   }
   bool idle() const override {
-    return results_.empty() && (!run_ || (sent_ == 0 && !context_.input_ended()));
+    return results_.empty() && lanes_.empty() && phase_ != Phase::kProbing &&
+           !((run_ || results_.holds_back()) && context_.input_ended());
   }
   bool working() const override {
-    return !results_.empty() || resume_ms_ > steady_ms() ||
+    return !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing ||
            (sent_ > 0 && (context_.has_input() || run_->closing()));
   }
   Result<void> settle() override;
@@ -67,182 +58,235 @@ class StreamSink final : public Sink {
   Result<void> finish(bool clean) override;
 
  private:
-  Result<void> check_text(const ConsumedPartition& p, const RecordView& record,
-                          std::string_view text) const;
-  Result<void> take_answer(const StreamRun::Sent& sent, std::string_view answer);
-  Result<void> print_answer(const StreamRun::Sent& sent, std::string_view answer);
-  Result<bool> reader_has_all();
-  Result<void> step();
-  Result<bool> admit();
-  Result<void> steer(bool delivered);
-  Result<void> commit();
-  Result<void> on_end();
-  Result<void> on_failure(const CommandEnd& end);
-  Result<void> dead_letter();
-  Error miscounted(const std::string& what) const;
-  std::string uncommitted() const;
-  void start_over();
-  bool reads() const { return !context_.output.congested(); }
-
+  enum class Phase : std::uint8_t {
+    kIdle,       ///< no run, and the window has at most dead letters
+    kAdmitting,  ///< the window has a partition that the CrashCount has yet to mark
+    kRunning,
+    kProbing,  ///< a command whose lines cannot be counted gets no input, to show whether it greets
+  };
+  /// A partition's part of the window.
   struct Lane {
     TopicPartition at;
     Offset first;
-    Offset next;
-    std::int64_t records = 0;
+    Offset next{-1};  ///< after the last record that has succeeded
+    std::int64_t taken = 0;
+    std::int64_t done = 0;
   };
-  /// The only record of a trial that has failed.
-  struct Guilty {
+  struct Letter {
+    std::int64_t after = 0;  ///< so many sent records of the window precede it
+    bool was_sent = false;
+    Results::DeadLetter letter;
+  };
+  /// A record that has failed alone. It holds up its partition until `due_ms`.
+  struct Retry {
+    Offset offset;
+    Attempts attempts = {};
+    std::int64_t due_ms = 0;
+    std::optional<Failure> condemned = {};  ///< it is set aside when it comes again
+  };
+  struct First {
     int lane = 0;
-    TopicPartition at;
     RecordCopy record;
-    CommandEnd end = {};
-    std::int64_t failures = 0;
-    std::string condemned = {};  ///< why it goes to the dead-letter topic, once that is decided
+    std::int64_t ms = 0;
   };
+
+  bool may_send(int id) const {
+    return only_lane_ ? *only_lane_ == id : retries_.empty() || !retries_.contains(id);
+  }
+  bool has_room() const { return letter_bytes_ < kLetterBytesMax && (!run_ || run_->has_room()); }
+  bool has_input() const;
+  bool reads() const { return !context_.output.congested(); }
+  std::int64_t attempt() const;
+  Lane& lane_of(int id) {
+    return last_lane_.first == id ? *last_lane_.second
+                                  : *(last_lane_ = {id, &lanes_.at(id)}).second;
+  }
+  void begin_run();
+  void drop_run() {
+    run_.reset();
+    phase_ = Phase::kIdle;
+  }
+  void take(ConsumedPartition& p);
+  bool take_unsent(ConsumedPartition& p, Failure failure);
+  Result<void> take_answer(const StreamRun::Sent& sent, std::string_view answer);
+  Result<void> stage_letters();
+  Result<void> commit();
+  void start_over();
+  void choose_lane();
+  Result<void> admit();
+  Result<void> pump();
+  StreamSteering::Sight sight(bool delivered);
+  Result<void> steer(bool delivered);
+  Result<void> on_end();
+  Result<void> on_failure(const CommandEnd& end);
+  void begin_probe();
+  Result<void> probe();
+  Result<void> step();
+  void reopen();
+  Error miscounted(const std::string& what) const;
+  std::string uncommitted() const;
 
   SinkContext& context_;
   const GroupOptions& options_;
-  const std::string delimiter_;
   CommandRunner runner_;
   Results results_;
   CrashCount crashes_;
-  StreamPace pace_;
-  std::optional<StreamRun> run_;
-  std::optional<Framer> framer_;
-  ParsedRecord parsed_;
+  JobLog log_;
+  StreamAnswers answers_;
+  StreamTrials trials_;
+  StreamSteering steering_;
+  Phase phase_ = Phase::kIdle;
+  std::optional<StreamRun> run_;               ///< unless kIdle
+  std::int64_t run_ms_ = 0;                    ///< when it began
+  std::optional<std::int64_t> first_line_ms_;  ///< after that
+  std::int64_t sent_before_ = 0;               ///< to it, in earlier windows
+  std::int64_t allowed_ = 0;                   ///< records to send in this window
 
-  // Since the last commit.
+  // The window.
   std::map<int, Lane> lanes_;  ///< by assignment
   std::pair<int, Lane*> last_lane_{-1, nullptr};
+  std::int64_t taken_ = 0;
   std::int64_t sent_ = 0;
-  std::int64_t first_sent_ms_ = 0;
-  bool admitted_ = true;       ///< by the CrashCount
-  std::int64_t heard_ms_ = 0;  ///< the last answer, or the last record when none was owed
-  std::int64_t stalled_ms_ = 0;
-  std::int64_t answers_ = 0;  ///< ever
+  std::int64_t answered_ = 0;
+  std::vector<Letter> letters_;
+  std::size_t letter_bytes_ = 0;
+  std::optional<First> first_;  ///< that was sent
 
-  std::optional<std::int64_t> trial_;  ///< the size of the present one
-  std::int64_t suspects_ = 0;          ///< the failure is among so many of the next records
-  bool trial_is_prefix_ = false;       ///< of the records that were answered before the failure
-  std::optional<int> only_lane_;       ///< while a record is retried, or after a crash
-  std::optional<Guilty> guilty_;
-  std::optional<Guilty> alone_;  ///< the first record of the present trial
-  std::int64_t resume_ms_ = 0;
-  /// By assignment: the offset and hash of the last answer on standard output.
-  std::map<int, std::pair<Offset, std::size_t>> printed_;
-  std::int64_t taken_ = -1;  ///< bytes, by the reader of standard output
-  std::int64_t taken_ms_ = 0;
-  bool blocked_ = false;
-
-  bool open_ = true;  ///< for more records
+  std::map<int, Retry> retries_;   ///< by assignment
+  std::optional<int> only_lane_;   ///< while a record is retried, or after a crash
+  std::int64_t probed_lines_ = 0;  ///< that the command had printed for its input; 0 before a probe
   bool finishing_ = false;
-  bool told_silence_ = false;
-  bool told_unread_ = false;
   Result<void> refusal_;
 };
 
-Result<void> StreamSink::check_text(const ConsumedPartition& p, const RecordView& record,
-                                    std::string_view text) const {
-  const ConsumeOptions& options = context_.options;
-  if (options.json) return {};
-  const std::size_t end =
-      delimiter_.size() == 1 ? text.find(delimiter_.front()) : text.find(delimiter_);
-  const bool empty =
-      !options.format && (record.value ? record.value->empty() : options.null_marker.empty());
-  if (end != 0 && !empty && end != std::string_view::npos && end + delimiter_.size() == text.size())
-    return {};
-  const char* const why =
-      end == std::string_view::npos ? "the format must end with a newline"
-      : end + delimiter_.size() < text.size()
-          ? "the record contains the delimiter; use -J, or -0 if no record contains a NUL byte"
-          : "the value is empty or null, which as an answer means no result; use -J";
-  return fail(Errc::kInvalid,
-              fmt::format("--stream: {} offset {}: {}", p.name(), record.offset.value(), why));
-}
-
-bool StreamSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) {
-  if (!run_)
-    run_.emplace(runner_, trial_ ? 1 : static_cast<std::size_t>(options_.jobs.value_or(1)),
-                 delimiter_);
-  std::string& input = run_->input_for(p.record());
-  const std::size_t before = input.size();
-  if (context_.printer.plain() && record.value) {
-    input.append(*record.value) += delimiter_.front();
-  } else {
-    context_.printer.print(record_context(p, record, context_.records + 1), input);
-  }
-  if (auto fits = check_text(p, record, std::string_view(input).substr(before)); !fits) {
-    input.resize(before);
-    refusal_ = std::move(fits);
-    return false;
-  }
-  if (run_->unanswered() == 0) pace_.begin_round(heard_ms_ = steady_ms());
-  if (sent_++ == 0) {
-    first_sent_ms_ = heard_ms_;
-    alone_.emplace(Guilty{p.id, p.at(), {p.record(), true}});
-    if (crashes_.suspects(p.id)) only_lane_ = p.id;
-  }
-  ++context_.records;
-  run_->add(p.id, p.at().partition, p.record());
-  if (last_lane_.first != p.id) {
-    const auto [lane, added] = lanes_.try_emplace(p.id, Lane{p.at(), record.offset, {}});
-    last_lane_ = {p.id, &lane->second};
-    if (added && options_.dead_letter) admitted_ = false;
-  }
-  ++last_lane_.second->records;
-  p.delivered = last_lane_.second->next = record.offset + 1;
-  return true;
+StreamSink::StreamSink(SinkContext& context, Backend& backend)
+    : context_(context),
+      options_(context.options.group),
+      runner_(options_, backend.scratch_dir()),
+      results_(context, backend),
+      crashes_(context),
+      log_(context.account()),
+      answers_(context, results_),
+      trials_(options_.tagged),
+      steering_({options_.jobs.value_or(1), options_.tagged, context.options.follow,
+                 options_.exec_timeout_ms, [&context](const std::string& text, bool warning) {
+                   if (warning || !context.common.quiet) say(text);
+                 }}) {
+  reopen();
 }
 
 Result<void> StreamSink::settle() {
+  TRY(log_.open(options_.joblog));
   TRY(results_.settle());
-  if (options_.to && !framer_) {
-    TRY_ASSIGN(framer_, results_.framer());
-  }
-  return {};
+  return answers_.open();
 }
 
-Result<void> StreamSink::print_answer(const StreamRun::Sent& sent, std::string_view answer) {
-  // After a failure, answers come again. But the last line may have been the command's complaint.
-  const std::pair now(sent.record.offset, std::hash<std::string_view>()(answer));
-  const auto [last, first] = printed_.try_emplace(sent.lane, now);
-  if (!first && (now.first < last->second.first || now == last->second)) return {};
-  last->second = now;
-  std::string& out = context_.output.text();
-  if (!context_.options.json || !answer.starts_with('[')) {
-    out.append(answer) += delimiter_;
-    context_.account().process(0, 1);
-    return {};
+bool StreamSink::has_input() const {
+  return !context_.counted() &&
+         std::ranges::any_of(context_.subscription.partitions(), [&](const ConsumedPartition& p) {
+           return p.has_records() && may_send(p.id);
+         });
+}
+
+std::int64_t StreamSink::attempt() const {
+  const auto retry = retries_.find(only_lane_.value_or(-1));
+  return retry == retries_.end() ? 1 : retry->second.attempts.failures + 1;
+}
+
+void StreamSink::begin_run() {
+  CHECK(phase_ == Phase::kIdle && !run_ && sent_ == 0);
+  auto make = context_.common.make_process;
+  if (!make) make = [this] { return std::make_unique<Command>(runner_); };
+  run_.emplace(StreamRun::Options{
+      std::move(make), static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)),
+      answers_.delimiter, options_.tagged, options_.dead_letter && options_.to, attempt()});
+  phase_ = options_.dead_letter ? Phase::kAdmitting : Phase::kRunning;
+  steering_.begin_run(run_ms_ = steady_ms());
+  first_line_ms_.reset();
+  sent_before_ = 0;
+}
+
+/// Adds the partition's current record to the window.
+void StreamSink::take(ConsumedPartition& p) {
+  if (taken_++ == 0) steering_.begin_window(steady_ms());
+  if (last_lane_.first != p.id) {
+    const auto [lane, added] = lanes_.try_emplace(p.id, Lane{p.at(), p.record().offset});
+    last_lane_ = {p.id, &lane->second};
+    if (added && options_.dead_letter && phase_ == Phase::kRunning) phase_ = Phase::kAdmitting;
   }
-  for (JsonSplitter splitter(answer.size() + 1);;) {
-    const JsonSplitter::Step step = splitter.next(answer, true);
-    if (step.kind == JsonSplitter::Kind::kEnd) return {};
-    if (step.kind == JsonSplitter::Kind::kUnclosed)
-      return fail(Errc::kInvalid, "the JSON array has no closing ']'");
-    if (step.kind == JsonSplitter::Kind::kPiece) {
-      out.append(step.text) += '\n';
-      context_.account().process(0, 1);
+  ++last_lane_.second->taken;
+  ++context_.records;
+  p.delivered = p.record().offset + 1;
+}
+
+bool StreamSink::take_unsent(ConsumedPartition& p, Failure failure) {
+  take(p);
+  letters_.push_back({sent_, false, {p.id, p.at(), {p.record(), true}, std::move(failure)}});
+  letter_bytes_ += sizeof(Letter) + letters_.back().letter.record.bytes();
+  return true;
+}
+
+bool StreamSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) {
+  if (only_lane_) {
+    const auto retry = retries_.find(p.id);
+    if (retry != retries_.end() && retry->second.condemned &&
+        retry->second.offset == record.offset) {
+      allowed_ = 0;  // it is committed first
+      return take_unsent(p, *retry->second.condemned);
     }
-    answer.remove_prefix(step.consumed);
   }
+  if (options_.dead_letter)
+    if (const auto refusal = results_.refusal(p)) return reject(p, *refusal);
+  if (!run_) begin_run();
+  std::string& input = run_->input_for(p.record());
+  const std::size_t before = input.size();
+  if (context_.printer.plain() && record.value) {
+    input.append(*record.value) += answers_.delimiter.front();
+  } else {
+    context_.printer.print(record_context(p, record, context_.records + 1), input);
+  }
+  if (const auto fits = answers_.check(record, std::string_view(input).substr(before)); !fits) {
+    // Without a delimiter at all, the format is wrong and not the record.
+    const bool is_records = input.find(answers_.delimiter, before) != std::string::npos;
+    run_->take_back();
+    if (sent_before_ + sent_ == 0) drop_run();
+    if (options_.dead_letter && is_records)
+      return take_unsent(p, {"--stream: " + fits.error().context});
+    refusal_ = fail(Errc::kInvalid, fmt::format("--stream: {} offset {}: {}", p.name(),
+                                                record.offset.value(), fits.error().context));
+    return false;
+  }
+  if (sent_ == answered_) steering_.begin_round(steady_ms());
+  take(p);
+  if (sent_++ == 0) {
+    first_.emplace(First{p.id, {p.record(), false}, steady_ms()});
+    if (crashes_.suspects(p.id)) only_lane_ = p.id;
+  }
+  run_->add(p.id, p.at().partition, p.record());
+  return true;
 }
 
 Result<void> StreamSink::take_answer(const StreamRun::Sent& sent, std::string_view answer) {
-  ++answers_;
-  if (answer.empty()) return {};
-  if (!options_.to) return print_answer(sent, answer);
-  Results::Origin origin{sent.partition, &sent.record};
-  if (framer_->json() == nullptr) {
-    TRY(framer_->take_line(answer, parsed_));
-    return results_.add(parsed_, *framer_, origin);
+  Lane& lane = lane_of(sent.lane);
+  if (log_.logs())
+    log_.add({attempt(), &lane.at, sent.record.offset, {}, sent.record.key}, 1, 0, sent.sent_ms);
+  auto taken = answers_.take(sent, answer);
+  if (taken) {
+    lane.next = sent.record.offset + 1;
+    ++lane.done;
+  } else if (options_.dead_letter && options_.to && is_bad_record(taken.error())) {
+    const Failure failure{"--stream: the answer: " + taken.error().message(), {}, attempt()};
+    letters_.push_back({answered_, true, {sent.lane, lane.at, sent.record, failure}});
+    letter_bytes_ += sizeof(Letter) + sent.record.bytes();
+  } else {
+    if (taken.error().code != Errc::kCancelled)
+      taken.error().context = fmt::format(
+          "--stream: the answer to {}-{} offset {}: {}; {}", lane.at.topic, sent.partition.value(),
+          sent.record.offset.value(), taken.error().context, uncommitted());
+    return taken;
   }
-  for (framer_->begin_file({});;) {
-    TRY_ASSIGN(const Framer::Step step, framer_->next(answer, true, parsed_));
-    if (step.got == Framer::Got::kEnd) return {};
-    origin.same_key = !parsed_.key_given || parsed_.key == sent.record.key;
-    if (step.got == Framer::Got::kRecord) TRY(results_.add(parsed_, *framer_, origin));
-    answer.remove_prefix(step.consumed);
-  }
+  ++answered_;
+  return {};
 }
 
 /// "t-0 is not committed from offset 5", for a message.
@@ -255,285 +299,363 @@ std::string StreamSink::uncommitted() const {
 }
 
 Error StreamSink::miscounted(const std::string& what) const {
-  return {
-      Errc::kCancelled, 0,
-      fmt::format("--stream: {}; {}. Print one line for each record, an empty one for no result, "
-                  "or use --batch for a filter such as grep",
-                  what, uncommitted())};
+  return {Errc::kCancelled, 0,
+          fmt::format("--stream: {}; {}. {}", what, uncommitted(),
+                      options_.tagged
+                          ? "Answer each record with its number and a tab, then the result if any"
+                          : "Print one line for each record, an empty one for no result, or use "
+                            "--batch for a filter such as grep, or --tagged")};
 }
 
-/// Forgets the run and its results, and reads its records again.
+/// Forgets the run and the window, whose records are read again.
 void StreamSink::start_over() {
-  run_.reset();
+  drop_run();
   if (results_.accepts()) results_.discard();
   for (const auto& [id, lane] : std::exchange(lanes_, {})) {
-    context_.give_back(lane.records);
+    context_.give_back(lane.taken);
     context_.subscription.rewind(id, lane.first);
   }
   last_lane_ = {-1, nullptr};
-  sent_ = 0;
-  admitted_ = true;
-  pace_.restart(false);
+  taken_ = sent_ = answered_ = 0;
+  letters_.clear();
+  letter_bytes_ = 0;
 }
 
-/// All records are answered.
+/// Hands over the dead letters that no unanswered record precedes, in their order among the rest.
+Result<void> StreamSink::stage_letters() {
+  std::ranges::stable_sort(letters_, {},
+                           [](const Letter& l) { return std::pair(l.after, l.was_sent); });
+  std::int64_t passed = 0;
+  auto next = letters_.begin();
+  for (; next != letters_.end() && next->after <= answered_; ++next) {
+    if (next->after > passed) TRY(results_.end_failures());
+    passed = next->after + (next->was_sent ? 1 : 0);
+    Lane& lane = lanes_.at(next->letter.id);
+    lane.first = next->letter.record.offset + 1;
+    --lane.taken;
+    --taken_;
+    letter_bytes_ -= sizeof(Letter) + next->letter.record.bytes();
+    TRY(results_.set_aside(std::move(next->letter)));
+  }
+  letters_.erase(letters_.begin(), next);
+  for (Letter& letter : letters_)
+    letter.after -= answered_;
+  return answered_ > passed ? results_.end_failures() : Result<void>();
+}
+
+/// The answered part of the window, which without tags is all of it.
 Result<void> StreamSink::commit() {
-  for (const auto& [id, lane] : std::exchange(lanes_, {}))
-    results_.complete(id, lane.next, lane.records);
+  CHECK(options_.tagged || answered_ == sent_);
+  if (const auto staged = stage_letters(); !staged) return results_.spoil(staged.error());
+  for (auto& [id, lane] : lanes_) {
+    if (lane.done > 0) results_.complete(id, lane.next, lane.done);
+    lane.first = std::max(lane.first, lane.next);
+    lane.taken -= lane.done;
+    taken_ -= std::exchange(lane.done, 0);
+    if (const auto retry = retries_.find(id);
+        retry != retries_.end() && retry->second.offset < lane.first)
+      retries_.erase(retry);
+  }
+  std::erase_if(lanes_, [](const auto& lane) { return lane.second.taken == 0; });
   last_lane_ = {-1, nullptr};
-  sent_ = 0;
-  pace_.restart(true);
-  return results_.commit();
-}
-
-Result<void> StreamSink::dead_letter() {
-  const Guilty guilty = *std::exchange(guilty_, std::nullopt);
-  trial_.reset();
-  only_lane_.reset();
-  suspects_ = 0;
-  if (context_.subscription.find(guilty.lane) == nullptr) return {};
-  TRY(results_.add_dead_letter(guilty.at, guilty.record, guilty.end, guilty.failures,
-                               guilty.condemned));
-  ++context_.records;
-  context_.account().take();
-  context_.subscription.rewind(guilty.lane, guilty.record.offset + 1);
-  results_.complete(guilty.lane, guilty.record.offset + 1, 0);
+  sent_before_ += answered_;
+  sent_ -= std::exchange(answered_, 0);
+  if (sent_ > 0)
+    first_.emplace(First{run_->oldest().lane, run_->oldest().record, run_->oldest().sent_ms});
+  if (run_) steering_.committed(steady_ms());
   return results_.commit();
 }
 
 Result<void> StreamSink::on_failure(const CommandEnd& end) {
-  const std::int64_t sent = sent_;
-  const auto answered = sent - static_cast<std::int64_t>(run_->unanswered());
-  const bool same =
-      guilty_ && guilty_->lane == alone_->lane && guilty_->record.offset == alone_->record.offset;
-  const std::int64_t failures = sent != 1 ? 0 : same ? guilty_->failures + 1 : 1;
-  const std::string failure = describe_failure(context_, end, failures);
-  const bool exhausted = failures > options_.retries;
-  if (end.cannot_run() || interrupted(context_) || finishing_ ||
-      (exhausted && !options_.dead_letter))
-    return fail(Errc::kCancelled, fmt::format("--exec: {}; {}", failure, uncommitted()));
-  start_over();
-  guilty_.reset();
-  if (sent != 1) {
-    if (!trial_) context_.notice(failure + "; starting it again");
-    if (sent == 0) return {};
-    suspects_ = sent;
-    trial_is_prefix_ = answered > 0 && answered < sent;
-    trial_ = trial_is_prefix_ ? answered : answered == 0 && !trial_ ? 1 : sent / 2;
+  const Outcome outcome = outcome_of(end, options_, context_.stopping() || finishing_);
+  const bool alone = sent_ == 1;
+  Retry retry{alone ? first_->record.offset : Offset()};
+  if (const auto known = retries_.find(alone ? first_->lane : -1);
+      known != retries_.end() && known->second.offset == retry.offset)
+    retry = known->second;
+  if (alone && answered_ == 0)
+    log_.add({attempt(), &lanes_.at(first_->lane).at, retry.offset, {}, first_->record.key}, 1,
+             end.status, first_->ms);
+  const Attempts::Action action = retry.attempts.count(outcome, options_);
+  const std::string why = describe_failure(end, options_, alone ? retry.attempts.failures : 0,
+                                           context_.stdout_closed());
+  if (outcome == Outcome::kInterrupted || outcome == Outcome::kBrokenWorker ||
+      (alone && action == Attempts::Action::kStop))
+    return fail(Errc::kCancelled, fmt::format("--exec: {}; {}", why, uncommitted()));
+  if (!alone) {
+    if (!trials_.searching()) context_.notice(why + "; starting it again");
+    if (sent_ > 0) trials_.failed(sent_, answered_);
+    start_over();
     return {};
   }
-  guilty_ = std::move(alone_);
-  guilty_->end = end;
-  guilty_->failures = failures;
-  trial_ = suspects_ = 1;
-  only_lane_ = guilty_->lane;
-  if (exhausted) guilty_->condemned = failure;
-  const std::int64_t delay_ms = exhausted ? (end.by_shutdown_signal() ? kShutdownSkewMs : 0)
-                                          : retry_delay_ms(options_, failures);
-  resume_ms_ = steady_ms() + delay_ms;
-  if (!exhausted)
-    context_.notice(fmt::format("{}-{} offset {}: {}; retrying in {} ms", guilty_->at.topic,
-                                guilty_->at.partition.value(), guilty_->record.offset.value(),
-                                failure, delay_ms));
+  const TopicPartition& at = lanes_.at(first_->lane).at;
+  std::int64_t delay_ms = shutdown_skew_ms(end);
+  if (action == Attempts::Action::kRetry) {
+    delay_ms = retry.attempts.delay_ms(outcome, options_);
+    context_.notice(fmt::format("{}-{} offset {}: {}; retrying in {} ms", at.topic,
+                                at.partition.value(), retry.offset.value(), why, delay_ms));
+  } else {
+    retry.condemned = Failure{why, end, retry.attempts.failures};
+  }
+  retry.due_ms = steady_ms() + delay_ms;
+  retries_.insert_or_assign(first_->lane, std::move(retry));
+  trials_.stop_searching();
+  start_over();
   return {};
 }
 
 Result<void> StreamSink::on_end() {
   if (only_lane_) crashes_.survived(*only_lane_, sent_);
-  only_lane_.reset();
-  if (const auto failure = run_->failure()) {
-    if (failure->status != 0 || (sent_ != 1 && !finishing_)) return on_failure(*failure);
+  const CommandEnd end = run_->failure().value_or(CommandEnd());
+  const bool failed = end.status != 0 || end.interrupted;
+  // A tagged answer stands, whatever becomes of its command.
+  if (options_.tagged && answered_ > 0 && !end.interrupted && (failed || answered_ < sent_))
+    TRY(commit());
+  Result<void> done;
+  if (failed) {
+    done = on_failure(end);
+  } else if (!trials_.verified() && answered_ > 0 && probed_lines_ == 0 && !finishing_ &&
+             (answered_ < sent_ || !run_->has_read_all())) {
+    begin_probe();  // a greeting would make up for the first record that it left
+  } else if (const std::int64_t missing = sent_ - answered_; missing == 0) {
+    trials_.passed(sent_ + sent_before_);
+    drop_run();
+    done = commit();
+  } else {
+    const bool left = run_->failure() || !run_->has_read_all() || trials_.retires();
+    if (finishing_ || (run_->answers() == 0 && (sent_ == 1 || !left)) ||
+        (!left && !trials_.fell_short(sent_)))
+      return fail(
+          miscounted(fmt::format("the command printed {} line{} fewer than it was given records",
+                                 missing, missing == 1 ? "" : "s")));
+    if (left) trials_.retired(answered_, run_->answers());
+    start_over();
   }
-  if (const std::size_t missing = run_->unanswered(); missing > 0)
-    return fail(
-        miscounted(fmt::format("the command printed {} line{} fewer than it was given records",
-                               missing, missing == 1 ? "" : "s")));
-  run_.reset();
-  guilty_.reset();
-  suspects_ = sent_ == 0 ? 0 : suspects_ - sent_;
-  trial_.reset();
-  if (suspects_ > 0) trial_ = std::exchange(trial_is_prefix_, false) ? 1 : (suspects_ + 1) / 2;
-  return commit();
+  only_lane_.reset();
+  return done;
 }
 
-/// Commits the marks of the CrashCount before the command sees the records. False: not yet.
-Result<bool> StreamSink::admit() {
+/// Commits the marks of the CrashCount before the command sees the records.
+Result<void> StreamSink::admit() {
   for (const auto& [id, lane] : lanes_) {
     TRY_ASSIGN(const bool entered, crashes_.enter(*context_.subscription.find(id)));
-    if (!entered) return false;
+    if (!entered) return {};
   }
   const auto suspect =
       std::ranges::find_if(lanes_, [&](const auto& l) { return crashes_.suspects(l.first); });
-  if (suspect == lanes_.end()) return admitted_ = true;
-  const int id = suspect->first;
-  if (only_lane_ != id || !trial_ || sent_ > crashes_.limit(id)) {
-    start_over();
-    trial_ = std::min(trial_.value_or(INT64_MAX), crashes_.limit(id));
-    only_lane_ = id;
-    return false;
+  if (suspect != lanes_.end() && sent_ > 0) {
+    const int id = suspect->first;
+    if (only_lane_ != id || !trials_.trial() || lanes_.size() > 1 || sent_ > crashes_.limit(id)) {
+      start_over();
+      trials_.limit(crashes_.limit(id));
+      only_lane_ = id;
+      return {};
+    }
+    TRY_ASSIGN(const auto verdict,
+               crashes_.begin(*context_.subscription.find(id), suspect->second.first, sent_,
+                              results_.holds_back()));
+    if (verdict == CrashCount::Verdict::kDeadLetter) {
+      retries_.insert_or_assign(id, Retry{first_->record.offset, {}, 0, CrashCount::crash()});
+      start_over();
+    }
+    if (verdict != CrashCount::Verdict::kRun) return {};
+    trials_.limit(sent_);
   }
-  TRY_ASSIGN(const auto verdict,
-             crashes_.begin(*context_.subscription.find(id), suspect->second.first, sent_));
-  if (verdict == CrashCount::Verdict::kDeadLetter) {
-    guilty_ = std::move(alone_);
-    guilty_->end = CrashCount::crash();
-    guilty_->failures = CrashCount::kCrashesMax;
-    guilty_->condemned = CrashCount::describe();
-    start_over();
-    return false;
-  }
-  if (verdict == CrashCount::Verdict::kRun) run_->close_input();
-  return admitted_ = verdict == CrashCount::Verdict::kRun;
+  phase_ = Phase::kRunning;
+  if (sent_before_ == 0 || !options_.tagged)
+    steering_.heard(steady_ms());  // the command did not have that time
+  return {};
 }
 
-/// Decides when to pause the input, when to commit and when to close the input.
-Result<void> StreamSink::steer(bool delivered) {
+StreamSteering::Sight StreamSink::sight(bool delivered) {
+  StreamSteering::Sight s{taken_,     sent_,      answered_, reads(), run_->has_read_all(),
+                          has_room(), has_input()};
+  const auto trial = trials_.trial();
   const std::int64_t now = steady_ms();
-  if (!reads()) heard_ms_ = now;
-  const std::int64_t silent_ms = now - heard_ms_;
-  const bool owes = run_->unanswered() > 0;
-  const bool has_input = context_.has_input();
-  if (options_.exec_timeout_ms && silent_ms >= *options_.exec_timeout_ms &&
-      (owes || run_->closing()))
-    run_->stop(true);
-  const bool follows = context_.options.follow;
-  const bool awaited = owes && reads() && !run_->closing();
-  const bool waits = awaited && run_->has_read_all();
-  const bool overdue = waits && now - (follows ? first_sent_ms_ : heard_ms_) >= kUncommittedCloseMs;
-  if (awaited && !waits && silent_ms >= kUncommittedCloseMs && !std::exchange(told_unread_, true))
-    context_.notice("waiting for the command to read its input");
-  if ((overdue || (waits && follows && silent_ms >= kSilenceNoticeMs)) &&
-      !std::exchange(told_silence_, true))
-    say("--stream: the command has read records and has not answered them. If it buffers its "
-        "output, use jq --unbuffered, sed -u, awk's fflush(), python3 -u or stdbuf -oL; if it "
-        "drops records, print an empty line for them or use --batch");
-  if (run_->closing()) return {};
-  const bool revoked = std::ranges::any_of(lanes_, [&](const auto& lane) {
+  const bool retry_due = !only_lane_ && std::ranges::any_of(retries_, [&](const auto& r) {
+    return r.second.due_ms <= now;
+  });
+  s.is_trial = trial.has_value();
+  s.verified = trials_.verified();
+  s.stays_open = trials_.stays_open() && !finishing_;
+  s.must_end = finishing_ || context_.input_ended() || retry_due ||
+               sent_before_ + sent_ >= trial.value_or(trials_.lifetime()) ||
+               ((trial || only_lane_) && (!s.has_input || !s.has_room));
+  s.revoked = std::ranges::any_of(lanes_, [&](const auto& lane) {
     return context_.subscription.find(lane.first)->state == ConsumedPartition::State::kRevoking;
   });
-  const bool stuck = owes && (revoked || !run_->has_room()) && silent_ms >= kSilenceCloseMs &&
-                     run_->has_read_all();
-  if (finishing_ || stuck || overdue || context_.input_ended() ||
-      (trial_ && (sent_ >= *trial_ || !has_input))) {
-    run_->close_input();
-    if (!owes) heard_ms_ = now;
-    return {};
-  }
-  if (trial_ || sent_ == 0) return {};
-  if (pace_.is_fast() || answers_ > kFastAnswers) run_->widen_pipes();
-  const bool wants_commit = revoked || !has_input || now - first_sent_ms_ >= kStreamCommitMs;
-  if (revoked || now - first_sent_ms_ >= kStreamCommitMs) pace_.pause(sent_, now);
-  if (owes) {
-    if (!run_->has_read_all()) stalled_ms_ = now;
-    const std::int64_t patience_ms =
-        std::min(pace_.patience_ms(), options_.exec_timeout_ms.value_or(INT64_MAX) / 4);
-    if (has_input && !revoked && sent_ >= pace_.allowed() &&
-        now - std::max(heard_ms_, stalled_ms_) >= patience_ms) {
-      pace_.stalled(sent_, run_->reads_ahead(), heard_ms_, now);
-      stalled_ms_ = now;
-    }
-    return {};
-  }
-  pace_.answered(sent_, has_input && sent_ >= pace_.allowed(), heard_ms_);
-  if (!wants_commit) pace_.resume(sent_);
-  // A command that prints too many lines also passes through this point, but does not stay there.
-  const bool settled = silent_ms >= pace_.quiet_ms() && run_->has_read_all() && delivered;
-  return wants_commit && settled && (revoked || results_.due()) ? commit() : Result<void>();
+  s.delivered = delivered;
+  s.commit_due = results_.due();
+  s.reads_ahead = [this] { return run_->reads_ahead(); };
+  return s;
 }
 
-/// Whether all results on standard output count as delivered. Fails if they never will.
-Result<bool> StreamSink::reader_has_all() {
-  if (options_.to) return true;
-  const bool gone = context_.delivery.reader_gone();
-  const bool drained = context_.output.drained();
-  const std::int64_t taken = context_.delivery.taken();
-  const bool all = drained && taken >= context_.delivery.written();
-  if (std::exchange(taken_, taken) != taken || all) taken_ms_ = steady_ms();
-  blocked_ = steady_ms() - taken_ms_ >= kReaderBlockedMs;
-  if (all) return true;
-  if (gone) return fail(system_error(EPIPE, "cannot write to stdout"));
-  // One that has not begun may be waiting for spool to exit.
-  if (signal_overdue() || (blocked_ && taken <= 0 && run_->ended()))
-    return fail(Errc::kCancelled,
-                "the downstream process does not read the results; " + uncommitted());
-  return false;
+Result<void> StreamSink::steer(bool delivered) {
+  using Step = StreamSteering::Step;
+  if (steering_.is_fast() || run_->answers() > kFastAnswers) run_->widen_pipes();
+  const Step step = steering_.steer(sight(delivered), steady_ms());
+  if (step == Step::kClose) run_->close_input();
+  if (step == Step::kTimeOut) run_->stop(true);
+  if (step == Step::kProbe) {
+    say("warning: --stream: the command does not exit at the end of its input, so spool cannot "
+        "count its answers; checking that it prints nothing unasked. --tagged needs no such check");
+    trials_.trust();
+    begin_probe();
+  }
+  if (step == Step::kCommit || step == Step::kYield) TRY(commit());
+  if (step == Step::kYield && results_.empty()) {
+    trials_.passed(sent_before_);
+    start_over();
+    only_lane_.reset();
+  }
+  return {};
+}
+
+void StreamSink::begin_probe() {
+  probed_lines_ = answered_;
+  const std::int64_t wait_ms = kProbeMs + 2 * first_line_ms_.value_or(0);
+  start_over();
+  begin_run();
+  run_->start_idle();
+  run_ms_ += wait_ms;
+  phase_ = Phase::kProbing;
+}
+
+Result<void> StreamSink::probe() {
+  TRY(run_->pump([](const auto& /*sent*/, std::string_view /*answer*/) { return Result<void>(); }));
+  // A greeting may be buffered until the end. But a loop that ignores the end of its input prints
+  // all its lines then.
+  const bool over = run_->ended() || steady_ms() >= run_ms_ || finishing_;
+  if (run_->closing() ? over && run_->lines_begun() > 0 && run_->lines_begun() < probed_lines_
+                      : run_->printed_too_much())
+    return fail(miscounted("the command printed more lines than it was given records"));
+  if (!over) return {};
+  if (!run_->closing() && !run_->ended() && !trials_.verified() && !finishing_) {
+    run_->close_input();
+    run_ms_ = steady_ms() + kProbeEndMs;
+    return probe();
+  }
+  start_over();
+  return {};
+}
+
+Result<void> StreamSink::pump() {
+  const std::int64_t before = run_->answers();
+  const StreamRun::OnAnswer on_answer = std::bind_front(&StreamSink::take_answer, this);
+  const auto pumped = run_->pump(reads() ? on_answer : nullptr);
+  if (run_->answers() != before) {
+    steering_.heard(context_.activity_ms = steady_ms());
+    if (!first_line_ms_) first_line_ms_ = steady_ms() - run_ms_;
+  }
+  TRY(answers_.flush());
+  TRY(pumped);
+  if (run_->printed_too_much())
+    return fail(miscounted("the command printed more lines than it was given records"));
+  auto delivered = answers_.delivered(run_->ended());
+  if (!delivered && delivered.error().code == Errc::kCancelled)
+    delivered.error().context += "; " + uncommitted();
+  TRY(delivered);
+  if (!results_.accepts()) return {};
+  if (run_->ended()) return *delivered ? on_end() : Result<void>();
+  return run_->failure() ? Result<void>() : steer(*delivered);
+}
+
+/// Between runs: a retry that is due gets a trial of its own.
+void StreamSink::choose_lane() {
+  const auto has_records = [&](int id) {
+    const ConsumedPartition* const p = context_.subscription.find(id);
+    return p != nullptr && p->has_records();
+  };
+  std::erase_if(retries_, [&](const auto& retry) { return !has_records(retry.first); });
+  if (only_lane_ && !(has_records(*only_lane_) && crashes_.suspects(*only_lane_)))
+    only_lane_.reset();
+  const auto next =
+      std::ranges::min_element(retries_, {}, [](const auto& r) { return r.second.due_ms; });
+  if (next != retries_.end() && next->second.due_ms <= steady_ms() && !finishing_) {
+    only_lane_ = next->first;
+    if (!next->second.condemned) trials_.limit(1);
+  } else if (only_lane_ && retries_.contains(*only_lane_)) {
+    only_lane_.reset();
+  }
 }
 
 Result<void> StreamSink::step() {
   runner_.relay_daemons();
   if (!results_.accepts()) TRY(results_.commit());
-  if (only_lane_ && !run_) {
-    const ConsumedPartition* const p = context_.subscription.find(*only_lane_);
-    if (p == nullptr || p->state != ConsumedPartition::State::kReading || p->finished)
-      only_lane_.reset();
-  }
   if (std::ranges::any_of(lanes_,
                           [&](const auto& l) { return !context_.subscription.find(l.first); }))
     start_over();
-  if (guilty_ && !guilty_->condemned.empty() && steady_ms() >= resume_ms_ && !finishing_)
-    TRY(dead_letter());
-  if (!run_) return {};
-  if (!admitted_) {
-    TRY_ASSIGN(const bool admitted, admit());
-    if (!admitted) return {};
-    heard_ms_ = steady_ms();  // the command did not have that time
+  if (phase_ == Phase::kProbing) return probe();
+  if (phase_ == Phase::kAdmitting) TRY(admit());
+  // While a commit has to be repeated, no result may be added.
+  if (phase_ == Phase::kRunning && results_.accepts()) TRY(pump());
+  if (phase_ != Phase::kIdle || !results_.accepts()) return {};
+  if (taken_ > 0 && pending_signal() == 0) TRY(commit());
+  if (results_.holds_back() && results_.accepts() && context_.input_ended() &&
+      pending_signal() == 0) {
+    TRY(results_.end_failures());
+    TRY(results_.commit());
   }
-  const std::int64_t before = answers_;
-  const StreamRun::OnAnswer on_answer = [this](const auto& sent, std::string_view answer) {
-    auto taken = take_answer(sent, answer);
-    if (!taken && taken.error().code != Errc::kCancelled)
-      taken.error().context = fmt::format(
-          "--stream: the answer to {}-{} offset {}: {}; {}", lanes_.at(sent.lane).at.topic,
-          sent.partition.value(), sent.record.offset.value(), taken.error().context, uncommitted());
-    return taken;
-  };
-  const auto pumped =
-      run_->pump(guilty_ ? guilty_->failures + 1 : 1, reads() ? on_answer : nullptr);
-  if (answers_ != before) context_.activity_ms = heard_ms_ = steady_ms();
-  if (!options_.to) context_.output.note_records(context_.account().totals().written);
-  if (!options_.to && !context_.output.flush())
-    return fail(system_error(context_.output.problem(), "cannot write to stdout"));
-  TRY(pumped);
-  if (run_->printed_too_much())
-    return fail(miscounted("the command printed more lines than it was given records"));
-  TRY_ASSIGN(const bool delivered, reader_has_all());
-  if (run_->ended()) return delivered ? on_end() : Result<void>();
-  return run_->failure() ? Result<void>() : steer(delivered);
+  choose_lane();
+  return {};
+}
+
+/// Decides how many records the window may have until the next poll.
+void StreamSink::reopen() {
+  CHECK(run_.has_value() == (phase_ != Phase::kIdle));
+  const bool open =
+      results_.accepts() && (phase_ == Phase::kIdle ||
+                             (phase_ == Phase::kRunning && !run_->closing() && !run_->failure()));
+  const std::int64_t before = run_ ? sent_before_ : 0;
+  const std::int64_t flowing = run_ ? steering_.allowed() : options_.jobs.value_or(1);
+  allowed_ = !open             ? 0
+             : trials_.trial() ? *trials_.trial() - before
+                               : std::min(flowing, trials_.lifetime() - before);
 }
 
 Result<void> StreamSink::poll() {
   auto done = step();
+  if (auto logged = log_.flush(); done) done = logged;
   if (!done) {
-    run_.reset();
+    drop_run();
     lanes_.clear();
-    sent_ = 0;
+    letters_.clear();
+    taken_ = sent_ = answered_ = 0;
     if (results_.empty()) (void)results_.spoil(done.error());
   }
-  open_ = done && results_.accepts() && steady_ms() >= resume_ms_ && admitted_ &&
-          !(guilty_ && !guilty_->condemned.empty()) &&
-          (!run_ || (!run_->closing() && !run_->failure()));
+  if (sent_ == answered_) {
+    log_.ended(0);
+  } else {
+    const StreamRun::Sent& oldest = run_->oldest();
+    log_.running(0, {attempt(), &lanes_.at(oldest.lane).at, oldest.record.offset},
+                 sent_ - answered_, oldest.sent_ms);
+  }
+  reopen();
   return done;
 }
 
 void StreamSink::prepare_wait(WaitSet& wait) {
   runner_.prepare_wait(wait);
-  if (run_ && admitted_) run_->prepare_wait(wait, reads());
+  const bool pumps = results_.accepts() && (phase_ == Phase::kRunning || phase_ == Phase::kProbing);
+  if (pumps) run_->prepare_wait(wait, reads());
   context_.output.prepare_wait(wait.fds);
   const std::int64_t now = steady_ms();
-  if (!open_ && !run_) wait.at_most(results_.accepts() ? resume_ms_ - now : Committer::kPipeTickMs);
-  if (!run_ || (sent_ == 0 && open_)) return;
-  if (run_->ended()) wait.at_most(Committer::kPipeTickMs);
-  const bool pauses = !run_->closing() && (run_->unanswered() == 0 || sent_ >= pace_.allowed());
-  const std::int64_t soon =
-      run_->unanswered() == 0 ? heard_ms_ + pace_.quiet_ms() - now : pace_.patience_ms() / 2;
-  wait.at_most(pauses ? std::clamp<std::int64_t>(soon, 1, kStreamPollMs) : kStreamPollMs);
+  for (const auto& [id, retry] : retries_)
+    if (retry.due_ms > now || phase_ == Phase::kIdle)
+      wait.at_most(std::max<std::int64_t>(retry.due_ms - now, 1));
+  if (!results_.accepts() || (run_ && (phase_ != Phase::kRunning || run_->ended()))) {
+    wait.at_most(Committer::kPipeTickMs);
+  } else if (taken_ > 0 || (run_ && run_->closing())) {
+    wait.at_most(steering_.wait_ms(sent_, now));
+  }
 }
 
 Result<void> StreamSink::finish(bool /*clean*/) {
   finishing_ = true;
   Result<void> result;
-  for (const std::int64_t since = steady_ms(); run_ && result;) {
-    if (!admitted_ && steady_ms() - since > kFinalCommitMs) break;
+  for (std::int64_t pumped_ms = steady_ms(); result;) {
+    if (phase_ == Phase::kRunning && results_.accepts()) pumped_ms = steady_ms();
+    if (steady_ms() - pumped_ms > kFinalCommitMs) break;
     result = poll();
     if (!run_) break;
     WaitSet wait;
@@ -543,7 +665,7 @@ Result<void> StreamSink::finish(bool /*clean*/) {
   }
   run_.reset();
   for (const auto& [id, lane] : lanes_)
-    context_.give_back(lane.records);
+    context_.give_back(lane.taken);
   if (auto finished = results_.finish(); result) result = finished;
   if (!results_.in_doubt()) crashes_.finish();
   if (!options_.to && !context_.output.finish())

@@ -56,8 +56,9 @@ Result<Printer::Verdict> RecordDecoder::decode(const PartitionReader& reader) {
                                 reader.at().topic, reader.at().partition.value(),
                                 record_.offset.value(), part, error.context);
     if (error.code != Errc::kInvalid) return fail(std::move(error));
+    undecodable_ = error;
+    stopped_at_undecodable_ = !skip_;
     if (!skip_) return fail(error.code, error.context + " (--skip-undecodable skips such records)");
-    undecodable_ = std::move(error);
     return Verdict::kUndecodable;
   };
   shown_ = &record_;

@@ -31,6 +31,12 @@ class RecordDecoder {
     account_.take();
     return shown_;
   }
+  /// After select() has failed: why, if its record could not be decoded. The record is then taken.
+  [[nodiscard]] std::optional<Error> take_undecodable() {
+    if (!std::exchange(stopped_at_undecodable_, false)) return std::nullopt;
+    account_.take();
+    return undecodable_;
+  }
   /// Whether select() would return the record. Counts nothing.
   [[nodiscard]] Result<bool> selects(const PartitionReader& reader) {
     TRY_ASSIGN(const Printer::Verdict verdict, judge(reader));
@@ -50,6 +56,7 @@ class RecordDecoder {
   schema::Serdes serdes_;
   const Printer& printer_;
   const bool skip_;
+  bool stopped_at_undecodable_ = false;
   Account& account_;
   const RecordView* shown_ = nullptr;
   RecordView record_;

@@ -154,18 +154,33 @@ class Pipelines(run.Bench):
             self.clean(self.expected)
             return self.shell_seconds(script, SPOOL_DIR=self.log(), G=f"g{group}", IN=self.lines(), OUT=self.expected)
 
-        for tool, reference, limit in (("cat", "spool consume t | cat | spool produce out", 2),
-                                       ("jq -c .user", 'jq -c .user "$IN" >"$OUT"', 1.15)):
-            case = f"{name}-{tool.split()[0]}"
-            ours = f"spool consume t -g $G --exec '{tool}' --stream --to out"
+        pipe = "spool consume t | cat | spool produce out"
+        for tool, tags, reference, limit in (("cat", "", pipe, 1.5), ("cat", "--tagged", pipe, 2),
+                                             ("jq -c .user", "", 'jq -c .user "$IN" >"$OUT"', 1.15)):
+            case = f"{name}-{tool.split()[0]}{tags[1:]}"
+            ours = f"spool consume t -g $G --exec '{tool}' --stream {tags} --to out"
             other, mine = self.turns(min(self.runs, 5 if tool == "cat" else 2), partial(timed, reference),
                                      partial(timed, ours))
             yield self.row(case, "ms", mine * 1e3, other * 1e3, "ratio", limit)
             self.seconds([self.spool, "-d", self.log(), "consume", "out"], stdout=self.out)
             self.seconds([*tool.split(), self.lines()], stdout=self.expected)
             self.same(self.out, self.expected)
-            used = self.peak(self.consume("-g", case, "--exec", tool, "--stream", "--to", "out"))
+            used = self.peak(self.consume("-g", case, "--exec", tool, "--stream", *tags.split(), "--to", "out"))
             yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
+
+    def stream_size(self, name):
+        """The CPU of spool and cat for 20 records."""
+        def cpu(size):
+            log, line = self.fresh("log"), self.fresh("line")
+            with open(line, "wb") as f:
+                f.write((b"x" * size + b"\n") * 20)
+            self.seconds([self.spool, "-d", log, "produce", "t", line])
+            before = os.times()
+            self.seconds([self.spool, "-d", log, "consume", "t", "-g", "g", "--stream", "--exec", "cat", "--to", "out"])
+            return sum(os.times()[2:4]) - sum(before[2:4])
+
+        size = 1 << (18 if self.quick else 21)
+        yield self.row(name, "ms", cpu(10 * size) * 1e3, max(cpu(size), 0.01) * 1e3, "ratio", 12)
 
     def jobs(self, name):
         def timed(count, *options):
@@ -181,6 +196,7 @@ class Pipelines(run.Bench):
 
     CASES = (
         ("stream", stream),
+        ("stream-size", stream_size),
         ("jobs", jobs),
         ("where", where),
         ("where-functions", where_functions),

@@ -84,10 +84,12 @@ check() {
 
 	echo 1 | spool produce live
 	start spool consume live -g buffers -f --stream --exec 'sed s/1/one/' --to live.out 2>warned
+	eventually 30 sh -c 'spool consume live.out 2>/dev/null | grep -q one'
+	echo 2 | spool produce live
 	eventually 30 grep -q 'sed -u' warned
 	kill "$pid"
 	finish "$pid" 30
-	expect_eq one "$(spool consume live.out)"
+	expect_eq 'one 2 ' "$(spool consume live.out -D ' ')"
 }
 
 check

@@ -3,6 +3,8 @@
 ///
 ///     spool_writer_sim [FIRST_SEED] [COUNT]    counts the endings; status 1 if something broke
 ///     spool_writer_sim --trace SEED            what happens in one schedule
+///
+/// With --workers first, the schedules are those of workers.h.
 
 #include <charconv>
 #include <chrono>
@@ -14,6 +16,7 @@
 
 #include "base/check.h"
 #include "schedule.h"
+#include "workers.h"
 #include "world.h"
 
 namespace {
@@ -47,6 +50,10 @@ extern "C" int socket(int /*domain*/, int /*type*/, int /*protocol*/) noexcept {
 
 int main(int argc, char** argv) {
   using namespace spool::sim;
+  const bool workers = argc > 1 && std::string_view(argv[1]) == "--workers";
+  const auto run = workers ? run_workers : run_schedule;
+  argc -= workers ? 1 : 0;
+  argv += workers ? 1 : 0;
   const bool trace = argc == 3 && std::string_view(argv[1]) == "--trace";
   const std::uint64_t first = trace ? number(argv[2]) : argc > 1 ? number(argv[1]) : 1;
   const std::uint64_t count = trace ? 1 : argc > 2 ? number(argv[2]) : 2000;
@@ -66,9 +73,8 @@ int main(int argc, char** argv) {
   const auto began = std::chrono::steady_clock::now();
   for (; seed < first + count && broken < kFailuresMax; ++seed) {
     crash_line = fmt::format("seed {}: crashed\n", seed);
-    Outcome outcome = run_schedule(seed, trace, folder);
-    if (!trace && seed % kRepeatEvery == 0 &&
-        run_schedule(seed, false, folder).digest != outcome.digest)
+    Outcome outcome = run(seed, trace, folder);
+    if (!trace && seed % kRepeatEvery == 0 && run(seed, false, folder).digest != outcome.digest)
       outcome.broken = "the schedule does not repeat";
     ++endings[{outcome.job, outcome.ending}];
     digest ^= outcome.digest;

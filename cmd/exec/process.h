@@ -1,0 +1,56 @@
+#pragma once
+/// One run of the program of --exec, as the code that feeds it sees it. A simulator has its own.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "backend/consumer.h"
+#include "base/buffer.h"
+
+namespace spool {
+
+/// What a command finds in SPOOL_TOPIC and its like. Missing ones are unset.
+struct JobVariables {
+  std::int64_t attempt = 1;
+  const TopicPartition* at = nullptr;
+  Offset offset = {};
+  TimestampMs timestamp = {};
+  std::optional<std::string_view> key = {};
+};
+
+/// How a run ended.
+struct CommandEnd {
+  int status = 0;  ///< as a shell says it: 128 + n for signal n, and 124 after a timeout
+  bool timed_out = false;
+  bool interrupted = false;  ///< spool had to stop it after a signal
+  std::string errors = {};   ///< the end of its standard error, with --dead-letter
+};
+
+/// Never blocks, except that destroying a running one kills it and waits for that.
+class Process {
+ public:
+  enum class Output : std::uint8_t { kOurs, kKept, kPipe };
+  virtual ~Process() = default;
+
+  [[nodiscard]] virtual Result<void> start(Output output, const JobVariables& variables) = 0;
+  /// Returns how much of `input` the pipe took.
+  [[nodiscard]] virtual std::size_t write(std::string_view input) = 0;
+  virtual void close_input() = 0;
+  /// The bytes in its input pipe, also after its end.
+  [[nodiscard]] virtual std::size_t unread() const = 0;
+  /// For a command that moves much data.
+  virtual void widen_pipes() const {}
+  /// Appends the next piece of its output, and returns its size: 0 if there is no more for now.
+  [[nodiscard]] virtual Result<std::size_t> read(Buffer& into) = 0;
+  /// SIGTERM to all its processes now, and SIGKILL after a second.
+  virtual void stop(bool timed_out) = 0;
+  /// Sends the signals that are due. Set once the command has ended.
+  [[nodiscard]] virtual const std::optional<CommandEnd>& poll() = 0;
+  /// As CommandEnd::interrupted, but already before its end.
+  [[nodiscard]] virtual bool interrupted() const { return false; }
+  virtual void prepare_wait(WaitSet& wait, bool writes, bool reads) const = 0;
+};
+
+}  // namespace spool

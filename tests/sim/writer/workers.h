@@ -1,0 +1,13 @@
+#pragma once
+/// `consume --stream` with programs that are slow, buffer, greet, crash, hang and retire.
+///
+/// Invariant: a stored result has the key of the record that it was made from. Unless the program
+/// breaks the protocol, each record ends as one result or one dead letter, in order.
+
+#include "schedule.h"
+
+namespace spool::sim {
+
+[[nodiscard]] Outcome run_workers(std::uint64_t seed, bool trace, const std::string& folder);
+
+}  // namespace spool::sim
