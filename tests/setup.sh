@@ -19,7 +19,8 @@ if [ "${1-}" = tests ]; then
 	# procps, util-linux, bsdutils, mount: ps, flock, setpriv, unshare, script. dpkg-dev, file: cpack's package.
 	packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc jq python3 ccache procps
 		util-linux bsdutils mount dpkg-dev file openssl bash bash-completion zsh fish
-		python3-venv ca-certificates protobuf-compiler libsqlite3-dev strace logrotate zstd"
+		python3-venv ca-certificates protobuf-compiler libsqlite3-dev strace logrotate zstd
+		postgresql"
 fi
 
 # The version of Debian 12 loses committed entries; its backports have a good one.

@@ -53,6 +53,9 @@ void show_status(std::string_view text);
 /// What the common options say.
 class Process;
 
+/// The metadata of the offsets of a group with --state, before the topic's name.
+inline constexpr std::string_view kStateMetadata = "spool.state=";
+
 struct Common {
   std::string dir;
   bool quiet = false;

@@ -46,8 +46,9 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
         args.has("from") || args.has("offset") || (bound->kind == Bound::Kind::kTime && !out.exec);
   }
   if (!out.name) return fail(Errc::kUsage, "--to requires -g");
-  for (const std::string_view other : {"offsets-file", "ack-fd", "commit"})
+  for (const std::string_view other : {"offsets-file", "ack-fd", "offsets-from"})
     TRY(exclusive(args, {"to", other}));
+  if (!out.commits_each) TRY(exclusive(args, {"to", "commit"}));
   for (const std::string& name : args.list("to")) {
     TRY(check_topic_name(name));
     if (name != out.to) out.other_outputs.insert(name);
@@ -77,7 +78,8 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
 Result<void> read_exec_options(const Args& args, GroupOptions& out) {
   for (const std::string_view name :
        {"batch", "linger", "stream", "jobs", "keep-metadata", "grace", "retries", "retry-delay",
-        "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures"})
+        "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures",
+        "offsets-from"})
     if (args.has(name) && !out.exec)
       return fail(Errc::kUsage, fmt::format("--{} requires --exec", name));
   if (const auto n = args.value("batch")) {
@@ -102,6 +104,14 @@ Result<void> read_exec_options(const Args& args, GroupOptions& out) {
   out.tagged = args.has("tagged");
   if (out.tagged && !out.stream) return fail(Errc::kUsage, "--tagged requires --stream");
   TRY(exclusive(args, {"stream", "rate"}));
+  TRY(exclusive(args, {"stream", "offsets-from"}));
+  out.offsets_from = args.value("offsets-from");
+  if (out.commits_each && (!out.exec || out.stream))
+    return fail(Errc::kUsage, "--commit each requires --exec, without --stream");
+  if (out.offsets_from && out.jobs > 1 && !out.commits_each)
+    return fail(
+        Errc::kUsage,
+        "--offsets-from needs the commands of a partition in order: with -j, add --commit each");
   TRY(exclusive(args, {"stream", "batch"}));
   TRY(exclusive(args, {"stream", "tail"}));
   if (out.stream && args.value("delimiter") == "")
@@ -172,6 +182,36 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
   return {};
 }
 
+Result<void> read_state(const Args& args, GroupOptions& out) {
+  out.state = args.value("state");
+  if (!out.state) return {};
+  if (!out.exec || !out.to || !args.has("json"))
+    return fail(Errc::kUsage, "--state requires -g, --exec, --to and -J");
+  TRY(check_topic_name(*out.state));
+  std::set<std::string> inputs(args.words().begin(), args.words().end());
+  for (const std::string& topic : args.list("topic"))
+    inputs.insert(topic);
+  if (inputs.size() > 1 || args.has("include"))
+    return fail(
+        Errc::kUsage,
+        "--state belongs to the partitions of one input topic; copy several into one first");
+  const char* const shared = out.tagged              ? "--tagged"
+                             : out.jobs > 1          ? "-j"
+                             : args.has("partition") ? "-p"
+                                                     : nullptr;
+  if (shared != nullptr)
+    return fail(Errc::kUsage, fmt::format("--state cannot be used with {}, which would let two "
+                                          "updates of a key overtake each other",
+                                          shared));
+  if (inputs.contains(*out.state) || out.state == out.to || out.state == out.dead_letter ||
+      out.other_outputs.contains(*out.state))
+    return fail(Errc::kUsage, "--state needs a topic of its own");
+  if (out.stream) return {};
+  out.commits_each = true;
+  out.jobs = 1;
+  return {};
+}
+
 }  // namespace
 
 Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions& out) {
@@ -190,7 +230,8 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
   if (out.commits()) TRY(exclusive(args, {"group", "tail"}));
   if (out.commits()) TRY(exclusive(args, {"offsets-file", "tail"}));
   TRY(exclusive(args, {"exec", "ack-fd"}));
-  TRY(exclusive(args, {"exec", "commit"}));
+  out.commits_each = args.value("commit") == "each";
+  if (!out.commits_each) TRY(exclusive(args, {"exec", "commit"}));
   TRY(exclusive(args, {"ack-fd", "commit"}));
   const std::string reset = args.value("reset").value_or("earliest");
   out.reset = reset == "earliest" ? ResetPolicy::kEarliest
@@ -214,6 +255,7 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
   out.run = args.list("run");
   TRY(read_exec_options(args, out));
   TRY(read_exec_failure_options(args, out));
+  TRY(read_state(args, out));
   if (const auto fd = args.value("ack-fd")) {
     TRY_ASSIGN(const std::int64_t n, read_number("ack-fd", *fd, 0, kFdMax));
     out.ack_fd = static_cast<int>(n);

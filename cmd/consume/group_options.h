@@ -23,6 +23,9 @@ struct GroupOptions {
   ResetPolicy reset = ResetPolicy::kEarliest;
   std::optional<TimestampMs> reset_time;  ///< with kLatest: stands for the end of the log
   CommitRule commit = CommitRule::kWritten;
+  bool commits_each = false;  ///< a partition's command waits for the commit of the one before
+  std::optional<std::string> offsets_from;
+  std::optional<std::string> state;  ///< a topic
   std::optional<std::string> exec;
   std::vector<std::string> run;  ///< with --run: the command's words; `exec` is then only set
   std::int64_t batch = 1;

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "backend/signals.h"
+#include "cli/context.h"
 #include "cli/progress.h"
 #include "consume/read_range.h"
 #include "io/posix_fs.h"
@@ -387,7 +388,11 @@ Result<void> Subscription::start_assigned(const std::function<Result<void>()>& p
 
 Result<void> Subscription::try_start_assigned() {
   const auto assigned = in_state(State::kAssigned);
-  TRY_ASSIGN(const auto offsets, committed(assigned, true));
+  TRY_ASSIGN(auto own, own_offsets ? own_offsets() : std::optional(PartitionOffsets()));
+  if (!own) return {};
+  TRY_ASSIGN(auto offsets, committed(assigned, true));
+  for (const auto& [at, offset] : *own)
+    offsets[at] = offset;
   for (ConsumedPartition* p : assigned)
     if (!p->resolved) note_unavailable(*p);
   TRY(resolve(assigned));
@@ -425,7 +430,8 @@ Result<void> Subscription::try_start_assigned() {
     p->state = State::kReading;
     p->delivered = p->processed = p->start;
     // These are committed even if no record follows.
-    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest)
+    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest ||
+        own->contains(p->at()))
       committer_.done(p->id, p->start);
     TRY(open(*p, p->start));
   }
@@ -513,7 +519,8 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
                                   const std::string& metadata) {
   PartitionOffsets offsets;
   Consumer::CommitTarget target{transaction};
-  target.metadata = metadata;
+  target.metadata =
+      metadata.empty() && group_.state ? std::string(kStateMetadata) + *group_.state : metadata;
   {
     const std::lock_guard guard(mutex_);
     for (const LaneCommit& c : commits)

@@ -63,6 +63,8 @@ class Subscription {
 
   /// Set if commits move a group, before any partition is started.
   std::optional<StartUndo> undo;
+  /// --offsets-from: positions that win over the committed ones; nullopt to be asked again later.
+  std::function<Result<std::optional<PartitionOffsets>>()> own_offsets;
 
   [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
   [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);

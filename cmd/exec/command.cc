@@ -6,6 +6,7 @@
 #include <csignal>
 #include <fcntl.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <utility>
@@ -29,9 +30,9 @@ constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
 constexpr std::size_t kCommandReadBytes = std::size_t{256} << 10;
 constexpr std::size_t kKeptBytesMax = std::size_t{32} << 10;
 constexpr int kWidePipeBytes = 1 << 20;
-constexpr std::array<std::string_view, 7> kJobVariables{
-    "SPOOL_TOPIC",     "SPOOL_PARTITION", "SPOOL_OFFSET", "SPOOL_KEY",
-    "SPOOL_TIMESTAMP", "SPOOL_ATTEMPT",   kJobVariable};
+constexpr std::array<std::string_view, 9> kJobVariables{
+    "SPOOL_LAST_OFFSET", "SPOOL_STATE",     "SPOOL_TOPIC",   "SPOOL_PARTITION", "SPOOL_OFFSET",
+    "SPOOL_KEY",         "SPOOL_TIMESTAMP", "SPOOL_ATTEMPT", kJobVariable};
 
 void close_fd(int& fd) {
   if (fd >= 0) ::close(std::exchange(fd, -1));
@@ -68,7 +69,9 @@ bool fits_in_environment(std::string_view key) {
 std::vector<std::string> assignments(const JobVariables& job, const std::string& id) {
   std::vector<std::string> out{fmt::format("{}={}", kJobVariable, id),
                                fmt::format("SPOOL_ATTEMPT={}", job.attempt)};
+  if (!job.state.empty()) out.push_back(fmt::format("SPOOL_STATE={}", job.state));
   if (job.at == nullptr) return out;
+  out.push_back(fmt::format("SPOOL_LAST_OFFSET={}", job.last_offset.value()));
   out.push_back("SPOOL_TOPIC=" + job.at->topic);
   out.push_back(fmt::format("SPOOL_PARTITION={}", job.at->partition.value()));
   out.push_back(fmt::format("SPOOL_OFFSET={}", job.offset.value()));
@@ -136,6 +139,13 @@ Command::~Command() {
     close_fd(*fd);
 }
 
+Result<void> Command::give_whole(std::string_view input) {
+  unread_fd_ = ::memfd_create("spool-input", MFD_CLOEXEC);
+  if (unread_fd_ >= 0 && write_all(unread_fd_, input) && ::lseek(unread_fd_, 0, SEEK_SET) == 0)
+    return {};
+  return fail(system_error(errno, "cannot buffer the command's input"));
+}
+
 Result<void> Command::start(Output output, const JobVariables& variables) {
   const GroupOptions& options = runner_.options_;
   if (!runner_.guard_)
@@ -153,7 +163,7 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
   int their_output = -1;
   int their_errors = -1;
   const auto pid = [&]() -> Result<int> {
-    TRY(open_pipe(input_fd_, unread_fd_, true));
+    if (unread_fd_ < 0) TRY(open_pipe(input_fd_, unread_fd_, true));
     if (output != Output::kOurs) TRY(open_pipe(output_fd_, their_output, false));
     if (options.dead_letter) TRY(open_pipe(errors_fd_, their_errors, false));
     runner_.guard_->watch(processes_.id, 0);

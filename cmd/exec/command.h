@@ -46,6 +46,9 @@ class Command final : public Process {
   Command(const Command&) = delete;
   Command& operator=(const Command&) = delete;
 
+  /// Before start(): makes its input a file, which a kill of spool cannot cut short as it can a
+  /// pipe.
+  [[nodiscard]] Result<void> give_whole(std::string_view input);
   Result<void> start(Output output, const JobVariables& variables) override;
   std::size_t write(std::string_view input) override;
   void close_input() override;

@@ -13,6 +13,7 @@
 #include "exec/crash_count.h"
 #include "exec/job_lane.h"
 #include "exec/job_log.h"
+#include "exec/own_offsets.h"
 #include "exec/results.h"
 #include "format/record_output.h"
 
@@ -37,7 +38,11 @@ class ExecSink final : public Sink {
         runner_(options_, backend.scratch_dir()),
         results_(context, backend),
         crashes_(context),
-        log_(context.account()) {}
+        log_(context.account()) {
+    if (options_.offsets_from)
+      context.subscription.own_offsets =
+          std::bind_front(&OwnOffsets::ask, &own_offsets_.emplace(options_, backend.scratch_dir()));
+  }
 
   bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
   bool reject(ConsumedPartition& p, const Error& why) override;
@@ -77,6 +82,9 @@ class ExecSink final : public Sink {
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
   Result<void> complete_front(int id, JobLane& lane);
   void tell_of_front(JobLane& lane);
+  Result<void> settle_doubt(int id, JobLane& lane);
+  bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
+  bool awaits_commit(int id) const;
   Result<void> add_output(int id, Job& job, bool send);
   Result<void> print_output(Job& job);
 
@@ -86,6 +94,7 @@ class ExecSink final : public Sink {
   Results results_;
   CrashCount crashes_;
   JobLog log_;
+  std::optional<OwnOffsets> own_offsets_;
   std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
   std::int64_t serial_ = 0;
   std::int64_t running_ = 0;
@@ -101,7 +110,7 @@ bool ExecSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bu
   Job& job = fills(lane) ? lane.jobs.back() : lane.add(options_, p.at(), ++serial_);
   context_.printer.print(record_context(p, record, ++context_.records),
                          job.add(p.record(), record));
-  if (record.key && options_.jobs) lane.add_key(*record.key);
+  if (record.key && !in_order()) lane.add_key(*record.key);
   lane.recount(job);
   p.delivered = p.record().offset + 1;
   return true;
@@ -123,6 +132,7 @@ bool ExecSink::accepts(const ConsumedPartition& p) const {
   const auto found = lanes_.find(p.id);
   if (found == lanes_.end() || fills(found->second)) return true;
   const JobLane& lane = found->second;
+  if (in_order()) return false;
   // Each has its share, so that one that is held up leaves room for the others.
   return lane.open.size() <
              static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand &&
@@ -143,6 +153,12 @@ bool ExecSink::busy(int id) const {
          (!lane.revoked_ms || std::max(starts, steady_ms()) <= *lane.revoked_ms + kRevokedJobMs);
 }
 
+bool ExecSink::awaits_commit(int id) const {
+  return options_.commits_each &&
+         (options_.state ? !results_.empty()
+                         : results_.has(id) || !context_.committer.up_to_date(id, Extent::kTaken));
+}
+
 /// A new job is ready when it is full, or its partition has no more records and --linger is over.
 void ExecSink::find_runnable(ConsumedPartition& p, JobLane& lane,
                              std::vector<std::pair<Job*, int>>& out) {
@@ -158,16 +174,19 @@ void ExecSink::find_runnable(ConsumedPartition& p, JobLane& lane,
     if (job->stage == Stage::kNew)
       ready = job->full() || ended || job != &lane.jobs.back() ||
               (p.caught_up && now >= job->due_ms + options_.linger_ms);
-    if (ready) out.emplace_back(job, p.id);
-    if (!options_.jobs) break;
+    if (ready && !job->doubtful && !awaits_commit(p.id)) out.emplace_back(job, p.id);
+    if (in_order()) break;
   }
 }
 
 Result<void> ExecSink::start(JobLane& lane, Job& job) {
   const bool captured = options_.to || options_.jobs > 1;
   job.command = std::make_unique<Command>(runner_);
-  TRY(job.command->start(captured ? Command::Output::kKept : Command::Output::kOurs,
-                         job.variables()));
+  const bool whole = options_.commits_each || own_offsets_;
+  if (whole) TRY(job.command->give_whole(job.input()));
+  JobVariables variables = job.variables();
+  if (results_.state) variables.state = results_.state->path();
+  TRY(job.command->start(captured ? Command::Output::kKept : Command::Output::kOurs, variables));
   ++running_;
   if (options_.rate) {
     // A wait is in whole milliseconds, so so much lateness is made up for.
@@ -177,7 +196,7 @@ Result<void> ExecSink::start(JobLane& lane, Job& job) {
   job.schedule(Stage::kRunning);
   lane.last_begun = std::max(lane.last_begun, job.serial);
   log_.running(job.serial, job.variables(), job.count(), job.due_ms);
-  job.written = job.command->write(job.input());
+  job.written = whole ? job.input().size() : job.command->write(job.input());
   if (job.written == job.input().size()) job.command->close_input();
   return {};
 }
@@ -199,6 +218,8 @@ Result<void> ExecSink::start_jobs() {
     ConsumedPartition* const p = context_.subscription.find(id);
     JobLane& lane = lanes_.at(id);
     if (p == nullptr || (cautious && (!results_.empty() || job != &lane.jobs.front()))) continue;
+    TRY_ASSIGN(const bool ready, results_.state ? results_.state->prepare() : true);
+    if (!ready) break;
     if (crashes_.suspects(id)) job->limit(crashes_.limit(id));
     TRY_ASSIGN(const auto verdict,
                crashes_.begin(*p, job->first(), job->count(), results_.holds_back()));
@@ -229,6 +250,7 @@ Result<void> ExecSink::on_failure(Job& job, Outcome outcome, const CommandEnd& e
                                   std::string why) {
   using Action = ExecJob::Action;
   const Action action = job.on_failure(outcome);
+  job.doubtful = own_offsets_ && action != Action::kStop;
   const std::int64_t failures = job.attempts().failures;
   if (why.empty()) why = describe_failure(end, options_, failures, context_.stdout_closed());
   switch (action) {
@@ -350,6 +372,29 @@ Result<void> ExecSink::complete_front(int id, JobLane& lane) {
   return {};
 }
 
+/// Before a failed batch runs again or is set aside: skips what its store has all the same.
+Result<void> ExecSink::settle_doubt(int id, JobLane& lane) {
+  Job& job = lane.jobs.front();
+  if (!job.doubtful || job.stage == Stage::kSignalled || pending_signal() != 0 ||
+      (job.stage == Stage::kWaiting && job.due_ms > steady_ms()))
+    return {};
+  const auto own = own_offsets_->ask();
+  job.doubtful = own && !*own;
+  if (!own) job.stage = Stage::kFailed;
+  TRY(own);
+  if (!*own || !(*own)->contains(job.at) || (*own)->at(job.at) <= job.first()) return {};
+  const Offset next = (*own)->at(job.at);
+  context_.notice(
+      fmt::format("{}: --offsets-from has the records below offset {}; continuing there",
+                  job.name(), next.value()));
+  TRY(results_.end_failures());
+  for (; !lane.jobs.empty(); lane.drop_front())
+    context_.give_back(lane.jobs.front().remaining());
+  context_.subscription.rewind(id, next);
+  results_.complete(id, next, 0);
+  return {};
+}
+
 void ExecSink::tell_of_front(JobLane& lane) {
   if (lane.jobs.empty() || lane.told_of_front || steady_ms() - lane.front_ms < kHoldsUpMs) return;
   const Job& front = lane.jobs.front();
@@ -383,8 +428,9 @@ Result<void> ExecSink::collect() {
       context_.give_back(lane.jobs.front().remaining());
       lane.drop_front();
     }
+    if (!lost && !lane.jobs.empty() && results_.accepts()) note(settle_doubt(id, lane));
     while (!lost && !lane.jobs.empty() && lane.jobs.front().stage == Stage::kDone &&
-           results_.accepts())
+           !lane.jobs.front().doubtful && results_.accepts())
       note(complete_front(id, lane));
     if (!lane.jobs.empty() && lane.jobs.front().stage == Stage::kFailed) lane.failed = 0;
     tell_of_front(lane);
@@ -395,7 +441,9 @@ Result<void> ExecSink::collect() {
       context_.input_ended() && pending_signal() == 0)
     note(results_.end_failures());
   const bool pauses = lanes_.empty() && !context_.has_input();
-  if (results_.due() || !results_.accepts() || pauses) note(results_.commit());
+  if (results_.due() || !results_.accepts() || pauses || options_.commits_each)
+    note(results_.commit());
+  if (options_.commits_each) note(context_.committer.commit_now());
   return result;
 }
 
@@ -405,7 +453,8 @@ void ExecSink::prepare_wait(WaitSet& wait) {
   if (const std::int64_t ns = next_start_ns_ - steady_ns(); ns > 0) wait.at_most(ns / kNsPerMs + 1);
   const std::int64_t now = steady_ms();
   for (const auto& [id, lane] : lanes_) {
-    if (lane.jobs.front().stage == Stage::kDone && results_.accepts()) wait.at_most(0);
+    const Job& front = lane.jobs.front();
+    if (front.stage == Stage::kDone && !front.doubtful && results_.accepts()) wait.at_most(0);
     for (const auto& [serial, job] : lane.open) {
       if (job->running()) job->command->prepare_wait(wait, true, false);
       const std::int64_t due = job->due_ms + (job->stage == Stage::kNew ? options_.linger_ms : 0);

@@ -18,6 +18,8 @@ struct JobVariables {
   Offset offset = {};
   TimestampMs timestamp = {};
   std::optional<std::string_view> key = {};
+  Offset last_offset = {};
+  std::string_view state = {};  ///< a path
 };
 
 /// How a run ended.

@@ -99,6 +99,7 @@ Result<void> Results::open() {
     framing_ = framing_of_outputs(options, record_bytes_max);
     TRY(framer());
   }
+  if (state) TRY(state->open(*producer, sources));
   // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
   if (!producing.transactional_name.empty()) TRY(producer->abort_transaction());
   producer_ = std::move(producer);
@@ -145,6 +146,14 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
   if (!parsed.value_given) return framer.bad(Errc::kInvalid, json->missing_value());
   ProducerRecord record{parsed.timestamp.value_or(kNoTimestamp), parsed.key, parsed.value,
                         parsed.headers, origin.input};
+  if (state && parsed.topic == *context_.options.group.state) {
+    if (!parsed.key_given && origin.kept != nullptr) record.key = origin.kept->key;
+    if (const auto valid = state->check(origin.partition, record); !valid)
+      return framer.bad(valid.error().code, valid.error().context);
+    if (send) state->update(origin.partition, record);
+    staged_results_ += send ? 1 : 0;
+    return {};
+  }
   TopicProducer& topic = output_for(parsed);
   std::optional<PartitionId> named = parsed.partition;
   if (const RecordCopy* const kept = origin.kept) {
@@ -190,6 +199,21 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
                     partition->value()));
   }
   return this->send(topic, *partition, record);
+}
+
+Result<bool> Results::add_plain(std::string_view value, const Origin& origin) {
+  const RecordCopy& kept = *origin.kept;
+  const ProducerRecord record{kept.timestamp, kept.key, value, {}, origin.input};
+  if (framing_.key_delimiter || framing_.null_marker || context_.options.group.encoder ||
+      !kept.headers.empty() || kept.timestamp == kNoTimestamp || value.size() == 1 ||
+      (!kept.key && topic_->needs_key()) ||
+      record.bytes() > std::min(framing_.record_bytes_max, topic_->record_bytes_max()))
+    return false;
+  ++staged_results_;
+  TRY(send(*topic_,
+           kept.key ? topic_->partition_for(record.key) : topic_->partition_like(origin.partition),
+           record));
+  return true;
 }
 
 Result<void> Results::copy(const ConsumedPartition& from) {
@@ -260,7 +284,7 @@ bool Results::trace_refusal(const Error& error) {
   const auto input = dead_letters_ != nullptr ? producer_->refused() : std::nullopt;
   const ConsumedPartition* const p =
       input && input->source >= 0 ? context_.subscription.find(input->source) : nullptr;
-  return p != nullptr && refusals_.try_emplace({p->at(), input->offset}, error).second;
+  return p != nullptr && refuse(p->at(), input->offset, error);
 }
 
 Result<void> Results::add_dead_letter(const DeadLetter& letter) {
@@ -319,6 +343,8 @@ void Results::committed() {
     ConsumedPartition* const p = context_.subscription.find(id);
     if (p == nullptr) continue;
     p->processed = next;
+    refusals_.erase(refusals_.lower_bound({p->at(), Offset(0)}),
+                    refusals_.lower_bound({p->at(), next}));
     context_.committer.done(id, next);
     context_.subscription.consume_skipped(*p);
   }
@@ -336,6 +362,7 @@ void Results::committed() {
   for (const std::string& text : std::exchange(notices_, {}))
     context_.notice(text);
   holds_records_ = refused_ = false;
+  if (state) state->committed();
   waiting_.reset();
   committed_ms_ = steady_ms();
   if (topic_ != nullptr) topic_->rotate();
@@ -356,6 +383,7 @@ void Results::warn_if_fruitless() {
 void Results::discard() {
   context_.account().give_back(std::exchange(staged_records_, 0) + std::ssize(notices_));
   staged_results_ = 0;
+  if (state) state->discard();
   if (std::exchange(holds_records_, false) && producer_) producer_->discard();
   staged_.clear();
   notices_.clear();
@@ -385,6 +413,10 @@ Result<void> Results::try_commit() {
     return producer_->abort_transaction();
   }
   refused_ = true;
+  if (state) {
+    holds_records_ = true;
+    if (!state->send()) TRY(producer_->finish());
+  }
   // An older offset that was committed after a transaction in doubt would rewind the group, and the
   // transaction's records could be written twice. So older offsets go first.
   const auto flushed = [&](const auto& s) {

@@ -11,6 +11,7 @@
 #include "base/long_wait.h"
 #include "consume/sink.h"
 #include "exec/outcome.h"
+#include "exec/program_state.h"
 #include "exec/record_copy.h"
 #include "format/framing.h"
 
@@ -19,7 +20,11 @@ namespace spool {
 /// Without --to and --dead-letter it only passes offsets to the Committer. Not thread-safe.
 class Results {
  public:
-  Results(SinkContext& context, Backend& backend) : context_(context), backend_(backend) {}
+  Results(SinkContext& context, Backend& backend) : context_(context), backend_(backend) {
+    if (context.options.group.state) state.emplace(context, backend);
+  }
+
+  std::optional<ProgramState> state;
 
   /// As Sink::settle(). Also opens the topics, and creates missing ones to suit the input.
   [[nodiscard]] Result<void> settle();
@@ -41,6 +46,8 @@ class Results {
   /// Adds the record that `framer` has just returned, or with `send` false only validates it.
   [[nodiscard]] Result<void> add(const ParsedRecord& parsed, Framer& framer, const Origin& origin,
                                  bool send = true);
+  /// What add() does with a line that is only a value. False if it needs more than that.
+  [[nodiscard]] Result<bool> add_plain(std::string_view value, const Origin& origin);
   /// Adds the partition's current record unchanged.
   [[nodiscard]] Result<void> copy(const ConsumedPartition& from);
   struct DeadLetter {
@@ -55,7 +62,11 @@ class Results {
   /// A record has succeeded, or none will follow.
   [[nodiscard]] Result<void> end_failures();
   [[nodiscard]] bool holds_back() const { return !held_.empty(); }
-  /// Why a broker has refused a result of the partition's current record, if one has.
+  /// Notes that a record is to be set aside when it comes again. False if that is known already.
+  bool refuse(const TopicPartition& at, Offset offset, const Error& why) {
+    return refusals_.try_emplace({at, offset}, why).second;
+  }
+  /// What refuse() was told of the partition's current record.
   [[nodiscard]] std::optional<Error> refusal(const ConsumedPartition& partition) const;
   /// All that the assignment's records below `next` have led to was added. `records` of them are
   /// new since the last call, and are no dead letters.

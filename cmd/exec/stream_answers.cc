@@ -87,9 +87,14 @@ Result<void> StreamAnswers::take(const StreamRun::Sent& sent, std::string_view a
   if (answer.empty()) return {};
   if (!options_.to) return print(sent, answer);
   if (framer_->json() != nullptr) return add_json(sent, answer, !options_.dead_letter);
+  const Results::Origin origin{sent.partition, &sent.record, true, {sent.lane, sent.record.offset}};
+  TRY_ASSIGN(const bool added, results_.add_plain(answer, origin));
+  if (added) {
+    framer_->count_lines(1);
+    return {};
+  }
   TRY(framer_->take_line(answer, parsed_));
-  return results_.add(parsed_, *framer_,
-                      {sent.partition, &sent.record, true, {sent.lane, sent.record.offset}});
+  return results_.add(parsed_, *framer_, origin);
 }
 
 Result<void> StreamAnswers::flush() {

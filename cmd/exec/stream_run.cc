@@ -55,7 +55,7 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
     worker.ended = (worker.input.empty() && !idle_) || failure_;
     if (worker.ended) return {};
     auto command = options_.make_process();
-    TRY(command->start(Process::Output::kPipe, {options_.attempt}));
+    TRY(command->start(Process::Output::kPipe, {.attempt = options_.attempt, .state = state_}));
     if (input_bytes_max_ == kInputBytesWide) command->widen_pipes();
     worker.command = std::move(command);
   }
@@ -82,8 +82,10 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
   worker.ended = end && got == 0;
   worker.well_fed = got > 0 && got < kInputBytesWide / 2 && !worker.input.empty() &&
                     command.unread() > kWellFedBytes;
-  // The last line may lack its end, unless that is because the command died.
+  // The answer to the last record may lack its end. Any other was cut off.
   if (worker.ended && !failure_ && !worker.output.empty() &&
+      worker.answered + std::ranges::count(worker.output.text(), delimiter_.back()) + 1 >=
+          worker.sent &&
       !worker.output.text().ends_with(delimiter_))
     worker.output.append(as_bytes(delimiter_));
   return {};

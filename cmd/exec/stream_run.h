@@ -46,6 +46,9 @@ class StreamRun {
   void take_back() { workers_[chosen_].input.resize(input_before_); }
   /// Makes pump() start a command that gets no records.
   void start_idle() { idle_ = true; }
+  /// For SPOOL_STATE, before the first pump().
+  void set_state(std::string path) { state_ = std::move(path); }
+  [[nodiscard]] bool has_state() const { return !state_.empty(); }
   void add(int lane, PartitionId partition, const RecordView& record);
   [[nodiscard]] bool has_room() const {
     return !backlogged_ && unanswered_bytes_ <= kUnansweredBytesMax;
@@ -127,6 +130,7 @@ class StreamRun {
   std::int64_t now_ms_ = steady_ms();  ///< as of the last pump(), or of the first record after it
   bool now_is_old_ = true;
   bool idle_ = false;
+  std::string state_;
   std::uint32_t chosen_ = 0;
   std::uint32_t turn_ = 0;
   std::size_t input_bytes_max_;

@@ -155,6 +155,7 @@ class StreamSink final : public Sink {
   std::map<int, Retry> retries_;   ///< by assignment
   std::optional<int> only_lane_;   ///< while a record is retried, or after a crash
   std::int64_t probed_lines_ = 0;  ///< that the command had printed for its input; 0 before a probe
+  bool restart_ = false;
   bool finishing_ = false;
   Result<void> refusal_;
 };
@@ -276,6 +277,10 @@ Result<void> StreamSink::take_answer(const StreamRun::Sent& sent, std::string_vi
     ++lane.done;
   } else if (options_.dead_letter && options_.to && is_bad_record(taken.error())) {
     const Failure failure{"--stream: the answer: " + taken.error().message(), {}, attempt()};
+    // The program remembers an update that will not be stored, so it must start again.
+    restart_ = options_.state &&
+               results_.refuse(lane.at, sent.record.offset, {Errc::kInvalid, 0, failure.text});
+    if (restart_) return taken;
     letters_.push_back({answered_, true, {sent.lane, lane.at, sent.record, failure}});
     letter_bytes_ += sizeof(Letter) + sent.record.bytes();
   } else {
@@ -291,6 +296,7 @@ Result<void> StreamSink::take_answer(const StreamRun::Sent& sent, std::string_vi
 
 /// "t-0 is not committed from offset 5", for a message.
 std::string StreamSink::uncommitted() const {
+  if (phase_ == Phase::kProbing) return "none of its answers is committed";
   if (lanes_.empty()) return "all records are committed";
   const Lane& lane = lanes_.begin()->second;
   return fmt::format("{}-{} is not committed from offset {}{}", lane.at.topic,
@@ -547,6 +553,10 @@ Result<void> StreamSink::pump() {
     steering_.heard(context_.activity_ms = steady_ms());
     if (!first_line_ms_) first_line_ms_ = steady_ms() - run_ms_;
   }
+  if (std::exchange(restart_, false)) {
+    start_over();
+    return {};
+  }
   TRY(answers_.flush());
   TRY(pumped);
   if (run_->printed_too_much())
@@ -585,6 +595,16 @@ Result<void> StreamSink::step() {
   if (std::ranges::any_of(lanes_,
                           [&](const auto& l) { return !context_.subscription.find(l.first); }))
     start_over();
+  if (auto& state = results_.state; state && run_) {
+    if (run_->has_state() && !state->is_current()) {
+      start_over();
+    } else if (!run_->has_state()) {
+      TRY_ASSIGN(const bool ready, results_.accepts() ? state->prepare() : false);
+      if (!ready) return {};
+      run_->set_state(state->path());
+      steering_.begin_round(steady_ms());  // the command did not have that time
+    }
+  }
   if (phase_ == Phase::kProbing) return probe();
   if (phase_ == Phase::kAdmitting) TRY(admit());
   // While a commit has to be repeated, no result may be added.
@@ -637,7 +657,9 @@ Result<void> StreamSink::poll() {
 void StreamSink::prepare_wait(WaitSet& wait) {
   runner_.prepare_wait(wait);
   const bool pumps = results_.accepts() && (phase_ == Phase::kRunning || phase_ == Phase::kProbing);
-  if (pumps) run_->prepare_wait(wait, reads());
+  const bool restores = run_ && options_.state && !run_->has_state();
+  if (pumps && !restores) run_->prepare_wait(wait, reads());
+  if (restores) return wait.at_most(Committer::kTickMs);
   context_.output.prepare_wait(wait.fds);
   const std::int64_t now = steady_ms();
   for (const auto& [id, retry] : retries_)
@@ -654,6 +676,7 @@ Result<void> StreamSink::finish(bool /*clean*/) {
   finishing_ = true;
   Result<void> result;
   for (std::int64_t pumped_ms = steady_ms(); result;) {
+    if (run_ && options_.state && !run_->has_state() && pending_signal() != 0) break;
     if (phase_ == Phase::kRunning && results_.accepts()) pumped_ms = steady_ms();
     if (steady_ms() - pumped_ms > kFinalCommitMs) break;
     result = poll();

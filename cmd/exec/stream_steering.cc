@@ -73,12 +73,14 @@ bool StreamSteering::must_close(const Sight& s, std::int64_t now) const {
   return s.must_end || stuck || is_overdue(s, now);
 }
 
-StreamSteering::Step StreamSteering::steer_closed(const Sight& s, std::int64_t now) const {
+StreamSteering::Step StreamSteering::steer_closed(const Sight& s, std::int64_t now) {
   const bool lingers =
       s.answered == s.sent && s.sent > 0 &&
       now - heard_ms_ >= kUncommittedCloseMs + kSilencesBeforeProbe * longest_silence_ms_;
   if (lingers && !s.verified) return Step::kProbe;
   if (lingers && rules_.follows && s.delivered) return Step::kYield;
+  if (lingers && !std::exchange(told_lingering_, true))
+    rules_.tell("waiting for the command to exit at the end of its input", false);
   return rules_.tagged ? steer_tagged(s, now) : Step::kWait;
 }
 

@@ -76,7 +76,7 @@ class StreamSteering {
   void warn_of_silence(const Sight& sight, std::int64_t now);
   [[nodiscard]] bool is_overdue(const Sight& sight, std::int64_t now) const;
   [[nodiscard]] bool must_close(const Sight& sight, std::int64_t now) const;
-  [[nodiscard]] Step steer_closed(const Sight& sight, std::int64_t now) const;
+  [[nodiscard]] Step steer_closed(const Sight& sight, std::int64_t now);
   [[nodiscard]] Step steer_tagged(const Sight& sight, std::int64_t now) const;
   void test_pace(const Sight& sight, std::int64_t now);
   [[nodiscard]] Step steer_answered(const Sight& sight, std::int64_t now);
@@ -91,6 +91,7 @@ class StreamSteering {
   std::optional<std::int64_t> revoked_ms_;
   bool told_silence_ = false;
   bool told_unread_ = false;
+  bool told_lingering_ = false;
 };
 
 }  // namespace spool

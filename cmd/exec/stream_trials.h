@@ -58,6 +58,7 @@ class StreamTrials {
     stop_searching();
     const std::int64_t share = std::exchange(just_retired_, true) ? 2 : 1;
     if (answered > 0) trial_ = (answered + share - 1) / share;
+    if (in_its_life == 0) trial_ = 1;
     lifetime_ = std::max<std::int64_t>(in_its_life / share, 1);
     lives_ = 0;
   }

@@ -85,6 +85,17 @@ std::string format_export(const std::vector<GroupPlan>& plans, bool with_group) 
 }
 
 /// Says that the plan would create its group, because a misspelled name is not an error.
+void report_state(const GroupPlan& plan) {
+  const auto row = std::ranges::find_if(plan.rows, [](const ResetRow& r) {
+    return r.before != r.after && r.metadata.starts_with(kStateMetadata);
+  });
+  if (row != plan.rows.end())
+    say(fmt::format(
+        "warning: group '{}' keeps its state in topic '{}'. That and its outputs remain, so "
+        "records that are read again count twice; to start afresh, delete those topics",
+        plan.group, row->metadata.substr(kStateMetadata.size())));
+}
+
 void report_new_group(Admin& admin, const ResetOptions& options, const GroupPlan& plan) {
   if (std::ranges::any_of(plan.rows, [](const ResetRow& r) { return r.before.has_value(); }) ||
       std::ranges::none_of(plan.rows, [](const ResetRow& r) { return r.after.has_value(); }))
@@ -205,6 +216,7 @@ class Resets {
     TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
     if (options_.export_csv || quiet_) return {};
     report_new_group(admin_, options_, plan);
+    report_state(plan);
     if (known_idle(plan.group)) return {};
     TRY_ASSIGN(const auto group, known_.contains(plan.group)
                                      ? Result<std::optional<GroupView>>(known_.at(plan.group))
@@ -225,6 +237,7 @@ class Resets {
     }
     TRY_ASSIGN(plan.rows, plan_reset(admin_, ends_, options_, plan.group, file_, known_));
     if (!quiet_) report_new_group(admin_, options_, plan);
+    if (!quiet_) report_state(plan);
     OffsetUpdate update{{}, {}, true, options_.force};
     for (const ResetRow& row : plan.rows) {
       if (row.skipped) continue;

@@ -249,8 +249,10 @@ class Planner {
   Result<ResetRow> plan_row(const TopicPartition& at) {
     ResetRow row;
     row.at = at;
-    if (const auto known = before_.find(at); known != before_.end())
+    if (const auto known = before_.find(at); known != before_.end()) {
       row.before = known->second.offset;
+      row.metadata = known->second.metadata;
+    }
     TRY_ASSIGN(const auto log, ends_.of(at));
     // Its topic was deleted.
     if (!log && (options_.all_topics || options_.mode == Mode::kUndo)) {

@@ -63,6 +63,7 @@ struct ResetRow {
   std::optional<Offset> before;
   std::optional<Offset> after;  ///< unset: the offset goes away, or the row is left out
   Offset log_end;
+  std::string metadata;  ///< that was committed with `before`
   std::string note;
   bool skipped = false;  ///< nothing can be done here; `note` says why
 };

@@ -233,7 +233,7 @@ class Consumer {
     /// Stores the offsets instead of the group.
     std::function<Result<void>(const PartitionOffsets&)> store = {};
     std::string store_lock = {};  ///< names the store, where group members share it
-    std::string metadata = {};    ///< for the group, outside a transaction
+    std::string metadata = {};    ///< for the group
   };
   /// Durable on return, as are the records below the offsets. Any thread, one call at a time.
   /// Errc::kRebalancing: try again after poll_group(). Errc::kDeleted: deleted_topics() has one of

@@ -248,11 +248,7 @@ rd_kafka_resp_err_t GroupReader::try_commit(const rd_kafka_topic_partition_list_
 Result<void> GroupReader::commit(const std::map<TopicPartition, Offset>& offsets,
                                  const std::string& metadata) {
   const LongWait waiting("the cluster to confirm a commit");
-  const Partitions list = make_list(rd_, offsets);
-  for (int i = 0; i < list->cnt && !metadata.empty(); ++i) {
-    list->elems[i].metadata = ::strdup(metadata.c_str());  // freed with the list
-    list->elems[i].metadata_size = list->elems[i].metadata != nullptr ? metadata.size() : 0;
-  }
+  const Partitions list = make_list(rd_, offsets, metadata);
   const auto until = std::chrono::steady_clock::now() + kCommitFor;
   for (;;) {
     const auto code = try_commit(*list);

@@ -18,7 +18,8 @@ using Partitions =
 /// An empty one with room for `size`.
 [[nodiscard]] Partitions make_list(const Rdkafka& rd, std::size_t size);
 [[nodiscard]] Partitions make_list(const Rdkafka& rd,
-                                   const std::map<TopicPartition, Offset>& offsets);
+                                   const std::map<TopicPartition, Offset>& offsets,
+                                   const std::string& metadata = {});
 [[nodiscard]] std::set<std::string> topics_of(const rd_kafka_topic_partition_list_t& list);
 
 }  // namespace spool::remote

@@ -70,13 +70,14 @@ Result<void> Transactions::begin() {
 }
 
 Result<void> Transactions::add_offsets(GroupReader& reader,
-                                       const std::map<TopicPartition, Offset>& offsets) {
+                                       const std::map<TopicPartition, Offset>& offsets,
+                                       const std::string& metadata) {
   const Rdkafka& rd = producer_.client().rd();
   const std::unique_ptr<rd_kafka_consumer_group_metadata_t,
                         decltype(rd.consumer_group_metadata_destroy)>
       who(rd.consumer_group_metadata(reader.client().handle()), rd.consumer_group_metadata_destroy);
   if (!who) return fail(Errc::kIo, "cannot get the consumer group metadata from librdkafka");
-  const Partitions list = make_list(rd, offsets);
+  const Partitions list = make_list(rd, offsets, metadata);
   // Unlike the other calls, this one starts over, so a distant cluster needs a longer try.
   int timeout_ms = kOffsetsFirstTryMs / 2;
   const auto send = [&](int /*tick_ms*/) {

@@ -26,7 +26,8 @@ class Transactions {
   /// How far the group of `reader` has read, as a part of the transaction: it counts when that is
   /// committed, and not otherwise. Errc::kConflict when the partitions are somebody else's by now.
   [[nodiscard]] Result<void> add_offsets(GroupReader& reader,
-                                         const std::map<TopicPartition, Offset>& offsets);
+                                         const std::map<TopicPartition, Offset>& offsets,
+                                         const std::string& metadata = {});
   /// All that was added must be acknowledged: see Producer::finish(). After Errc::kCancelled nobody
   /// knows whether it is committed.
   [[nodiscard]] Result<void> commit();

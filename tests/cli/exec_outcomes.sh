@@ -80,6 +80,12 @@ expect_err_has 'number 91, which it was not given'
 spool consume in -g retires --stream --to retired --exec 'head -n 2'
 expect_eq 'k1=1 k2=2 k3=3 k4=4 k5=5 k6=6 ' "$(spool consume retired -F '%k=%v ')"
 
+seq 10 15 | spool produce tens
+spool consume tens -g tens --stream --to cut-off --exec 'head -c 7'
+expect_eq '10 11 12 13 14 15 ' "$(got cut-off)"
+run spool consume in -g mute --stream --exec true
+expect_status 1
+
 spool consume in -g routes -J --stream --to odd --to rest \
 	--run jq -c 'if (.value | tonumber) % 2 == 1 then .topic = "odd" else . end'
 expect_eq '1 3 5 |2 4 6 ' "$(got odd)|$(got rest)"
@@ -94,10 +100,10 @@ spool consume in -j 6 --rate 20 --exec 'date +%s%N' >out
 [ $(($(sort out | tail -n 1) - $(sort out | head -n 1))) -gt 100000000 ] || fail 'too fast for --rate'
 seq 200 | spool produce queue
 mkfifo gate
-start spool consume queue -g queue -j 2 --exec 'read n; echo >>ran; [ $n != 1 ] || cat gate' 2>jobs
+start spool consume queue -g queue -j 2 --exec 'read n; echo >>ran; [ $n != 1 ] || cat gate' 2>listed
 eventually 60 sh -c '[ "$(wc -l <ran)" = 200 ]'
 kill -USR1 "$pid"
-eventually 30 grep -q 'running for .* s: queue-0 offset 0' jobs
+eventually 30 grep -q 'running for .* s: queue-0 offset 0' listed
 : >gate
 finish "$pid" 30
 expect_eq queue,0,200 "$(spool groups export queue)"

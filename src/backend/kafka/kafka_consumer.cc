@@ -300,7 +300,7 @@ Result<void> KafkaConsumer::commit(const PartitionOffsets& offsets, const Commit
     if (target.transaction != nullptr) {
       TransactionOffsets consumed;
       consumed.add_remote = [&](remote::Transactions& transactions) {
-        return note_commit(transactions.add_offsets(*group_, offsets));
+        return note_commit(transactions.add_offsets(*group_, offsets, target.metadata));
       };
       return target.transaction->commit_transaction(&consumed);
     }

@@ -1,0 +1,152 @@
+#!/usr/bin/env python3
+"""The manual's recipes for state, databases and files, while two members, their programs and the
+broker are killed at random.
+
+    recipes.py [KILLS [BOOTSTRAP]]
+
+Each record must count once. Without BOOTSTRAP, a `spool serve` comes and goes on the directory.
+$SPOOL is the program. PostgreSQL listens only on a socket in the test's folder."""
+
+import collections
+import contextlib
+import glob
+import gzip
+import json
+import os
+import pathlib
+import random
+import re
+import shutil
+import signal
+import sqlite3
+import subprocess
+import sys
+import tempfile
+import time
+
+SPOOL = os.environ["SPOOL"]
+KILLS = int(sys.argv[1]) if sys.argv[1:] else 8
+WHERE = ["-b", sys.argv[2], "-X", "session.timeout.ms=6000"] if sys.argv[2:] else ["-d", "d"]
+MANUAL = (pathlib.Path(__file__).parents[2] / "man/spool-pipelines.7").read_text()
+MANUAL = MANUAL.replace("\\(aq", "'").replace("\\e", "\\").replace("\n> ", "\n")
+
+
+def output(*argv, text=None):
+    return subprocess.run(argv, input=text, text=True, check=True, stdout=subprocess.PIPE).stdout
+
+
+def children(pid):
+    with contextlib.suppress(OSError):
+        return [int(word) for word in pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+    return []
+
+
+def torment(name, *options):
+    """Returns the keys and values that were produced."""
+    said = pathlib.Path(name + ".said").open("ab")  # noqa: SIM115
+    consume = [SPOOL, *WHERE, "consume", name, "-g", name, "-J", "--retries", "50", "--retry-delay", "10ms"]
+
+    def start(who):
+        member = [*consume, "-f", *["-X", f"group.instance.id={who}"] * ("-b" in WHERE), *options]
+        argv = member if who < 2 else [SPOOL, *WHERE, "serve", "--listen", "127.0.0.1:0"]
+        return subprocess.Popen(argv, stdout=said, stderr=said)
+
+    sent, running = [], {}
+    try:
+        for _ in range(KILLS):
+            more = [(random.choice("abcdefgh"), str(len(sent) + n)) for n in range(300)]
+            output(SPOOL, *WHERE, "produce", name, "-K:", "--partitions", "4",
+                   text="".join(f"{k}:{v}\n" for k, v in more))
+            sent += more
+            for who in range(2 if "-b" in WHERE else 3):
+                if (who not in running or running[who].poll() is not None) and random.random() < (0.8, 0.8, 0.3)[who]:
+                    running[who] = start(who)
+            time.sleep(random.uniform(0, 2.0 if "-b" in WHERE else 0.4))
+            if not running:
+                continue
+            victim = random.choice(list(running.values()))
+            # The first child of a member is the guard that ends the others.
+            programs = children(victim.pid)[1:] if random.random() < 0.3 else []
+            for pid in (programs or [victim.pid]) if victim.poll() is None else []:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+    finally:
+        for process in running.values():
+            process.kill()
+            process.wait()
+        said.close()
+    subprocess.run([*consume, *["-X", "group.instance.id=0"] * ("-b" in WHERE), *options], check=True)
+    print(f"{name}: {len(sent)} records, {KILLS} kills", flush=True)
+    return sorted(sent)
+
+
+def pairs(lines):
+    return sorted((record["key"], record["value"]) for record in map(json.loads, lines))
+
+
+def count():
+    sent = torment("clicks", "--stream", "--to", "counts", "--state", "counts.state",
+                   "--run", sys.executable, "count.py")
+    totals = collections.Counter(key for key, _ in sent)
+    wanted = sorted((key, str(n + 1)) for key, total in totals.items() for n in range(total))
+    assert pairs(output(SPOOL, *WHERE, "consume", "counts", "-J").splitlines()) == wanted
+
+
+def batches(name, script, positions=None):
+    program = [sys.executable if script.endswith(".py") else "sh", script]
+    return torment(name, "--batch", "70", "--commit", "each", *["--offsets-from", positions] * bool(positions),
+                   "--run", *program)
+
+
+def sqlite():
+    sent = batches("lite", "load.py", f"{sys.executable} load.py positions")
+    with contextlib.closing(sqlite3.connect("shop.db")) as db:
+        assert pairs(line for line, in db.execute("select line from records")) == sent
+
+
+def files():
+    sent = batches("files", "archive.sh")
+    texts = (gzip.decompress(path.read_bytes()) for path in pathlib.Path().glob("files-*.gz"))
+    assert pairs(b"".join(texts).splitlines()) == sent
+
+
+def postgresql():
+    tools = max(glob.glob("/usr/lib/postgresql/*/bin"), default=None)
+    if tools is None:
+        assert not os.environ.get("CI"), "PostgreSQL is not installed"
+        print("skipped: PostgreSQL is not installed")
+        return
+    home = os.path.abspath("pg")
+    os.mkdir(home, 0o700)
+    user = "nobody" if os.getuid() == 0 else None  # it refuses to run as root
+    if user:
+        os.chmod(".", 0o711)
+        shutil.chown(home, user)
+    quietly = {"user": user, "cwd": home, "stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
+    subprocess.run([f"{tools}/initdb", "-N", "-U", "spool", "-A", "trust", "data"], check=True, **quietly)
+    os.environ.update(PGHOST=home, PGUSER="spool", PGDATABASE="postgres", PGPORT="5432",
+                      PATH=f"{tools}:{os.environ['PATH']}")
+    with subprocess.Popen([f"{tools}/postgres", "-F", "-D", "data", "-h", "", "-k", home], **quietly) as server:
+        try:
+            while subprocess.call(["pg_isready", "-q"]) != 0:
+                assert server.poll() is None
+                time.sleep(0.05)
+            output("sh", "-c", re.search(r"^\$ (psql .*?)^\$", MANUAL, re.M | re.S)[1])
+            sent = batches("pg", "load.sh", re.search(r'--offsets-from "(psql.*?)"', MANUAL)[1])
+            assert pairs(output("psql", "-XAtc", "table records").splitlines()) == sent
+        finally:
+            server.send_signal(signal.SIGINT)
+
+
+def main():
+    random.seed(1)
+    with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
+        os.chdir(root)
+        for name, text in re.findall(r"^\$ cat >(\S+) <<'EOF'\n(.*?)^EOF", MANUAL, re.M | re.S):
+            pathlib.Path(name).write_text(text)
+        for recipe in count, sqlite, files, postgresql:
+            recipe()
+
+
+if __name__ == "__main__":
+    main()
