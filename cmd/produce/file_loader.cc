@@ -405,6 +405,9 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   watch_.looked(began);
   for (const Error& error : tracker_.take_unreadable())
     TRY(set_aside(error));
+  if (!options_.after.value_or("").empty())
+    for (const TrackedFile* f : files)
+      TRY(prepare_destination(*options_.after, *f, tracker_.finder()));
   if (options_.follow) keep_recent_open();
   rotating_ = false;
   for (TrackedFile& f : tracker_.files()) {
@@ -489,6 +492,8 @@ Result<void> FileLoader::dispose() {
       leaving.push_back(&f);
     } else if (options_.follow) {
       timed_.insert(f.path);
+    } else {
+      notice(f, fmt::format("--after: '{}' stays until a run finds it finished", f.path));
     }
   }
   if (leaving.empty()) return {};
@@ -541,7 +546,10 @@ Result<void> FileLoader::load() {
       if (!wait(written)) return {};
     } else if (timed_.empty() || std::exchange(last_pass_, true) ||
                !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
-      return set_aside_ ? fail(*set_aside_, "not every file could be loaded") : Result<void>();
+      return set_aside_ ? fail(*set_aside_, options_.after
+                                                ? "not every file could be loaded and disposed of"
+                                                : "not every file could be loaded")
+                        : Result<void>();
     }
   }
 }

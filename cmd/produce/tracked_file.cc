@@ -29,12 +29,16 @@ bool TrackedFile::idle_for(std::int64_t ms) const {
          steady_ms() - changed_ms >= ms;
 }
 
-/// Fields are separated by blanks. A text starts with a quote, and has \xNN for awkward bytes.
+/// Fields are separated by blanks. A text starts with a quote, and has \xNN for awkward bytes; `=`
+/// repeats the text before it.
 std::string TrackedFile::note() const {
   std::string out = "file";
+  std::string_view last;
   each_saved_field(*this, [&]<class Field>(const Field& field) {
     if constexpr (std::is_same_v<Field, std::string>) {
-      out += " '";
+      const bool same = std::exchange(last, field) == field;
+      out += same ? " =" : " '";
+      if (same) return;
       for (const char c : field)
         if (c > ' ' && c <= '~' && c != '\\') {
           out += c;
@@ -55,12 +59,14 @@ std::optional<TrackedFile> TrackedFile::from_note(const std::string& note) {
   std::string word;
   bool good = in >> word && word == "file";
   TrackedFile out;
+  std::string last;
   each_saved_field(out, [&]<class Field>(Field& field) {
     good = good && in >> field;
     if constexpr (std::is_same_v<Field, std::string>) {
       const auto text = unescape(field);
-      good = good && text && text->starts_with('\'');
-      if (good) field = text->substr(1);
+      good = good && text && (text == "=" || text->starts_with('\''));
+      if (good && text != "=") last = text->substr(1);
+      field = last;
     } else if constexpr (std::is_signed_v<Field>) {
       good = good && field >= 0;
     }
