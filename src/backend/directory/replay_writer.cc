@@ -284,10 +284,8 @@ Result<void> ReplayWriter::wait_for_sync() {
 Result<void> ReplayWriter::checkpoint(Save save) {
   (void)flush();
   if (!status_) return status_;
-  // The snapshot is saved in place, so the one before it must be.
-  if (!note(wait_for_sync())) return status_;
   Then then;
-  if (tail_) then = [this, &state = tail_->snapshot()] { return resume_->save(state); };
+  if (tail_) then = [this, state = tail_->snapshot()] { return resume_->save(state); };
   note(begin_sync(std::move(then)));
   return save == Save::kBeside ? status_ : await_checkpoint();
 }
