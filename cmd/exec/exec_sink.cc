@@ -85,7 +85,7 @@ class ExecSink final : public Sink {
   Result<void> settle_doubt(int id, JobLane& lane);
   bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
   bool awaits_commit(int id) const;
-  Result<void> add_output(int id, Job& job, bool send);
+  Result<void> add_output(Job& job, bool send);
   Result<void> print_output(Job& job);
 
   SinkContext& context_;
@@ -220,6 +220,7 @@ Result<void> ExecSink::start_jobs() {
     if (p == nullptr || (cautious && (!results_.empty() || job != &lane.jobs.front()))) continue;
     TRY_ASSIGN(const bool ready, results_.state ? results_.state->prepare() : true);
     if (!ready) break;
+    if (const auto records = results_.narrowed()) job->limit(*records);
     if (crashes_.suspects(id)) job->limit(crashes_.limit(id));
     TRY_ASSIGN(const auto verdict,
                crashes_.begin(*p, job->first(), job->count(), results_.holds_back()));
@@ -307,7 +308,7 @@ Result<void> ExecSink::poll_command(int id, JobLane& lane, Job& job) {
     return printed;
   }
   // Validated first, because the transaction also has the results of earlier jobs.
-  auto valid = options_.to ? add_output(id, job, false) : Result<void>();
+  auto valid = options_.to ? add_output(job, false) : Result<void>();
   if (valid) return {};
   if (options_.dead_letter && is_bad_record(valid.error()))
     return on_failure(job, Outcome::kRejected, *end, valid.error().message());
@@ -328,11 +329,10 @@ Result<void> ExecSink::print_output(Job& job) {
   }
 }
 
-Result<void> ExecSink::add_output(int id, Job& job, bool send) {
+Result<void> ExecSink::add_output(Job& job, bool send) {
   TRY_ASSIGN(Framer framer, results_.framer());
   framer.begin_file("--exec");
   Results::Origin origin{job.at.partition, options_.keep_metadata ? &job.original() : nullptr};
-  if (job.count() == 1) origin.input = {id, job.first()};
   job.command->rewind();
   output_.clear();
   for (bool first = true, end = false; !end; first = false) {
@@ -362,8 +362,7 @@ Result<void> ExecSink::complete_front(int id, JobLane& lane) {
     TRY(results_.end_failures());
     if (!options_.to) TRY(print_output(job));
     if (options_.to)
-      if (const auto added = add_output(id, job, true); !added)
-        return results_.spoil(added.error());
+      if (const auto added = add_output(job, true); !added) return results_.spoil(added.error());
     results_.complete(id, job.next(), job.count());
   }
   job.advance();
@@ -430,7 +429,7 @@ Result<void> ExecSink::collect() {
     }
     if (!lost && !lane.jobs.empty() && results_.accepts()) note(settle_doubt(id, lane));
     while (!lost && !lane.jobs.empty() && lane.jobs.front().stage == Stage::kDone &&
-           !lane.jobs.front().doubtful && results_.accepts())
+           !lane.jobs.front().doubtful && !results_.full() && results_.accepts())
       note(complete_front(id, lane));
     if (!lane.jobs.empty() && lane.jobs.front().stage == Stage::kFailed) lane.failed = 0;
     tell_of_front(lane);
@@ -441,7 +440,7 @@ Result<void> ExecSink::collect() {
       context_.input_ended() && pending_signal() == 0)
     note(results_.end_failures());
   const bool pauses = lanes_.empty() && !context_.has_input();
-  if (results_.due() || !results_.accepts() || pauses || options_.commits_each)
+  if (results_.due() || results_.full() || !results_.accepts() || pauses || options_.commits_each)
     note(results_.commit());
   if (options_.commits_each) note(context_.committer.commit_now());
   return result;

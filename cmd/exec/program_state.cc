@@ -92,8 +92,7 @@ void ProgramState::update(PartitionId partition, const ProducerRecord& record) {
   Updates& updates = updates_[partition];
   auto known = updates.find(*record.key);
   if (known == updates.end()) known = updates.try_emplace(std::string(*record.key)).first;
-  known->second.value = record.value;
-  known->second.origin = record.origin;
+  known->second = record.value;
 }
 
 bool ProgramState::send() {
@@ -101,8 +100,7 @@ bool ProgramState::send() {
   const TimestampMs now = SystemClock().now();
   for (const auto& [partition, updates] : updates_)
     for (const auto& [key, update] : updates)
-      if (!topic_->send(partition, {now, key, update.value, {&owner_, 1}, update.origin}))
-        return false;
+      if (!topic_->send(partition, {now, key, update, {&owner_, 1}})) return false;
   return true;
 }
 
@@ -115,7 +113,7 @@ void ProgramState::committed() {
       change_bytes_ +=
           (added ? kChangeOverheadBytes + change->first.size() : 0) - change->second.size();
       change->second.clear();
-      if (update->second.value) append_line_rest(*update->second.value, change->second);
+      if (update->second) append_line_rest(*update->second, change->second);
       change_bytes_ += change->second.size();
       if (change_bytes_ > kChangeBytesMax) changes_.reset();
     }

@@ -46,17 +46,14 @@ class ProgramState {
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
-  struct Update {
-    std::optional<std::string> value;
-    RecordOrigin origin;
-  };
   struct KeyHash {
     using is_transparent = void;
     std::size_t operator()(std::string_view key) const {
       return std::hash<std::string_view>()(key);
     }
   };
-  using Updates = std::unordered_map<std::string, Update, KeyHash, std::equal_to<>>;
+  using Updates =
+      std::unordered_map<std::string, std::optional<std::string>, KeyHash, std::equal_to<>>;
   class Writer;
 
   [[nodiscard]] std::vector<int> assignment() const;

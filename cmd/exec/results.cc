@@ -145,7 +145,7 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
   const JsonRecordParser* const json = framer.json();
   if (!parsed.value_given) return framer.bad(Errc::kInvalid, json->missing_value());
   ProducerRecord record{parsed.timestamp.value_or(kNoTimestamp), parsed.key, parsed.value,
-                        parsed.headers, origin.input};
+                        parsed.headers};
   if (state && parsed.topic == *context_.options.group.state) {
     if (!parsed.key_given && origin.kept != nullptr) record.key = origin.kept->key;
     if (const auto valid = state->check(origin.partition, record); !valid)
@@ -203,7 +203,7 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
 
 Result<bool> Results::add_plain(std::string_view value, const Origin& origin) {
   const RecordCopy& kept = *origin.kept;
-  const ProducerRecord record{kept.timestamp, kept.key, value, {}, origin.input};
+  const ProducerRecord record{kept.timestamp, kept.key, value, {}};
   if (framing_.key_delimiter || framing_.null_marker || context_.options.group.encoder ||
       !kept.headers.empty() || kept.timestamp == kNoTimestamp || value.size() == 1 ||
       (!kept.key && topic_->needs_key()) ||
@@ -279,12 +279,22 @@ std::optional<Error> Results::refusal(const ConsumedPartition& p) const {
   return found == refusals_.end() ? std::nullopt : std::optional(found->second);
 }
 
-/// Notes the record whose result a broker has refused, so that it is set aside when it comes again.
+/// Whether the records are to be processed again, to find and set aside one whose result a broker
+/// has refused. It refuses whole batches.
 bool Results::trace_refusal(const Error& error) {
-  const auto input = dead_letters_ != nullptr ? producer_->refused() : std::nullopt;
-  const ConsumedPartition* const p =
-      input && input->source >= 0 ? context_.subscription.find(input->source) : nullptr;
-  return p != nullptr && refuse(p->at(), input->offset, error);
+  if (dead_letters_ == nullptr || topic_ == nullptr || !is_bad_record(error) ||
+      staged_records_ == 0 || context_.counted() || pending_signal() != 0)
+    return false;
+  if (staged_records_ > 1) {
+    suspects_ = staged_records_;
+    narrowed_ = std::max<std::int64_t>(std::min(suspects_, narrowed_.value_or(suspects_)) / 2, 1);
+    return true;
+  }
+  narrowed_.reset();
+  const ConsumedPartition* const p = context_.subscription.find(last_done_.lane);
+  return p != nullptr &&
+         refuse(p->at(), last_done_.next - 1,
+                {error.code, 0, "the broker has refused its result: " + error.message()});
 }
 
 Result<void> Results::add_dead_letter(const DeadLetter& letter) {
@@ -328,6 +338,7 @@ Result<void> Results::add_dead_letter(const DeadLetter& letter) {
 
 void Results::complete(int id, Offset next, std::int64_t records) {
   staged_records_ += records;
+  if (records > 0) last_done_ = {id, next};
   staged_[id] = std::max(staged_[id], next);
   if (!context_.options.group.to && !holds_records_) committed();
 }
@@ -351,6 +362,8 @@ void Results::committed() {
   const GroupOptions& group = context_.options.group;
   const std::int64_t records = std::exchange(staged_records_, 0);
   const std::int64_t results = std::exchange(staged_results_, 0);
+  suspects_ -= records;
+  if (suspects_ <= 0) narrowed_.reset();
   Account& account = context_.account();
   // What a command prints by itself is not seen, so each of its records counts as a result.
   if (group.exec) account.process(records, group.to || group.stream ? results : records);

@@ -41,7 +41,6 @@ class Results {
     PartitionId partition;
     const RecordCopy* kept = nullptr;  ///< supplies what the result does not say
     bool same_key = true;              ///< as one of the command's input records
-    RecordOrigin input = {};           ///< its assignment and offset, if it is one record
   };
   /// Adds the record that `framer` has just returned, or with `send` false only validates it.
   [[nodiscard]] Result<void> add(const ParsedRecord& parsed, Framer& framer, const Origin& origin,
@@ -66,6 +65,10 @@ class Results {
   bool refuse(const TopicPartition& at, Offset offset, const Error& why) {
     return refusals_.try_emplace({at, offset}, why).second;
   }
+  /// After a broker has refused a result: the most records that a transaction should have, until
+  /// one is refused alone.
+  [[nodiscard]] std::optional<std::int64_t> narrowed() const { return narrowed_; }
+  [[nodiscard]] bool full() const { return narrowed_ && staged_records_ >= *narrowed_; }
   /// What refuse() was told of the partition's current record.
   [[nodiscard]] std::optional<Error> refusal(const ConsumedPartition& partition) const;
   /// All that the assignment's records below `next` have led to was added. `records` of them are
@@ -109,6 +112,9 @@ class Results {
   std::vector<DeadLetter> held_;
   std::int64_t failures_ = 0;  ///< records in a row
   std::map<std::pair<TopicPartition, Offset>, Error> refusals_;
+  std::optional<std::int64_t> narrowed_;
+  std::int64_t suspects_ = 0;  ///< records, while narrowed
+  LaneCommit last_done_;       ///< after the last record that has succeeded
   std::string checked_topic_;  ///< the last one that a result has named
   FramingOptions framing_;
   std::vector<HeaderView> headers_;

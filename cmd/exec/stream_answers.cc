@@ -71,7 +71,7 @@ Result<void> StreamAnswers::print(const StreamRun::Sent& sent, std::string_view 
 /// Unless it is to `send`, it only validates, but for an answer that is one record.
 Result<void> StreamAnswers::add_json(const StreamRun::Sent& sent, std::string_view answer,
                                      bool send) {
-  Results::Origin origin{sent.partition, &sent.record, true, {sent.lane, sent.record.offset}};
+  Results::Origin origin{sent.partition, &sent.record};
   framer_->begin_file({});
   for (std::string_view rest = answer;;) {
     TRY_ASSIGN(const Framer::Step step, framer_->next(rest, true, parsed_));
@@ -87,7 +87,7 @@ Result<void> StreamAnswers::take(const StreamRun::Sent& sent, std::string_view a
   if (answer.empty()) return {};
   if (!options_.to) return print(sent, answer);
   if (framer_->json() != nullptr) return add_json(sent, answer, !options_.dead_letter);
-  const Results::Origin origin{sent.partition, &sent.record, true, {sent.lane, sent.record.offset}};
+  const Results::Origin origin{sent.partition, &sent.record};
   TRY_ASSIGN(const bool added, results_.add_plain(answer, origin));
   if (added) {
     framer_->count_lines(1);

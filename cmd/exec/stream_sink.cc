@@ -595,6 +595,7 @@ Result<void> StreamSink::step() {
   if (std::ranges::any_of(lanes_,
                           [&](const auto& l) { return !context_.subscription.find(l.first); }))
     start_over();
+  if (results_.narrowed() && run_ && !trials_.trial()) start_over();
   if (auto& state = results_.state; state && run_) {
     if (run_->has_state() && !state->is_current()) {
       start_over();
@@ -617,6 +618,7 @@ Result<void> StreamSink::step() {
     TRY(results_.commit());
   }
   choose_lane();
+  if (const auto records = results_.narrowed()) trials_.limit(*records);
   return {};
 }
 

@@ -118,3 +118,15 @@ for mode in --batch=6 --stream; do
 	finish "$pid" 30
 	expect_eq '' "$(got cut)"
 done
+
+# A broker refuses a whole batch for one result.
+need_librdkafka
+serve_cluster "$T/served"
+export SPOOL_BOOTSTRAP_SERVER="$b"
+spool topics create recent -c message.timestamp.before.max.ms=3600000
+seq 20 | spool produce in
+for mode in --batch=8 --stream; do
+	spool consume in -q -g "old$mode" "$mode" -J --to recent --dead-letter old \
+		--run jq -c 'if .value == "19" then .timestamp = 1 else . end'
+done
+expect_eq '38 19 19 ' "$(records recent) $(got old)"
