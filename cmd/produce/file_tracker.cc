@@ -332,7 +332,7 @@ Result<bool> FileTracker::is_being_rewritten(Look& look, const FoundFile& found)
     Match& match = look.matches[i];
     const bool saved = match.at != nullptr && is_backup_of(match.at->path, found.path);
     if (!(saved || (match.at == nullptr && match.lost && !f.rotated())) ||
-        found.version.size >= f.stored.bytes)
+        found.version.size >= std::max(f.stored.bytes, f.head.bytes))
       continue;
     TRY_ASSIGN(Opened opened, open(found));
     TRY_ASSIGN(const std::string start, opened.text.start(TrackedFile::kHeadBytes));
