@@ -118,6 +118,14 @@ CommandRunner::~CommandRunner() {
     close_fd(fd);
 }
 
+bool CommandRunner::shares_signal() {
+  const int signal = pending_signal();
+  // A process group of their own keeps the terminal's signals from them, and --grace its SIGINT.
+  const bool shielded =
+      (signal != SIGTERM && options_.exec_timeout_ms) || (signal == SIGINT && options_.grace_ms);
+  return signal != 0 && !shielded && witness_.was_signalled();
+}
+
 void CommandRunner::relay_daemons() {
   for (int& fd : daemon_fds_)
     (void)relay(fd);
@@ -148,6 +156,7 @@ Result<void> Command::give_whole(std::string_view input) {
 
 Result<void> Command::start(Output output, const JobVariables& variables) {
   const GroupOptions& options = runner_.options_;
+  if (!runner_.guard_) TRY(runner_.witness_.start());
   if (!runner_.guard_)
     if (const auto guarded = runner_.guard_.emplace().start(); !guarded)
       say("warning: commands may outlive a killed spool: " + guarded.error().message());
@@ -279,6 +288,7 @@ const std::optional<CommandEnd>& Command::poll() {
   if (!status_) {
     status_ = end_status(pid_);
     if (status_) {
+      interrupted_ = interrupted_ || (*status_ == 0 && runner_.shares_signal());
       close_fd(pid_fd_);
       processes_.pids.erase(std::exchange(processes_.shell, 0));
       // What a killed shell leaves behind must not overlap with the next attempt.

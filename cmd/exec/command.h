@@ -28,10 +28,14 @@ class CommandRunner {
 
  private:
   friend class Command;
+  /// Whether the signal that spool got has reached the commands too.
+  [[nodiscard]] bool shares_signal();
+
   const GroupOptions& options_;
   const std::string scratch_dir_;
   std::vector<char*> environment_;  ///< ours, without the variables of a job
   std::optional<JobGuard> guard_;
+  SignalWitness witness_;
   std::int64_t started_ = 0;
   std::vector<int> daemon_fds_;
 };

@@ -80,6 +80,28 @@ void JobGuard::watch(const std::string& id, int pid) const {
   }
 }
 
+Result<void> SignalWitness::start() {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
+    return fail(system_error(errno, "cannot create a pipe"));
+  const auto pid = spawn({"/bin/sh", "-c", "read spool_witness"}, {{ends[0], ends[0], ends[0]}});
+  ::close(ends[0]);
+  fd_ = ends[1];
+  TRY_ASSIGN(pid_, pid);
+  return {};
+}
+
+bool SignalWitness::was_signalled() {
+  if (fd_ >= 0) ::close(std::exchange(fd_, -1));
+  if (pid_ <= 0) return signalled_;
+  ::kill(pid_, SIGCONT);  // it is stopped with the group, but may not be continued with it
+  int status = 0;
+  while (::waitpid(pid_, &status, 0) < 0 && errno == EINTR) {
+  }
+  pid_ = -1;
+  return signalled_ = WIFSIGNALED(status);
+}
+
 void run_job_guard() {
   ::prctl(PR_SET_NAME, "job-guard");
   close_descriptors(STDERR_FILENO + 1);

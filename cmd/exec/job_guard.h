@@ -41,6 +41,25 @@ class JobGuard {
   int pid_ = -1;
 };
 
+/// An idle process beside the jobs. If a signal for spool has ended it too, the signal went to the
+/// whole process group or service, as from a terminal or systemd, and so to the jobs.
+class SignalWitness {
+ public:
+  SignalWitness() = default;
+  ~SignalWitness() { (void)was_signalled(); }
+  SignalWitness(const SignalWitness&) = delete;
+  SignalWitness& operator=(const SignalWitness&) = delete;
+
+  [[nodiscard]] Result<void> start();
+  /// Ends it, so the first answer stands.
+  [[nodiscard]] bool was_signalled();
+
+ private:
+  int fd_ = -1;
+  int pid_ = -1;
+  bool signalled_ = false;
+};
+
 /// The guard process, which is spool with the argument kJobGuardWord.
 [[noreturn]] void run_job_guard();
 inline constexpr const char* kJobGuardWord = "__job-guard";

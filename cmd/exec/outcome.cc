@@ -57,7 +57,7 @@ std::int64_t Attempts::delay_ms(Outcome outcome, const GroupOptions& options) co
 std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
                              std::int64_t attempt, bool stdout_closed) {
   if (end.interrupted)
-    return fmt::format("the command had to be interrupted, and exited with status {}", end.status);
+    return fmt::format("the command was interrupted, and exited with status {}", end.status);
   std::string text =
       end.timed_out ? fmt::format("the command timed out after {} ms", *options.exec_timeout_ms)
                     : fmt::format("the command exited with status {}", end.status);

@@ -26,7 +26,7 @@ struct JobVariables {
 struct CommandEnd {
   int status = 0;  ///< as a shell says it: 128 + n for signal n, and 124 after a timeout
   bool timed_out = false;
-  bool interrupted = false;  ///< spool had to stop it after a signal
+  bool interrupted = false;  ///< it got spool's signal too, or spool had to stop it
   std::string errors = {};   ///< the end of its standard error, with --dead-letter
 };
 

@@ -119,6 +119,15 @@ for mode in --batch=6 --stream; do
 	expect_eq '' "$(got cut)"
 done
 
+# Nor is what a signal to the whole process group has ended.
+rm started
+start setsid spool consume in -g group --to cut --grace 1h \
+	--exec 'trap "cat; exit 0" TERM; : >started; while :; do sleep 0.05; done' 2>err
+eventually 30 test -e started
+kill -TERM "-$pid"
+finish "$pid" 30
+expect_eq '' "$(got cut)"
+
 # A broker refuses a whole batch for one result.
 need_librdkafka
 serve_cluster "$T/served"

@@ -65,8 +65,8 @@ def torment(name, *options):
             if not running:
                 continue
             victim = random.choice(list(running.values()))
-            # The first child of a member is the guard that ends the others.
-            programs = children(victim.pid)[1:] if random.random() < 0.3 else []
+            # The first two children of a member are spool's own.
+            programs = children(victim.pid)[2:] if random.random() < 0.3 else []
             for pid in (programs or [victim.pid]) if victim.poll() is None else []:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
