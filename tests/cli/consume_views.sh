@@ -117,7 +117,7 @@ expect_eq "$(spool consume json -o 1)" "$(spool consume again -o 1)"
 spool produce sheet -k a,b --timestamp 2020-01-01 --value '{"u":"=1+1","n":-1e-7,"x,y":"null"}' \
 	--value '{"u":"say \"hi\"\n","n":null}' --value 'text'
 run spool consume sheet --csv '.u, .n,."x,y",key,timestamp'
-expect_out 'u,n,"""x,y""",key,timestamp
+expect_out 'u,n,"x,y",key,timestamp
 '"'"'=1+1,-1e-07,null,"a,b",2020-01-01T00:00:00.000Z
 "say ""hi""
 ",,,"a,b",2020-01-01T00:00:00.000Z

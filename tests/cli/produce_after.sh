@@ -84,4 +84,4 @@ spool produce wide wide.log
 spool produce wide wide.log --resume wide.state
 printf '!\0\n\0' >>wide.log
 spool produce wide wide.log --resume wide.state
-expect_eq 'hé hé ! ' "$(got wide)"
+expect_eq "$(printf 'h\303\251 h\303\251 ! ')" "$(got wide)"

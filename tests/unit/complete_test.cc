@@ -107,8 +107,8 @@ TEST(Complete, OptionsThatGoWithTheAction) {
 }
 
 TEST(Complete, OptionsThatWereGivenAreNotOfferedAgainUnlessTheyRepeat) {
-  EXPECT_EQ(offers({"consume", "--ra"}), "--raw");
-  EXPECT_EQ(offers({"consume", "--raw", "--ra"}), "");
+  EXPECT_EQ(offers({"consume", "--ra"}), "--rate --raw");
+  EXPECT_EQ(offers({"consume", "--raw", "--ra"}), "--rate");
   EXPECT_EQ(offers({"-qf", "consume", "--fo"}), "--format");
   EXPECT_EQ(offers({"consume", "--header", "a=b", "--hea"}), "--header");
   EXPECT_EQ(offers({"consume", "--", "--ra"}), "") << "a word";
