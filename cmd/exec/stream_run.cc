@@ -47,7 +47,7 @@ void StreamRun::add(int lane, PartitionId partition, const RecordView& record) {
   if (std::exchange(now_is_old_, false)) now_ms_ = steady_ms();
   sent.sent_ms = now_ms_;
   unanswered_bytes_ += sent.record.bytes();
-  backlogged_ = worker.input.size() >= input_bytes_max_;
+  backlogged_ = worker.input.size() - worker.written >= input_bytes_max_;
 }
 
 Result<void> StreamRun::pump(Worker& worker, bool reads) {
@@ -67,7 +67,9 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
     failure_ = end;
     stop(false);
   }
-  worker.input.erase(0, command.write(worker.input));
+  worker.written += command.write(std::string_view(worker.input).substr(worker.written));
+  if (2 * worker.written >= worker.input.size())
+    worker.input.erase(0, std::exchange(worker.written, 0));
   if (closing_ && worker.input.empty()) {
     command.close_input();
     worker.input_closed = true;
@@ -187,7 +189,7 @@ Result<void> StreamRun::pump(const OnAnswer& on_answer) {
   }
   if (on_answer) TRY(take_answers(on_answer));
   backlogged_ = std::ranges::any_of(
-      workers_, [&](const Worker& w) { return w.input.size() >= input_bytes_max_; });
+      workers_, [&](const Worker& w) { return w.input.size() - w.written >= input_bytes_max_; });
   ended_ = (closing_ || failure_) && on_answer && std::ranges::all_of(workers_, &Worker::ended);
   return {};
 }

@@ -91,7 +91,8 @@ class StreamRun {
 
   struct Worker {
     std::unique_ptr<Process> command;
-    std::string input;  ///< not written yet
+    std::string input;        ///< empty once all is written
+    std::size_t written = 0;  ///< of that; less than half, so that a long record is seldom moved
     Buffer output;
     std::size_t used = 0;      ///< of `output`
     std::size_t searched = 0;  ///< of what follows: no delimiter begins below this
