@@ -58,6 +58,10 @@ run_examples() {
 		if example_processes_gone "$group"; then
 			pids=${pids% *}
 		fi
+		# A kill in the middle of a write leaves half a batch, which the next command reports.
+		if grep -q -e '-s KILL' -e 'kill -9' "$T"/examples/*.sh; then
+			sed -i '/^spool: [^ ]*: truncated the last [0-9]* bytes, from offset/d' "$base.got"
+		fi
 		if ! cmp -s "$base.want" "$base.got"; then
 			cat "$command"
 			diff -a "$base.want" "$base.got" || true
