@@ -162,8 +162,11 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   spool_test(sim.writer COMMAND $<TARGET_FILE:spool_writer_sim> 1 ${spool_schedules}
     LABELS sim COST 30 TIMEOUT 600)
   math(EXPR spool_schedules "${spool_schedules} / 2")
-  spool_test(sim.workers COMMAND $<TARGET_FILE:spool_writer_sim> --workers 1 ${spool_schedules}
-    LABELS sim COST 30 TIMEOUT 600)
+  foreach(kind workers memories)
+    spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
+      LABELS sim COST 30 TIMEOUT 600)
+    math(EXPR spool_schedules "${spool_schedules} / 3")
+  endforeach()
 endif()
 
 # Bytes that others wrote: the corpora, and some thousand changes of them. For long:

@@ -55,7 +55,8 @@ void Account::begin(const Args& args) {
   verbose_ = args.has("verbose");
   if (const std::lock_guard guard(running_account_mutex); !time_is_simulated())
     running_account = shared_from_this();
-  answers_signal_ = summary_ || args.has("exec");
+  has_program_ = args.has("exec");
+  answers_signal_ = summary_ || has_program_;
   if (!answers_signal_) return;
   const sigset_t set = summary_signal();
   ::pthread_sigmask(SIG_BLOCK, &set, nullptr);

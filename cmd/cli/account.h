@@ -67,7 +67,10 @@ class Account : public std::enable_shared_from_this<Account> {
   void give_back_pending() { give_back(totals().pending); }
   void write(std::int64_t records = 1) { copied_.add(records); }
   /// Corrects write() to what the target is known to have.
-  void set_written(std::int64_t records) { copied_.add(records - copied_.get()); }
+  void set_written(std::int64_t records) {
+    Counter& written = has_program_ ? results_ : copied_;
+    written.add(records - written.get());
+  }
   void process(std::int64_t records, std::int64_t results) {
     processed_.add(records);
     results_.add(results);
@@ -113,6 +116,7 @@ class Account : public std::enable_shared_from_this<Account> {
 
   bool strict_ = false;
   bool summary_ = false;
+  bool has_program_ = false;
   bool answers_signal_ = false;
   std::mutex status_mutex_;  ///< held while `print_status_` changes or runs
   std::function<void()> print_status_;

@@ -67,7 +67,8 @@ struct Common {
   // A simulator's, instead of the real ones: for log directories and state files, and for clusters.
   Fs* fs = nullptr;
   client::Transport* transport = nullptr;
-  std::function<std::unique_ptr<Process>()> make_process = {};  ///< and for --stream
+  std::function<std::unique_ptr<Process>()> make_process = {};  ///< and for --exec
+  std::optional<std::string> scratch_dir = {};  ///< a real one, for what the program reads
 };
 [[nodiscard]] Result<Common> read_common(const Args& args);
 

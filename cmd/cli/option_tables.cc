@@ -1,6 +1,7 @@
 /// The tables themselves. A new option is one line here, its code in the command, and a line in the
 /// manual and the completions, which a test compares with this.
 
+#include <algorithm>
 #include <array>
 
 #include "cli/options.h"
@@ -62,6 +63,44 @@ constexpr OptionDef kExactTimesOption{"exact-times", '\0', kFlag, "",
                                       "--from and --until select by each record's own timestamp"};
 constexpr OptionDef kEmbedJsonOption{"embed-json", '\0', kFlag, "",
                                      "with -J: nest a JSON value instead of quoting it"};
+
+constexpr auto kProgram = std::to_array<OptionDef>({
+    {"exec", '\0', kValue, "CMD", "pipe each record to sh -c CMD, which must succeed"},
+    {"run", '\0', kRest, "CMD", "--exec without a shell; the rest of the line is CMD's arguments",
+     "", "", "", "", "exec=run"},
+    {"batch", '\0', kValue, "N", "with --exec: pass up to N records to each command"},
+    {"stream", '\0', kFlag, "", "with --exec: start CMD once; it answers each record with a line"},
+    {"tagged", '\0', kFlag, "",
+     "with --stream: number the records, so answers may come in any order"},
+    {"jobs", 'j', kValue, "N", "with --exec: run N commands at once; each key stays in order"},
+    {"joblog", '\0', kValue, "FILE", "with --exec: append a JSON line for each attempt to FILE"},
+    {"keep-metadata", '\0', kFlag, "", "with --exec: results keep the key, headers and timestamp"},
+    {"grace", '\0', kValue, "DUR", "with --exec: time for commands to finish after a signal"},
+    {"retries", '\0', kValue, "N", "with --exec: run a failed command up to N more times"},
+    {"retry-delay", '\0', kValue, "DUR",
+     "wait before a retry (default 1s); doubles up to 32 times DUR"},
+    {"retry-on", '\0', kList, "LIST",
+     "exit statuses that mean try later, without using up an attempt"},
+    {"reject-on", '\0', kList, "LIST", "exit statuses that dead-letter a record at once"},
+    {"max-failures", '\0', kValue, "N",
+     "with --dead-letter: stop when N records in a row have failed"},
+    {"exec-timeout", '\0', kValue, "DUR", "with --exec: kill a command that runs longer than DUR"},
+});
+/// In produce, these names mean something else.
+constexpr auto kProgramOnTopics = std::to_array<OptionDef>({
+    {"linger", '\0', kValue, "DUR", "with --batch: wait up to DUR for a batch to fill"},
+    {"rate", '\0', kValue, "N[/s]", "with --exec: start at most N commands per second"},
+    {"to-value-schema", '\0', kValue, "SCHEMA",
+     "with --exec: encode the JSON results with this schema"},
+});
+
+template <std::size_t... N>
+constexpr auto joined(const std::array<OptionDef, N>&... tables) {
+  std::array<OptionDef, (N + ...)> out;
+  auto next = out.begin();
+  ((next = std::ranges::copy(tables, next).out), ...);
+  return out;
+}
 
 constexpr auto kProduce = std::to_array<OptionDef>({
     {"topic", 't', kValue, "T", "topic to write to (default: the first argument)"},
@@ -165,34 +204,10 @@ constexpr auto kConsume = std::to_array<OptionDef>({
      "earliest,latest,error"},
     {"commit", '\0', kValue, "WHEN",
      "when to commit: written (default), end, never; with --exec, each", "written,end,never,each"},
-    {"exec", '\0', kValue, "CMD", "pipe each record to sh -c CMD, and commit if it succeeds"},
-    {"run", '\0', kRest, "CMD", "--exec without a shell; the rest of the line is CMD's arguments",
-     "", "", "", "", "exec=run"},
-    {"batch", '\0', kValue, "N", "with --exec: pass up to N records to each command"},
-    {"linger", '\0', kValue, "DUR", "with --batch: wait up to DUR for a batch to fill"},
-    {"stream", '\0', kFlag, "", "with --exec: start CMD once; it answers each record with a line"},
-    {"tagged", '\0', kFlag, "",
-     "with --stream: number the records, so answers may come in any order"},
-    {"jobs", 'j', kValue, "N", "with --exec: run N commands at once; each key stays in order"},
-    {"rate", '\0', kValue, "N[/s]", "with --exec: start at most N commands per second"},
-    {"joblog", '\0', kValue, "FILE", "with --exec: append a JSON line for each attempt to FILE"},
     {"to", '\0', kList, "TOPIC", "with -g: produce CMD's output, or a copy, to TOPIC exactly once"},
     {"state", '\0', kValue, "TOPIC", "with --exec, --to and -J: keep the program's state in TOPIC"},
     {"offsets-from", '\0', kValue, "CMD",
      "with --exec: start at the TOPIC PARTITION OFFSET lines of CMD"},
-    {"to-value-schema", '\0', kValue, "SCHEMA",
-     "with --exec and --to: encode the JSON results with this schema"},
-    {"keep-metadata", '\0', kFlag, "", "with --to: results keep the key, headers and timestamp"},
-    {"grace", '\0', kValue, "DUR", "with --exec: time for commands to finish after a signal"},
-    {"retries", '\0', kValue, "N", "with --exec: run a failed command up to N more times"},
-    {"retry-delay", '\0', kValue, "DUR",
-     "wait before a retry (default 1s); doubles up to 32 times DUR"},
-    {"retry-on", '\0', kList, "LIST",
-     "exit statuses that mean try later, without using up an attempt"},
-    {"reject-on", '\0', kList, "LIST", "exit statuses that dead-letter a record at once"},
-    {"max-failures", '\0', kValue, "N",
-     "with --dead-letter: stop when N records in a row have failed"},
-    {"exec-timeout", '\0', kValue, "DUR", "with --exec: kill a command that runs longer than DUR"},
     {"dead-letter", '\0', kValue, "TOPIC",
      "with -g and --exec: send failed records to TOPIC and continue"},
     {"ack-fd", '\0', kValue, "FD",
@@ -463,9 +478,14 @@ constexpr auto kServe = std::to_array<OptionDef>({
     {"stdin-eof-exits", '\0', kFlag, "", "stop when stdin ends"},
 });
 
+constexpr auto kAllProduce = joined(kProduce, kProgram);
+constexpr auto kAllConsume = joined(kConsume, kProgram, kProgramOnTopics);
+constexpr auto kAllReplay = joined(kReplay, kProgram, kProgramOnTopics);
+
 constexpr auto kCommands = std::to_array<CommandDef>({
-    {"produce", "[TOPIC] [FILE...] [OPTIONS]", "append lines or other input to a topic", kProduce},
-    {"consume", "TOPIC... [OPTIONS]", "print the records of topics", kConsume},
+    {"produce", "[TOPIC] [FILE...] [OPTIONS]", "append lines or other input to a topic",
+     kAllProduce},
+    {"consume", "TOPIC... [OPTIONS]", "print the records of topics", kAllConsume},
     {"topics",
      "list | create T... | alter T | describe [T...] | delete T... | trim T | offsets T | "
      "verify [T...] | repair [T...] | compact T... | abort T | reassign [T...] | dump FILE|T... "
@@ -476,7 +496,7 @@ constexpr auto kCommands = std::to_array<CommandDef>({
     {"reset-offsets", "-g G (-t T | --all-topics) [OPTIONS]",
      "reset a consumer group's committed offsets", kResetOffsets},
     {"replay", "TOPIC... [--to-topic T2] [--to-dir DIR | --to-bootstrap-server LIST] [OPTIONS]",
-     "replay records at their original pace, or copy and forward topics", kReplay},
+     "replay records at their original pace, or copy and forward topics", kAllReplay},
     {"serve", "[--listen HOST:PORT] [OPTIONS]",
      "run a broker that serves the directory to Kafka clients", kServe},
 });

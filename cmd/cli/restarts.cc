@@ -116,7 +116,8 @@ Result<std::optional<ResumeOptions>> read_resume(const Args& args, ResumeKind ki
                                      .is_users = true,
                                      .resend_doubtful = args.has("resend-doubtful"),
                                      .skip_doubtful = args.has("skip-doubtful"),
-                                     .at_least_once = args.has("at-least-once")});
+                                     .at_least_once = args.has("at-least-once"),
+                                     .has_program = args.has("exec")});
 }
 
 }  // namespace spool

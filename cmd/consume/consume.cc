@@ -520,8 +520,8 @@ int consume_at(const Endpoint& endpoint, const Args& args) {
   auto serdes = schema::open_serdes(endpoint.schemas);
   if (!serdes) return report_failure("consume", serdes.error());
 
-  if (options->group.exec && !endpoint.common.make_process)
-    if (const auto valid = check_command(options->group); !valid)
+  if (options->group.exec)
+    if (const auto valid = prepare_program(options->group, endpoint.common); !valid)
       return report_failure("consume", valid.error());
 
   if (const auto opened =
@@ -530,9 +530,8 @@ int consume_at(const Endpoint& endpoint, const Args& args) {
     return report_failure("consume", opened.error());
 
   install_signals();
-  if (options->group.grace_ms) set_signal_grace(*options->group.grace_ms);
   // A closed pipe must not end the process before its last commit.
-  if (options->group.commits() || options->group.exec) std::signal(SIGPIPE, SIG_IGN);
+  if (options->group.commits()) std::signal(SIGPIPE, SIG_IGN);
   const auto backend = open_source(endpoint, *options);
   if (!backend) return report_failure("consume", backend.error());
   std::int64_t damages = 0;

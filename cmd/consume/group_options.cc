@@ -34,9 +34,15 @@ Result<std::int64_t> read_exec_duration(std::string_view name, const std::string
   return ms;
 }
 
+bool names_replay_target(const Args& args) {
+  return args.has("to-topic") || args.has("to-dir") || names_target_cluster(args);
+}
+
 Result<void> read_to(const Args& args, GroupOptions& out) {
   out.to = args.value("to");
-  if (args.has("to-value-schema") && !(out.to && out.exec))
+  const bool stores = out.to || names_replay_target(args);
+  if (out.keep_metadata && !stores) return fail(Errc::kUsage, "--keep-metadata requires --to");
+  if (args.has("to-value-schema") && !(stores && out.exec))
     return fail(Errc::kUsage, "--to-value-schema requires --exec and --to");
   if (!out.to) return {};
   if (const auto bound = parse_bound(*out.to, SystemClock().now())) {
@@ -75,12 +81,12 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   return {};
 }
 
-Result<void> read_exec_options(const Args& args, GroupOptions& out) {
+Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out) {
   for (const std::string_view name :
        {"batch", "linger", "stream", "jobs", "keep-metadata", "grace", "retries", "retry-delay",
         "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures",
         "offsets-from"})
-    if (args.has(name) && !out.exec)
+    if (args.has(name) && !out.exec && !(produce && (name == "linger" || name == "rate")))
       return fail(Errc::kUsage, fmt::format("--{} requires --exec", name));
   if (const auto n = args.value("batch")) {
     TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
@@ -88,14 +94,14 @@ Result<void> read_exec_options(const Args& args, GroupOptions& out) {
   if (const auto n = args.value("jobs")) {
     TRY_ASSIGN(out.jobs, read_number("jobs", *n, 1, kJobsMax));
   }
-  if (const auto linger = args.value("linger")) {
+  if (const auto linger = args.value("linger"); linger && out.exec) {
     if (!args.has("batch")) return fail(Errc::kUsage, "--linger requires --batch");
     TRY_ASSIGN(out.linger_ms, read_exec_duration("linger", *linger, 0));
   }
   if (const auto grace = args.value("grace")) {
     TRY_ASSIGN(out.grace_ms, read_exec_duration("grace", *grace, 1));
   }
-  if (auto rate = args.value("rate")) {
+  if (auto rate = args.value("rate"); rate && !produce) {
     if (rate->ends_with("/s")) rate->resize(rate->size() - 2);
     TRY_ASSIGN(out.rate, read_number("rate", *rate, 1, kBatchMax));
   }
@@ -103,7 +109,7 @@ Result<void> read_exec_options(const Args& args, GroupOptions& out) {
   out.stream = args.has("stream");
   out.tagged = args.has("tagged");
   if (out.tagged && !out.stream) return fail(Errc::kUsage, "--tagged requires --stream");
-  TRY(exclusive(args, {"stream", "rate"}));
+  if (!produce) TRY(exclusive(args, {"stream", "rate"}));
   TRY(exclusive(args, {"stream", "offsets-from"}));
   out.offsets_from = args.value("offsets-from");
   if (out.commits_each && (!out.exec || out.stream))
@@ -117,13 +123,11 @@ Result<void> read_exec_options(const Args& args, GroupOptions& out) {
   if (out.stream && args.value("delimiter") == "")
     return fail(Errc::kUsage, "--stream needs a delimiter, but -D is empty");
   out.keep_metadata = args.has("keep-metadata");
-  if (out.keep_metadata && !args.has("to"))
-    return fail(Errc::kUsage, "--keep-metadata requires --to");
   if (out.keep_metadata && out.batch > 1)
     return fail(Errc::kUsage,
                 "--keep-metadata cannot tell which record of a --batch a result is for; use "
                 "--stream or -J");
-  return read_to(args, out);
+  return produce ? Result<void>() : read_to(args, out);
 }
 
 Result<std::set<int>> read_statuses(const Args& args, std::string_view name) {
@@ -166,10 +170,13 @@ Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
     TRY_ASSIGN(out.exec_timeout_ms, read_exec_duration("exec-timeout", *limit, 1));
   }
   out.dead_letter = args.value("dead-letter");
+  return {};
+}
+
+Result<void> check_dead_letter(const Args& args, const GroupOptions& out) {
   if (!out.dead_letter) return {};
   const std::string& topic = *out.dead_letter;
-  if ((!out.exec || !out.name) && !args.has("to-topic") && !args.has("to-dir") &&
-      !names_target_cluster(args))
+  if ((!out.exec || !out.name) && !names_replay_target(args))
     return fail(Errc::kUsage, "--dead-letter requires -g and --exec, or the target of a replay");
   TRY(exclusive(args, {"dead-letter", "offsets-file"}));
   TRY(check_topic_name(topic));
@@ -214,6 +221,13 @@ Result<void> read_state(const Args& args, GroupOptions& out) {
 
 }  // namespace
 
+Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out) {
+  out.exec = args.value("exec");
+  out.run = args.list("run");
+  TRY(read_exec_options(args, produce, out));
+  return read_exec_failure_options(args, out);
+}
+
 Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions& out) {
   out.name = args.value("group");
   if (out.name && (out.name->empty() || out.name->size() > kClassicStringMax))
@@ -251,10 +265,8 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
   out.commit = commit == "end"     ? CommitRule::kEnd
                : commit == "never" ? CommitRule::kNever
                                    : CommitRule::kWritten;
-  out.exec = args.value("exec");
-  out.run = args.list("run");
-  TRY(read_exec_options(args, out));
-  TRY(read_exec_failure_options(args, out));
+  TRY(read_program_options(args, false, out));
+  TRY(check_dead_letter(args, out));
   TRY(read_state(args, out));
   if (const auto fd = args.value("ack-fd")) {
     TRY_ASSIGN(const std::int64_t n, read_number("ack-fd", *fd, 0, kFdMax));

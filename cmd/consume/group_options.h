@@ -62,6 +62,9 @@ struct GroupOptions {
 
 /// Errc::kUsage for what contradicts itself.
 [[nodiscard]] Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions& out);
+/// The part of that which is about --exec. In `produce`, --rate is not about the program, nor is
+/// --linger without --batch.
+[[nodiscard]] Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out);
 /// For a --to that is a time or an offset.
 inline constexpr std::string_view kUntilAdvice =
     "--to names the topic that gets the records; to end a range, use --until";

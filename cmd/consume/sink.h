@@ -3,13 +3,38 @@
 
 #include <memory>
 
-#include "backend/backend.h"
+#include "backend/producer.h"
 #include "cli/context.h"
 #include "consume/subscription.h"
+#include "format/framing.h"
 #include "format/output.h"
 #include "format/printer.h"
 
 namespace spool {
+
+/// Which partition a result goes to.
+enum class ResultPartition : std::uint8_t {
+  kNamedOrLikeInput,  ///< the one it names; else by its key, or without one as its input
+  kNamed,             ///< else the partitioner's
+  kByKey,             ///< or without one as its input
+  kInputUnlessMoved,  ///< by another key, or by naming another one
+  kInput,
+};
+
+/// What produce and replay decide for the records that they give to a program.
+struct Upstream {
+  struct Route {
+    std::string to;
+    ResultPartition partition = ResultPartition::kNamedOrLikeInput;
+  };
+  std::map<std::string, Route> routes;                 ///< by input topic
+  std::function<std::unique_ptr<Producer>()> results;  ///< holds them until a commit
+  /// Applies the command's options to a result of the record at that offset. May be empty.
+  std::function<Result<void>(Offset, ProducerRecord&)> shape;
+  // Set where the records come from files.
+  std::optional<FramingOptions> framing;  ///< of the results
+  std::function<std::pair<std::string, std::int64_t>(Offset)> file_and_line;
+};
 
 /// What the loop shares with its sink.
 struct SinkContext {
@@ -22,6 +47,14 @@ struct SinkContext {
   Subscription& subscription;
   std::int64_t records = 0;      ///< delivered so far
   std::int64_t activity_ms = 0;  ///< of the last record or acknowledgement, for --timeout
+  const Upstream* upstream = nullptr;
+  bool pressed = false;  ///< the input gets no more records until those it has are committed
+
+  [[nodiscard]] bool reads_files() const { return upstream != nullptr && upstream->file_and_line; }
+  /// For messages, as "t-0 offset 5" or "'orders.log' line 6".
+  [[nodiscard]] std::string place(const TopicPartition& at, Offset offset) const;
+  /// As "t-0 is not committed from offset 5".
+  [[nodiscard]] std::string uncommitted(const TopicPartition& at, Offset offset) const;
 
   /// The loop takes each record that it delivers; the sink settles it or gives it back.
   [[nodiscard]] Account& account() const { return *common.account; }
@@ -42,6 +75,8 @@ struct SinkContext {
   [[nodiscard]] bool has_input() const { return !counted() && subscription.has_records(); }
   /// Whether no record will come unless more partitions are assigned.
   [[nodiscard]] bool input_ended() const { return counted() || subscription.all_finished(); }
+  /// Whether none will come before the next commit.
+  [[nodiscard]] bool input_stands() const { return input_ended() || (pressed && !has_input()); }
 };
 
 /// For the loop's thread. A sink tells the Committer which records count as consumed.

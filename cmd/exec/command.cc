@@ -91,8 +91,10 @@ std::vector<std::string> command_words(const GroupOptions& options) {
 
 }  // namespace
 
-Result<void> check_command(const GroupOptions& options) {
-  if (!options.run.empty()) return {};
+Result<void> prepare_program(const GroupOptions& options, const Common& common) {
+  if (options.grace_ms) set_signal_grace(*options.grace_ms);
+  std::signal(SIGPIPE, SIG_IGN);
+  if (!options.run.empty() || common.make_process) return {};
   const std::string& command = *options.exec;
   if (command.find_first_not_of(" \t\n") == std::string::npos)
     return fail(Errc::kUsage, "--exec needs a command, but it is empty");
@@ -103,8 +105,13 @@ Result<void> check_command(const GroupOptions& options) {
   return fail(Errc::kUsage, "--exec: the command has a shell syntax error");
 }
 
-CommandRunner::CommandRunner(const GroupOptions& options, std::string scratch_dir)
-    : options_(options), scratch_dir_(std::move(scratch_dir)) {
+std::unique_ptr<Process> CommandRunner::make() {
+  return common_.make_process ? common_.make_process() : std::make_unique<Command>(*this);
+}
+
+CommandRunner::CommandRunner(const GroupOptions& options, const Common& common,
+                             std::string scratch_dir)
+    : options_(options), common_(common), scratch_dir_(std::move(scratch_dir)) {
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     if (std::ranges::count(kJobVariables, text.substr(0, text.find('='))) == 0)

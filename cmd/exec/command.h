@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/context.h"
 #include "consume/group_options.h"
 #include "exec/job_guard.h"
 #include "exec/process.h"
@@ -17,11 +18,12 @@ namespace spool {
 /// What all runs share. It must outlive them. Not thread-safe.
 class CommandRunner {
  public:
-  CommandRunner(const GroupOptions& options, std::string scratch_dir);
+  CommandRunner(const GroupOptions& options, const Common& common, std::string scratch_dir);
   ~CommandRunner();
   CommandRunner(const CommandRunner&) = delete;
   CommandRunner& operator=(const CommandRunner&) = delete;
 
+  [[nodiscard]] std::unique_ptr<Process> make();
   /// Passes on what daemons of finished runs write to their standard error.
   void relay_daemons();
   void prepare_wait(WaitSet& wait) const;
@@ -32,6 +34,7 @@ class CommandRunner {
   [[nodiscard]] bool shares_signal();
 
   const GroupOptions& options_;
+  const Common& common_;
   const std::string scratch_dir_;
   std::vector<char*> environment_;  ///< ours, without the variables of a job
   std::optional<JobGuard> guard_;
@@ -40,8 +43,8 @@ class CommandRunner {
   std::vector<int> daemon_fds_;
 };
 
-/// Errc::kUsage for an empty command or a shell syntax error.
-[[nodiscard]] Result<void> check_command(const GroupOptions& options);
+/// Sets up the signals. Errc::kUsage for an empty command or a shell syntax error.
+[[nodiscard]] Result<void> prepare_program(const GroupOptions& options, const Common& common);
 
 class Command final : public Process {
  public:
@@ -50,23 +53,18 @@ class Command final : public Process {
   Command(const Command&) = delete;
   Command& operator=(const Command&) = delete;
 
-  /// Before start(): makes its input a file, which a kill of spool cannot cut short as it can a
-  /// pipe.
-  [[nodiscard]] Result<void> give_whole(std::string_view input);
+  Result<void> give_whole(std::string_view input) override;
   Result<void> start(Output output, const JobVariables& variables) override;
   std::size_t write(std::string_view input) override;
   void close_input() override;
   std::size_t unread() const override;
   void widen_pipes() const override;
   Result<std::size_t> read(Buffer& into) override;
-  /// After its end: lets go of all but its output. Returns what keeping that costs in memory, a
-  /// descriptor counting as kDescriptorBytes.
-  [[nodiscard]] std::size_t shed();
+  std::size_t shed() override;
+  /// What shed() counts a descriptor as.
   static constexpr std::size_t kDescriptorBytes = std::size_t{128} << 10;
-  /// With Output::kKept, makes read() start at the beginning again.
-  void rewind() { read_bytes_ = 0; }
-  /// An error if the output could not be kept. The command is then stopped.
-  [[nodiscard]] const Result<void>& kept_whole() const { return kept_whole_; }
+  void rewind() override { read_bytes_ = 0; }
+  Result<void> kept_whole() const override { return kept_whole_; }
 
   void stop(bool timed_out) override;
   const std::optional<CommandEnd>& poll() override;

@@ -35,13 +35,13 @@ class ExecSink final : public Sink {
   ExecSink(SinkContext& context, Backend& backend)
       : context_(context),
         options_(context.options.group),
-        runner_(options_, backend.scratch_dir()),
+        runner_(options_, context.common, backend.scratch_dir()),
         results_(context, backend),
         crashes_(context),
         log_(context.account()) {
     if (options_.offsets_from)
-      context.subscription.own_offsets =
-          std::bind_front(&OwnOffsets::ask, &own_offsets_.emplace(options_, backend.scratch_dir()));
+      context.subscription.own_offsets = std::bind_front(
+          &OwnOffsets::ask, &own_offsets_.emplace(options_, context.common, backend.scratch_dir()));
   }
 
   bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
@@ -85,7 +85,7 @@ class ExecSink final : public Sink {
   Result<void> settle_doubt(int id, JobLane& lane);
   bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
   bool awaits_commit(int id) const;
-  Result<void> add_output(Job& job, bool send);
+  Result<void> add_output(int id, Job& job, bool send);
   Result<void> print_output(Job& job);
 
   SinkContext& context_;
@@ -181,7 +181,7 @@ void ExecSink::find_runnable(ConsumedPartition& p, JobLane& lane,
 
 Result<void> ExecSink::start(JobLane& lane, Job& job) {
   const bool captured = options_.to || options_.jobs > 1;
-  job.command = std::make_unique<Command>(runner_);
+  job.command = runner_.make();
   const bool whole = options_.commits_each || own_offsets_;
   if (whole) TRY(job.command->give_whole(job.input()));
   JobVariables variables = job.variables();
@@ -240,10 +240,9 @@ void ExecSink::check_input_was_read(Job& job) {
   const bool again = read > 0 && exactly;
   if (again) job.limit(read);
   if (again && std::exchange(told_unread_, true)) return;
-  say(fmt::format(
-      "warning: {} offset {}: the command read only {} of the {} records of its batch; {}",
-      job.name(), job.first().value(), read, count,
-      again ? "the others go to the next command" : "all count as processed"));
+  say(fmt::format("warning: {}: the command read only {} of the {} records of its batch; {}",
+                  context_.place(job.at, job.first()), read, count,
+                  again ? "the others go to the next command" : "all count as processed"));
 }
 
 /// `why` is empty if the command's status says it.
@@ -257,8 +256,8 @@ Result<void> ExecSink::on_failure(Job& job, Outcome outcome, const CommandEnd& e
   switch (action) {
     case Action::kRetry: {
       const std::int64_t delay_ms = job.attempts().delay_ms(outcome, options_);
-      context_.notice(fmt::format("{} offset {}: {}; retrying in {} ms", job.name(),
-                                  job.first().value(), why, delay_ms));
+      context_.notice(fmt::format("{}: {}; retrying in {} ms", context_.place(job.at, job.first()),
+                                  why, delay_ms));
       job.schedule(Stage::kWaiting, delay_ms);
       return {};
     }
@@ -274,12 +273,12 @@ Result<void> ExecSink::on_failure(Job& job, Outcome outcome, const CommandEnd& e
       break;
   }
   job.schedule(Stage::kFailed);
-  return fail(Errc::kCancelled, fmt::format("--exec: {}; {} is not committed from offset {}", why,
-                                            job.name(), job.first().value()));
+  return fail(Errc::kCancelled,
+              fmt::format("--exec: {}; {}", why, context_.uncommitted(job.at, job.first())));
 }
 
 Result<void> ExecSink::poll_command(int id, JobLane& lane, Job& job) {
-  Command& command = *job.command;
+  Process& command = *job.command;
   const std::string_view input = job.input();
   job.written += command.write(input.substr(job.written));
   if (job.written == input.size()) command.close_input();
@@ -308,13 +307,12 @@ Result<void> ExecSink::poll_command(int id, JobLane& lane, Job& job) {
     return printed;
   }
   // Validated first, because the transaction also has the results of earlier jobs.
-  auto valid = options_.to ? add_output(job, false) : Result<void>();
+  auto valid = options_.to ? add_output(id, job, false) : Result<void>();
   if (valid) return {};
   if (options_.dead_letter && is_bad_record(valid.error()))
     return on_failure(job, Outcome::kRejected, *end, valid.error().message());
   job.stage = Stage::kFailed;
-  valid.error().context +=
-      fmt::format("; {} is not committed from offset {}", job.name(), job.first().value());
+  valid.error().context += "; " + context_.uncommitted(job.at, job.first());
   return valid;
 }
 
@@ -329,10 +327,11 @@ Result<void> ExecSink::print_output(Job& job) {
   }
 }
 
-Result<void> ExecSink::add_output(Job& job, bool send) {
+Result<void> ExecSink::add_output(int id, Job& job, bool send) {
   TRY_ASSIGN(Framer framer, results_.framer());
   framer.begin_file("--exec");
-  Results::Origin origin{job.at.partition, options_.keep_metadata ? &job.original() : nullptr};
+  Results::Origin origin{job.at.partition, options_.keep_metadata ? &job.original() : nullptr, id,
+                         job.first()};
   job.command->rewind();
   output_.clear();
   for (bool first = true, end = false; !end; first = false) {
@@ -362,7 +361,8 @@ Result<void> ExecSink::complete_front(int id, JobLane& lane) {
     TRY(results_.end_failures());
     if (!options_.to) TRY(print_output(job));
     if (options_.to)
-      if (const auto added = add_output(job, true); !added) return results_.spoil(added.error());
+      if (const auto added = add_output(id, job, true); !added)
+        return results_.spoil(added.error());
     results_.complete(id, job.next(), job.count());
   }
   job.advance();
@@ -401,10 +401,10 @@ void ExecSink::tell_of_front(JobLane& lane) {
   const auto done = std::ranges::count(lane.jobs, Stage::kDone, &Job::stage);
   lane.told_of_front = done > 0;
   if (done > 0)
-    context_.notice(fmt::format(
-        "{} offset {} has not finished for {} s, and holds up the commit of {} later job{}",
-        front.name(), front.first().value(), (steady_ms() - lane.front_ms) / 1000, done,
-        done == 1 ? "" : "s"));
+    context_.notice(
+        fmt::format("{} has not finished for {} s, and holds up the commit of {} later job{}",
+                    context_.place(front.at, front.first()), (steady_ms() - lane.front_ms) / 1000,
+                    done, done == 1 ? "" : "s"));
 }
 
 Result<void> ExecSink::collect() {
@@ -437,7 +437,7 @@ Result<void> ExecSink::collect() {
   note(log_.flush());
   std::erase_if(lanes_, [](const auto& lane) { return lane.second.jobs.empty(); });
   if (result && lanes_.empty() && results_.holds_back() && results_.accepts() &&
-      context_.input_ended() && pending_signal() == 0)
+      context_.input_stands() && pending_signal() == 0)
     note(results_.end_failures());
   const bool pauses = lanes_.empty() && !context_.has_input();
   if (results_.due() || results_.full() || !results_.accepts() || pauses || options_.commits_each)

@@ -36,7 +36,7 @@ struct LaneJob : ExecJob {
   const std::int64_t serial;
   Stage stage = Stage::kNew;
   std::int64_t due_ms = steady_ms();  ///< while it runs: when it started
-  std::unique_ptr<Command> command;   ///< of the latest run
+  std::unique_ptr<Process> command;   ///< of the latest run
   std::size_t written = 0;
   bool doubtful = false;           ///< it has failed, but its own store may have its records
   std::optional<Failure> failure;  ///< of a range that is set aside

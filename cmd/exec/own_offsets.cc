@@ -32,16 +32,17 @@ Result<PartitionOffsets> parse_own_offsets(std::string_view text) {
 
 }  // namespace
 
-OwnOffsets::OwnOffsets(const GroupOptions& options, std::string scratch_dir)
-    : options_(options), runner_(options_, std::move(scratch_dir)) {
+OwnOffsets::OwnOffsets(const GroupOptions& options, const Common& common, std::string scratch_dir)
+    : options_(options), runner_(options_, common, std::move(scratch_dir)) {
   options_.exec = options.offsets_from;
   options_.run.clear();
 }
 
 Result<std::optional<PartitionOffsets>> OwnOffsets::ask() {
   if (steady_ms() < due_ms_) return std::nullopt;
-  Command command(runner_);
-  TRY(command.start(Command::Output::kPipe, {}));
+  const std::unique_ptr<Process> process = runner_.make();
+  Process& command = *process;
+  TRY(command.start(Process::Output::kPipe, {}));
   command.close_input();
   const LongWait waiting("the command of --offsets-from");
   Buffer output;

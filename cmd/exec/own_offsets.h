@@ -11,7 +11,7 @@ namespace spool {
 
 class OwnOffsets {
  public:
-  OwnOffsets(const GroupOptions& options, std::string scratch_dir);
+  OwnOffsets(const GroupOptions& options, const Common& common, std::string scratch_dir);
 
   /// Runs the command to its end. nullopt while a status of --retry-on is being waited out.
   [[nodiscard]] Result<std::optional<PartitionOffsets>> ask();

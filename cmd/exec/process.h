@@ -36,6 +36,9 @@ class Process {
   enum class Output : std::uint8_t { kOurs, kKept, kPipe };
   virtual ~Process() = default;
 
+  /// Before start(): makes its input a file, which a kill of spool cannot cut short as it can a
+  /// pipe.
+  [[nodiscard]] virtual Result<void> give_whole(std::string_view input) = 0;
   [[nodiscard]] virtual Result<void> start(Output output, const JobVariables& variables) = 0;
   /// Returns how much of `input` the pipe took.
   [[nodiscard]] virtual std::size_t write(std::string_view input) = 0;
@@ -46,6 +49,12 @@ class Process {
   virtual void widen_pipes() const {}
   /// Appends the next piece of its output, and returns its size: 0 if there is no more for now.
   [[nodiscard]] virtual Result<std::size_t> read(Buffer& into) = 0;
+  /// After its end: lets go of all but its output. Returns what keeping that costs in memory.
+  [[nodiscard]] virtual std::size_t shed() { return 0; }
+  /// With Output::kKept, makes read() start at the beginning again.
+  virtual void rewind() = 0;
+  /// An error if the output could not be kept. The command is then stopped.
+  [[nodiscard]] virtual Result<void> kept_whole() const { return {}; }
   /// SIGTERM to all its processes now, and SIGKILL after a second.
   virtual void stop(bool timed_out) = 0;
   /// Sends the signals that are due. Set once the command has ended.

@@ -227,7 +227,7 @@ Result<void> ProgramState::merge(Writer& out) {
 }
 
 Result<bool> ProgramState::prepare() {
-  Writer out(backend_.scratch_dir());
+  Writer out(context_.common.scratch_dir.value_or(backend_.scratch_dir()));
   if (is_current() && changes_) {
     if (changes_->empty()) return true;
     TRY(merge(out));

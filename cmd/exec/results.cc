@@ -1,7 +1,6 @@
 #include "exec/results.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include <fmt/format.h>
@@ -19,9 +18,12 @@ constexpr std::int64_t kCaughtUpCommitMs = 10;
 constexpr std::int64_t kFruitlessRecords = 10'000;
 constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
 
-FramingOptions framing_of_outputs(const ConsumeOptions& options, std::size_t record_bytes_max) {
+FramingOptions framing_of_outputs(const SinkContext& context, std::size_t record_bytes_max) {
+  const ConsumeOptions& options = context.options;
   FramingOptions out;
-  if (options.json) {
+  if (context.reads_files()) {
+    out = *context.upstream->framing;
+  } else if (options.json) {
     out.mode = FramingOptions::Mode::kJson;
     out.schemas.value = options.group.encoder != nullptr;
   } else if (!options.format) {
@@ -30,7 +32,7 @@ FramingOptions framing_of_outputs(const ConsumeOptions& options, std::size_t rec
     if (!options.null_marker.empty()) out.null_marker = options.null_marker;
     if (out.delimiter.empty()) out.mode = FramingOptions::Mode::kWhole;
   }
-  if (record_bytes_max != SIZE_MAX) {
+  if (record_bytes_max < (context.reads_files() ? out.record_bytes_max : SIZE_MAX)) {
     out.record_bytes_max = record_bytes_max;
     out.limit_name = "max.message.bytes";
   }
@@ -69,7 +71,9 @@ Result<void> Results::open() {
   producing.transactional_name = transactional_name_of(group);
   producing.notice = [this](const std::string& text) { context_.notice(text); };
   producing.on_created = context_.common.on_created;
-  TRY_ASSIGN(auto producer, backend_.producer(producing));
+  TRY_ASSIGN(auto producer, context_.upstream != nullptr ? context_.upstream->results()
+                                                         : backend_.producer(producing));
+  route_ = {};
   if (group.to_may_be_time)
     if (const auto topic = producer->find_topic(*group.to);
         !topic && topic.error().code == Errc::kNotFound)
@@ -96,7 +100,7 @@ Result<void> Results::open() {
       TRY_ASSIGN(other_outputs_[name], open_like(name, spec));
       record_bytes_max = std::max(record_bytes_max, other_outputs_[name]->record_bytes_max());
     }
-    framing_ = framing_of_outputs(options, record_bytes_max);
+    framing_ = framing_of_outputs(context_, record_bytes_max);
     TRY(framer());
   }
   if (state) TRY(state->open(*producer, sources));
@@ -126,8 +130,42 @@ Result<void> Results::send(TopicProducer& to, PartitionId partition, const Produ
   return fail(Errc::kCancelled, "cancelled");
 }
 
-TopicProducer& Results::output_for(const ParsedRecord& parsed) {
-  if (!parsed.topic || *parsed.topic == checked_topic_) return *topic_;
+const Results::Route& Results::route_of(int lane) {
+  if (route_.lane == lane) return route_;
+  route_ = {lane, topic_};
+  if (context_.upstream == nullptr) return route_;
+  const auto& route = context_.upstream->routes.at(context_.subscription.find(lane)->at().topic);
+  if (route.to != topic_->name()) route_.topic = other_outputs_.at(route.to);
+  route_.partition = route.partition;
+  return route_;
+}
+
+std::optional<PartitionId> Results::partition_of(const ProducerRecord& record,
+                                                 std::optional<PartitionId> named,
+                                                 const TopicProducer& topic, const Origin& origin) {
+  const auto like_input_if = [&](bool like) {
+    return like ? std::optional(topic.partition_like(origin.partition)) : std::nullopt;
+  };
+  switch (route_of(origin.lane).partition) {
+    case ResultPartition::kNamedOrLikeInput:
+      return named ? named : like_input_if(origin.kept != nullptr && !record.key);
+    case ResultPartition::kNamed:
+      return named;
+    case ResultPartition::kByKey:
+      return like_input_if(!record.key);
+    case ResultPartition::kInputUnlessMoved:
+      if (named && named != origin.partition) return named;
+      return like_input_if(!record.key || (origin.kept != nullptr ? record.key == origin.kept->key
+                                                                  : named && origin.same_key));
+    case ResultPartition::kInput:
+      break;
+  }
+  return like_input_if(true);
+}
+
+TopicProducer& Results::output_for(const ParsedRecord& parsed, int lane) {
+  if (!parsed.topic || *parsed.topic == checked_topic_ || context_.upstream != nullptr)
+    return *route_of(lane).topic;
   if (const auto other = other_outputs_.find(*parsed.topic); other != other_outputs_.end())
     return *other->second;
   checked_topic_ = *parsed.topic;
@@ -143,9 +181,10 @@ TopicProducer& Results::output_for(const ParsedRecord& parsed) {
 Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Origin& origin,
                           bool send) {
   const JsonRecordParser* const json = framer.json();
-  if (!parsed.value_given) return framer.bad(Errc::kInvalid, json->missing_value());
+  if (!parsed.value_given && !framing_.tombstones)
+    return framer.bad(Errc::kInvalid, json->missing_value());
   ProducerRecord record{parsed.timestamp.value_or(kNoTimestamp), parsed.key, parsed.value,
-                        parsed.headers};
+                        parsed.headers, origin_of(origin.lane, origin.offset)};
   if (state && parsed.topic == *context_.options.group.state) {
     if (!parsed.key_given && origin.kept != nullptr) record.key = origin.kept->key;
     if (const auto valid = state->check(origin.partition, record); !valid)
@@ -154,8 +193,7 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
     staged_results_ += send ? 1 : 0;
     return {};
   }
-  TopicProducer& topic = output_for(parsed);
-  std::optional<PartitionId> named = parsed.partition;
+  TopicProducer& topic = output_for(parsed, origin.lane);
   if (const RecordCopy* const kept = origin.kept) {
     if (!parsed.timestamp) record.timestamp = kept->timestamp;
     if (!parsed.key_given) record.key = kept->key;
@@ -165,16 +203,19 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
         headers_.push_back({name, value});
       record.headers = headers_;
     }
-    if (!named && !record.key) named = topic.partition_like(origin.partition);
   }
   if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
+  if (context_.upstream != nullptr && context_.upstream->shape)
+    if (const auto done = context_.upstream->shape(origin.offset, record); !done)
+      return framer.bad(done.error().code, done.error().context);
   if (const GroupOptions& group = context_.options.group; group.encoder) {
     std::string_view text;
     if (const auto done = group.encoder->encode_value(topic.name(), record.value, text); !done)
       return framer.bad(done.error().code, done.error().context);
     group.encoder->drop_schema_ids(record.headers);
   }
-  const auto partition = topic.assign(record, named, {});
+  const auto partition =
+      topic.assign(record, partition_of(record, parsed.partition, topic, origin), {});
   if (!partition) return framer.bad(partition.error().code, partition.error().context);
   if (!send) return {};
   if (context_.options.schemas.key && parsed.key && !std::exchange(warned_of_key_schema_, true))
@@ -203,16 +244,17 @@ Result<void> Results::add(const ParsedRecord& parsed, Framer& framer, const Orig
 
 Result<bool> Results::add_plain(std::string_view value, const Origin& origin) {
   const RecordCopy& kept = *origin.kept;
-  const ProducerRecord record{kept.timestamp, kept.key, value, {}};
+  const ProducerRecord record{
+      kept.timestamp, kept.key, value, {}, origin_of(origin.lane, kept.offset)};
+  TopicProducer& topic = *route_of(origin.lane).topic;
   if (framing_.key_delimiter || framing_.null_marker || context_.options.group.encoder ||
-      !kept.headers.empty() || kept.timestamp == kNoTimestamp || value.size() == 1 ||
-      (!kept.key && topic_->needs_key()) ||
-      record.bytes() > std::min(framing_.record_bytes_max, topic_->record_bytes_max()))
+      (context_.upstream != nullptr && context_.upstream->shape) || !kept.headers.empty() ||
+      kept.timestamp == kNoTimestamp || value.size() == 1 || (!kept.key && topic.needs_key()) ||
+      record.bytes() > std::min(framing_.record_bytes_max, topic.record_bytes_max()))
     return false;
   ++staged_results_;
-  TRY(send(*topic_,
-           kept.key ? topic_->partition_for(record.key) : topic_->partition_like(origin.partition),
-           record));
+  const auto partition = partition_of(record, std::nullopt, topic, origin);
+  TRY(send(topic, partition ? *partition : topic.partition_for(record.key), record));
   return true;
 }
 
@@ -242,18 +284,17 @@ Result<void> Results::set_aside(DeadLetter letter) {
   if (failures_ < *limit) {
     const DeadLetter& last = held_.back();
     if (failures_ == 1 && context_.options.follow)
-      context_.notice(fmt::format(
-          "{}-{} offset {}: {}; it is dead-lettered once another record succeeds", last.at.topic,
-          last.at.partition.value(), last.record.offset.value(), last.failure.text));
+      context_.notice(fmt::format("{}: {}; it is dead-lettered once another record succeeds",
+                                  context_.place(last.at, last.record.offset), last.failure.text));
     return {};
   }
   const auto held = std::exchange(held_, {});
   return fail(
       Errc::kCancelled,
       fmt::format("--max-failures: {} record{} in a row failed, and none of them is committed "
-                  "or dead-lettered; the first is {}-{} offset {}: {}",
-                  failures_, failures_ == 1 ? "" : "s", held.front().at.topic,
-                  held.front().at.partition.value(), held.front().record.offset.value(),
+                  "or dead-lettered; the first is {}: {}",
+                  failures_, failures_ == 1 ? "" : "s",
+                  context_.place(held.front().at, held.front().record.offset),
                   held.front().failure.text));
 }
 
@@ -301,36 +342,40 @@ Result<void> Results::add_dead_letter(const DeadLetter& letter) {
   const GroupOptions& group = context_.options.group;
   const auto& [id, at, original, failure] = letter;
   const CommandEnd& end = failure.end;
-  const std::array<std::pair<std::string_view, std::string>, 7> facts{{
-      {"spool.dlq.topic", at.topic},
-      {"spool.dlq.partition", std::to_string(at.partition.value())},
-      {"spool.dlq.offset", std::to_string(original.offset.value())},
-      {"spool.dlq.timestamp", std::to_string(original.timestamp.value())},
-      {"spool.dlq.group", *group.name},
-      {"spool.dlq.exit-status", std::to_string(end.status)},
-      {"spool.dlq.attempts", std::to_string(failure.attempts)},
-  }};
+  std::vector<std::pair<std::string_view, std::string>> facts;
+  if (context_.reads_files()) {
+    const auto [file, line] = context_.upstream->file_and_line(original.offset);
+    if (!file.empty()) facts.emplace_back("spool.dlq.file", file);
+    facts.emplace_back("spool.dlq.line", std::to_string(line));
+  } else {
+    facts = {{"spool.dlq.topic", at.topic},
+             {"spool.dlq.partition", std::to_string(at.partition.value())},
+             {"spool.dlq.offset", std::to_string(original.offset.value())},
+             {"spool.dlq.timestamp", std::to_string(original.timestamp.value())}};
+  }
+  if (group.name) facts.emplace_back("spool.dlq.group", *group.name);
+  facts.emplace_back("spool.dlq.exit-status", std::to_string(end.status));
+  facts.emplace_back("spool.dlq.attempts", std::to_string(failure.attempts));
   std::vector<HeaderView> headers;
   for (const auto& [name, value] : original.headers)
-    if (!name.starts_with(kDeadLetterPrefix)) headers.push_back({name, value});
+    if (!name.starts_with(kDeadLetterPrefix) ||
+        (context_.reads_files() && name == "spool.dlq.truncated"))
+      headers.push_back({name, value});
   for (const auto& [name, value] : facts)
     headers.push_back({name, value});
   if (end.status == 0) headers.push_back({"spool.dlq.error", failure.text});
   if (!end.errors.empty()) headers.push_back({"spool.dlq.stderr", end.errors});
   ProducerRecord record{dead_letter_timestamp(original.timestamp, dead_letters_->config()),
-                        original.key, original.value, headers};
+                        original.key, original.value, headers, origin_of(id, original.offset)};
   if (!end.errors.empty() && record.bytes() > dead_letters_->record_bytes_max())
     record.headers = record.headers.first(headers.size() - 1);
   const auto partition = dead_letters_->assign(record, std::nullopt, {});
   if (!partition)
     return fail(partition.error().code,
-                fmt::format("--dead-letter: cannot write to '{}': {}; {}-{} is not committed from "
-                            "offset {}",
-                            *group.dead_letter, partition.error().context, at.topic,
-                            at.partition.value(), original.offset.value()));
-  notices_.push_back(fmt::format("{}-{} offset {}: {}; sent to '{}'", at.topic,
-                                 at.partition.value(), original.offset.value(), failure.text,
-                                 *group.dead_letter));
+                fmt::format("--dead-letter: cannot write to '{}': {}; {}", *group.dead_letter,
+                            partition.error().context, context_.uncommitted(at, original.offset)));
+  notices_.push_back(fmt::format("{}: {}; sent to '{}'", context_.place(at, original.offset),
+                                 failure.text, *group.dead_letter));
   TRY(send(*dead_letters_, *partition, record));
   complete(id, original.offset + 1, 0);
   return {};
@@ -483,7 +528,8 @@ Result<void> Results::finish() {
   context_.give_back(std::ssize(std::exchange(held_, {})));
   if (producer_) (void)producer_->close();  // all that counts is committed
   warn_if_fruitless();
-  if (const std::int64_t n = context_.account().totals().dead_lettered; n > 0)
+  if (const std::int64_t n = context_.account().totals().dead_lettered;
+      n > 0 && !context_.reads_files())
     context_.notice(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
                                 *context_.options.group.dead_letter));
   return result;

@@ -40,7 +40,9 @@ class Results {
   struct Origin {
     PartitionId partition;
     const RecordCopy* kept = nullptr;  ///< supplies what the result does not say
-    bool same_key = true;              ///< as one of the command's input records
+    int lane = 0;
+    Offset offset = {};    ///< of the command's first record
+    bool same_key = true;  ///< as one of the command's input records
   };
   /// Adds the record that `framer` has just returned, or with `send` false only validates it.
   [[nodiscard]] Result<void> add(const ParsedRecord& parsed, Framer& framer, const Origin& origin,
@@ -95,7 +97,20 @@ class Results {
   [[nodiscard]] Result<void> open();
   [[nodiscard]] Result<void> send(TopicProducer& to, PartitionId partition,
                                   const ProducerRecord& record);
-  [[nodiscard]] TopicProducer& output_for(const ParsedRecord& parsed);
+  struct Route {
+    int lane = -1;
+    TopicProducer* topic = nullptr;
+    ResultPartition partition = ResultPartition::kNamedOrLikeInput;
+  };
+  [[nodiscard]] const Route& route_of(int lane);
+  [[nodiscard]] TopicProducer& output_for(const ParsedRecord& parsed, int lane);
+  [[nodiscard]] std::optional<PartitionId> partition_of(const ProducerRecord& record,
+                                                        std::optional<PartitionId> named,
+                                                        const TopicProducer& topic,
+                                                        const Origin& origin);
+  [[nodiscard]] RecordOrigin origin_of(int lane, Offset offset) const {
+    return context_.upstream != nullptr ? RecordOrigin{lane, offset} : RecordOrigin();
+  }
   [[nodiscard]] Result<void> add_dead_letter(const DeadLetter& letter);
   [[nodiscard]] bool trace_refusal(const Error& error);
   [[nodiscard]] Result<void> try_commit();
@@ -108,6 +123,7 @@ class Results {
   std::unique_ptr<Producer> producer_;
   TopicProducer* topic_ = nullptr;
   std::map<std::string, TopicProducer*, std::less<>> other_outputs_;
+  Route route_;  ///< the last one that was used
   TopicProducer* dead_letters_ = nullptr;
   std::vector<DeadLetter> held_;
   std::int64_t failures_ = 0;  ///< records in a row

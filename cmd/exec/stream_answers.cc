@@ -32,8 +32,11 @@ Result<void> StreamAnswers::check(const RecordView& record, std::string_view tex
       delimiter.size() == 1 ? text.find(delimiter.front()) : text.find(delimiter);
   const bool empty =
       !options.format && (record.value ? record.value->empty() : options.null_marker.empty());
-  if (end != 0 && !empty && end != std::string_view::npos && end + delimiter.size() == text.size())
+  // The empty lines of a file reach the program as they would through a pipe.
+  if (((end != 0 && !empty) || context_.reads_files()) && end != std::string_view::npos &&
+      end + delimiter.size() == text.size())
     return {};
+  if (context_.reads_files()) return fail(Errc::kInvalid, "the record has several lines");
   if (end == std::string_view::npos)
     return fail(Errc::kInvalid, "the format must end with a newline");
   return fail(
@@ -71,7 +74,7 @@ Result<void> StreamAnswers::print(const StreamRun::Sent& sent, std::string_view 
 /// Unless it is to `send`, it only validates, but for an answer that is one record.
 Result<void> StreamAnswers::add_json(const StreamRun::Sent& sent, std::string_view answer,
                                      bool send) {
-  Results::Origin origin{sent.partition, &sent.record};
+  Results::Origin origin{sent.partition, &sent.record, sent.lane, sent.record.offset};
   framer_->begin_file({});
   for (std::string_view rest = answer;;) {
     TRY_ASSIGN(const Framer::Step step, framer_->next(rest, true, parsed_));
@@ -87,7 +90,7 @@ Result<void> StreamAnswers::take(const StreamRun::Sent& sent, std::string_view a
   if (answer.empty()) return {};
   if (!options_.to) return print(sent, answer);
   if (framer_->json() != nullptr) return add_json(sent, answer, !options_.dead_letter);
-  const Results::Origin origin{sent.partition, &sent.record};
+  const Results::Origin origin{sent.partition, &sent.record, sent.lane, sent.record.offset};
   TRY_ASSIGN(const bool added, results_.add_plain(answer, origin));
   if (added) {
     framer_->count_lines(1);

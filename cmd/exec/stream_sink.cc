@@ -163,7 +163,7 @@ class StreamSink final : public Sink {
 StreamSink::StreamSink(SinkContext& context, Backend& backend)
     : context_(context),
       options_(context.options.group),
-      runner_(options_, backend.scratch_dir()),
+      runner_(options_, context.common, backend.scratch_dir()),
       results_(context, backend),
       crashes_(context),
       log_(context.account()),
@@ -196,11 +196,10 @@ std::int64_t StreamSink::attempt() const {
 
 void StreamSink::begin_run() {
   CHECK(phase_ == Phase::kIdle && !run_ && sent_ == 0);
-  auto make = context_.common.make_process;
-  if (!make) make = [this] { return std::make_unique<Command>(runner_); };
   run_.emplace(StreamRun::Options{
-      std::move(make), static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)),
-      answers_.delimiter, options_.tagged, options_.dead_letter && options_.to, attempt()});
+      std::bind_front(&CommandRunner::make, &runner_),
+      static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)), answers_.delimiter,
+      options_.tagged, options_.dead_letter && options_.to, attempt()});
   phase_ = options_.dead_letter ? Phase::kAdmitting : Phase::kRunning;
   steering_.begin_run(run_ms_ = steady_ms());
   first_line_ms_.reset();
@@ -253,8 +252,9 @@ bool StreamSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*
     if (sent_before_ + sent_ == 0) drop_run();
     if (options_.dead_letter && is_records)
       return take_unsent(p, {"--stream: " + fits.error().context});
-    refusal_ = fail(Errc::kInvalid, fmt::format("--stream: {} offset {}: {}", p.name(),
-                                                record.offset.value(), fits.error().context));
+    refusal_ =
+        fail(Errc::kInvalid, fmt::format("--stream: {}: {}", context_.place(p.at(), record.offset),
+                                         fits.error().context));
     return false;
   }
   if (sent_ == answered_) steering_.begin_round(steady_ms());
@@ -285,9 +285,9 @@ Result<void> StreamSink::take_answer(const StreamRun::Sent& sent, std::string_vi
     letter_bytes_ += sizeof(Letter) + sent.record.bytes();
   } else {
     if (taken.error().code != Errc::kCancelled)
-      taken.error().context = fmt::format(
-          "--stream: the answer to {}-{} offset {}: {}; {}", lane.at.topic, sent.partition.value(),
-          sent.record.offset.value(), taken.error().context, uncommitted());
+      taken.error().context = fmt::format("--stream: the answer to {}: {}; {}",
+                                          context_.place(lane.at, sent.record.offset),
+                                          taken.error().context, uncommitted());
     return taken;
   }
   ++answered_;
@@ -299,9 +299,8 @@ std::string StreamSink::uncommitted() const {
   if (phase_ == Phase::kProbing) return "none of its answers is committed";
   if (lanes_.empty()) return "all records are committed";
   const Lane& lane = lanes_.begin()->second;
-  return fmt::format("{}-{} is not committed from offset {}{}", lane.at.topic,
-                     lane.at.partition.value(), lane.first.value(),
-                     lanes_.size() > 1 ? ", nor are other partitions" : "");
+  return context_.uncommitted(lane.at, lane.first) +
+         (lanes_.size() > 1 ? ", nor are other partitions" : "");
 }
 
 Error StreamSink::miscounted(const std::string& what) const {
@@ -398,8 +397,8 @@ Result<void> StreamSink::on_failure(const CommandEnd& end) {
   std::int64_t delay_ms = shutdown_skew_ms(end);
   if (action == Attempts::Action::kRetry) {
     delay_ms = retry.attempts.delay_ms(outcome, options_);
-    context_.notice(fmt::format("{}-{} offset {}: {}; retrying in {} ms", at.topic,
-                                at.partition.value(), retry.offset.value(), why, delay_ms));
+    context_.notice(
+        fmt::format("{}: {}; retrying in {} ms", context_.place(at, retry.offset), why, delay_ms));
   } else {
     retry.condemned = Failure{why, end, retry.attempts.failures};
   }
@@ -490,6 +489,7 @@ StreamSteering::Sight StreamSink::sight(bool delivered) {
   s.revoked = std::ranges::any_of(lanes_, [&](const auto& lane) {
     return context_.subscription.find(lane.first)->state == ConsumedPartition::State::kRevoking;
   });
+  s.pressed = context_.pressed && !s.has_input;
   s.delivered = delivered;
   s.commit_due = results_.due();
   s.reads_ahead = [this] { return run_->reads_ahead(); };
@@ -610,13 +610,15 @@ Result<void> StreamSink::step() {
   if (phase_ == Phase::kAdmitting) TRY(admit());
   // While a commit has to be repeated, no result may be added.
   if (phase_ == Phase::kRunning && results_.accepts()) TRY(pump());
-  if (phase_ != Phase::kIdle || !results_.accepts()) return {};
-  if (taken_ > 0 && pending_signal() == 0) TRY(commit());
-  if (results_.holds_back() && results_.accepts() && context_.input_ended() &&
+  if (!results_.accepts()) return {};
+  if (phase_ == Phase::kIdle && taken_ > 0 && pending_signal() == 0) TRY(commit());
+  if (taken_ > 0 && phase_ != Phase::kIdle) return {};
+  if (results_.holds_back() && results_.accepts() && context_.input_stands() &&
       pending_signal() == 0) {
     TRY(results_.end_failures());
     TRY(results_.commit());
   }
+  if (phase_ != Phase::kIdle) return {};
   choose_lane();
   if (const auto records = results_.narrowed()) trials_.limit(*records);
   return {};

@@ -64,9 +64,10 @@ void StreamSteering::warn_of_silence(const Sight& s, std::int64_t now) {
 
 bool StreamSteering::must_close(const Sight& s, std::int64_t now) const {
   // A tagged command that has no room is more likely to be slow than to buffer.
-  const bool blocked = s.revoked || (!s.has_room && !rules_.tagged);
-  const bool stuck =
-      state_ == State::kOwing && blocked && s.has_read_all && now - heard_ms_ >= kSilenceCloseMs;
+  const bool blocked = s.revoked || ((!s.has_room || s.pressed) && !rules_.tagged);
+  const bool buffers = s.pressed && pace_.allowed() == INT64_MAX;
+  const bool stuck = state_ == State::kOwing && blocked && s.has_read_all &&
+                     now - heard_ms_ >= (buffers ? kStreamPollMs : kSilenceCloseMs);
   if (s.stays_open && state_ == State::kOwing &&
       now - heard_ms_ < kSilenceCloseMs + 2 * longest_silence_ms_)
     return false;

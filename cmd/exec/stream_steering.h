@@ -40,6 +40,7 @@ class StreamSteering {
     bool must_end = false;
     bool stays_open = false;  ///< but only once it has had the time to exit by itself
     bool revoked = false;     ///< the group waits for one of its partitions
+    bool pressed = false;     ///< no record comes until there is a commit
     bool delivered = true;    ///< the reader of standard output has all results
     bool commit_due = true;   ///< as far as the last commit goes
     std::function<bool()> reads_ahead = {};

@@ -189,7 +189,7 @@ Result<Framer::Step> Framer::next_json(std::string_view buffer, bool eof, Parsed
   using Kind = JsonSplitter::Kind;
   const JsonSplitter::Step step = splitter_.next(buffer, eof);
   if (step.kind == Kind::kPiece) {
-    const auto parsed = json_->parse(step.text, out, options_.padded);
+    const auto parsed = json_->parse(text_ = step.text, out, options_.padded);
     if (parsed) return give(step.consumed, out);
     if (splitter_.retry()) return next_json(buffer, eof, out);
     TRY(bad(parsed.error().code, parsed.error().context));
@@ -260,7 +260,7 @@ Result<Framer::Step> Framer::shape(std::string_view text, std::size_t consumed, 
         !(options_.key_delimiter && text.find(*options_.key_delimiter) != std::string_view::npos))
       return Step{Got::kSkipped, consumed};
   }
-  out.value = text;
+  out.value = text_ = text;
   out.value_given = true;
   if (options_.key_delimiter) {
     const std::size_t at = text.find(*options_.key_delimiter);

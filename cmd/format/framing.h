@@ -70,6 +70,8 @@ class Framer {
   /// A piece that the caller has cut off at the delimiter. Requires OnBad::kStop.
   [[nodiscard]] Result<void> take_line(std::string_view line, ParsedRecord& out);
 
+  /// The text of the last record, as next() had it. Only for delimited input and JSON records.
+  [[nodiscard]] std::string_view text() const { return text_; }
   /// Null unless the input is JSON.
   [[nodiscard]] const JsonRecordParser* json() const { return json_ ? &*json_ : nullptr; }
 
@@ -140,6 +142,7 @@ class Framer {
   std::unique_ptr<RecordReader> reader_;  ///< for --input and --record-start
   std::size_t extra_max_ = 0;  ///< bytes of input that a record takes beside its own, at most
   std::string file_;
+  std::string_view text_;
   std::int64_t number_ = 0;  ///< records met in this file
   std::int64_t lines_in_one_ = 0;
   std::size_t searched_ = 0;  ///< of an unfinished record: no delimiter begins below this

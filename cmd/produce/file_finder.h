@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "backend/resume_file.h"
 #include "produce/tracked_file.h"
 
 namespace spool {
@@ -37,7 +38,7 @@ class FileFinder {
   /// `all`: also look for the tracked files that are not wanted.
   [[nodiscard]] Result<FoundFiles> find(const std::vector<TrackedFile>& tracked, bool all);
   [[nodiscard]] bool is_state(const std::string& path) const {
-    return path == state_ || path == state_ + ".tmp";
+    return path == state_ || path == state_ + ".tmp" || path == state_ + kResultsSuffix;
   }
   /// The folders and files of globs that could not be read, each once.
   [[nodiscard]] std::vector<Error> take_unreadable() { return std::exchange(unreadable_, {}); }

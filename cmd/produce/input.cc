@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backend/consumer.h"
 #include "cli/context.h"
 #include "io/owner.h"
 
@@ -103,21 +104,16 @@ bool Input::readable_now() {
   return ::poll(&p, 1, 0) > 0;
 }
 
-Input::Event Input::wait(std::int64_t timeout_ms, const std::vector<int>& wake_fds, bool input) {
+Input::Event Input::wait(WaitSet& set, bool input) {
   if (pending_signal() != 0) return Event::kSignal;
   if (input && (fd_ < 0 || regular_)) return Event::kReadable;
-  std::vector<pollfd> fds;
-  fds.push_back({signal_fd(), POLLIN, 0});
-  for (const int fd : wake_fds)
-    fds.push_back({fd, POLLIN, 0});
-  if (input) fds.push_back({fd_, POLLIN, 0});
-  const auto timeout =
-      static_cast<int>(std::clamp<std::int64_t>(timeout_ms, -1, std::numeric_limits<int>::max()));
-  const int n = wait_for(fds, timeout);
+  set.add(signal_fd());
+  if (input) set.add(fd_);
+  const int n = wait_for(set.fds, set.timeout_ms);
   if (pending_signal() != 0) return Event::kSignal;
   if (n == 0) return Event::kTimeout;
   if (n < 0) return Event::kWake;  // interrupted: the caller looks around and comes again
-  if (input && fds.back().revents != 0) return Event::kReadable;
+  if (input && set.fds.back().revents != 0) return Event::kReadable;
   return Event::kWake;
 }
 

@@ -13,6 +13,8 @@
 
 namespace spool {
 
+struct WaitSet;
+
 /// Not thread-safe.
 class Input {
  public:
@@ -31,8 +33,8 @@ class Input {
   };
   /// Whether read() would return at once.
   [[nodiscard]] bool readable_now();
-  /// Waits; a negative time-out waits for ever. `input` false: not for the input.
-  [[nodiscard]] Event wait(std::int64_t timeout_ms, const std::vector<int>& wake_fds, bool input);
+  /// Waits for `set`, and for a signal. `input` false: not for the input.
+  [[nodiscard]] Event wait(WaitSet& set, bool input);
 
   enum class Got { kData, kFileEnd, kEnd };
   static constexpr std::size_t kReadBytes = std::size_t{256} << 10;

@@ -9,23 +9,14 @@
 
 #include <fmt/format.h>
 
-#include "backend/producer.h"
 #include "base/clock.h"
-#include "base/json_transcoder.h"
-#include "cli/child.h"
 #include "cli/endpoint.h"
-#include "cli/progress.h"
-#include "cli/restarts.h"
 #include "commands.h"
 #include "produce/bad_records.h"
 #include "produce/feed_run.h"
-#include "produce/file_loader.h"
-#include "produce/input.h"
 #include "produce/produce_hints.h"
-#include "produce/produce_options.h"
-#include "produce/record_encoder.h"
-#include "produce/record_fields.h"
-#include "produce/reporter.h"
+#include "produce/produce_loop.h"
+#include "produce/produce_program.h"
 #include "store/internal_topics.h"
 
 namespace spool {
@@ -43,157 +34,7 @@ constexpr TopicProducer::Hints kProduceHints{
     " (-K DELIM or -k KEY gives keys)",
     ", as --partitions N does for a new topic; --partitioner repartitions the records"};
 
-/// Whether named files are decompressed. Other framings take bytes as they are.
-bool unpacks(const Args& args) {
-  return !args.has("whole") && !args.has("format") && !args.has("delimiter") && !args.has("null");
-}
-
-/// What outlasts the ProduceLoops of a command.
-struct ProduceRun {
-  Restarts restarts;
-  FileLoader::Handles handles = {};
-  std::optional<std::int64_t> stored_before = {};  ///< by earlier commands with the resume file
-  /// By source, the place of the last skipped record, which a restart may read again.
-  std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>> skipped = {};
-  std::map<std::pair<std::int32_t, Offset>, int> refused_letters = {};
-};
-
-class ProduceLoop final : private TextTaker {
- public:
-  /// `reporter` is null without --report.
-  ProduceLoop(Producer& producer, ProduceRun& run, const ProduceOptions& options,
-              const Common& common, const Args& args, Framer framer, schema::Serdes serdes,
-              const Reporter* reporter)
-      : producer_(producer),
-        run_(run),
-        options_(options),
-        common_(common),
-        account_(*common.account),
-        reporter_(reporter),
-        args_(args),
-        unpacks_(unpacks(args)),
-        input_(options.files, unpacks_),
-        input_bytes_(options.command.empty() ? input_.total_bytes() : 0),
-        progress_(args, options.command.empty() && !options.follow && input_.reads_file()),
-        framer_(std::move(framer)),
-        encoder_(std::move(serdes), framer_.json() != nullptr),
-        skipped_earlier_(run.skipped) {
-    framer_.on_skip = std::bind_front(&ProduceLoop::on_skip, this);
-  }
-
-  /// The exit status.
-  int run();
-
- private:
-  enum class Flow { kOn, kStop };
-
-  [[nodiscard]] bool count_reached() const {
-    return options_.count && taken_earlier_ + taken_ >= *options_.count;
-  }
-  /// Whether the next records need no parsing or validation beyond finding the delimiter.
-  [[nodiscard]] bool at_plain_lines() const {
-    return options_.plain_lines() && !topic_->needs_key() && framer_.at_record() &&
-           run_.restarts.refusals.empty() && !skips_;
-  }
-  [[nodiscard]] std::size_t line_bytes_max() const {
-    return std::min(options_.framing.record_bytes_max, topic_->record_bytes_max());
-  }
-  /// Lines are transcoded only in named files.
-  [[nodiscard]] bool transcodes() const {
-    return framer_.transcodes() || (unpacks_ && !input_.name().empty());
-  }
-  void flush() {
-    if (producer_.flush()) flush_at_ms_ = 0;
-  }
-  void note_taken(std::int64_t records) {
-    taken_ += records;
-    account_.take(records);
-    account_.write(records);
-    if (options_.producer.linger_ms && flush_at_ms_ == 0)
-      flush_at_ms_ = steady_ms() + *options_.producer.linger_ms;
-  }
-  /// Fails, or skips the record, as --on-bad says.
-  [[nodiscard]] Result<Flow> reject(Errc code, const std::string& why) {
-    TRY(framer_.bad(code, why));
-    return Flow::kOn;
-  }
-
-  [[nodiscard]] Result<void> on_skip(Error why);
-  [[nodiscard]] bool is_counted();
-  [[nodiscard]] Result<Flow> set_aside(std::string_view text);
-  [[nodiscard]] Result<void> drop_cut_line(std::size_t from);
-  [[nodiscard]] bool any_failed();
-  [[nodiscard]] Flow wait_for_input(std::int64_t until_ms, int watch_fd);
-  void begin_file(const std::string& path, const std::string& name, bool skips) override;
-  bool take_lacking() override { return std::exchange(lacking_, false); }
-  void inspect(const std::string& path, std::string_view start) override;
-  Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
-  bool pause(std::int64_t until_ms, int fd) override {
-    return wait_for_input(until_ms, fd) == Flow::kOn;
-  }
-  void show_progress(std::int64_t done, std::int64_t total) override {
-    progress_.update(done, taken_, {done, total});
-  }
-  void note_working() override { run_.restarts.note_working(); }
-  [[nodiscard]] Flow pace();
-  void tee(std::string_view text);
-  [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
-  [[nodiscard]] Flow take_plain_lines(std::string_view text, Taken& taken);
-  [[nodiscard]] bool feed();
-  [[nodiscard]] Result<Flow> take_records(std::string_view text, bool eof, Taken& taken);
-  [[nodiscard]] Result<Flow> take_buffer(std::size_t bytes, bool eof);
-  [[nodiscard]] Result<Flow> wait_for_text();
-  [[nodiscard]] Result<void> send_given();
-  [[nodiscard]] Result<void> pump();
-  [[nodiscard]] std::int64_t count_rest();
-  void say_lost_output();
-  bool check(const Result<void>& done);
-  void finish(const Result<void>& pumped);
-  void finish_transaction(const Result<void>& pumped);
-
-  Producer& producer_;
-  ProduceRun& run_;
-  const ProduceOptions& options_;
-  const Common& common_;
-  Account& account_;
-  const Reporter* const reporter_;
-  const Args& args_;
-  InputCommand command_;
-  const bool unpacks_;
-  Input input_;
-  const std::int64_t input_bytes_;
-  Progress progress_;
-  Framer framer_;
-  std::unique_ptr<FileLoader> loader_;    ///< with --resume or -f, instead of input_
-  std::optional<RecordNumbers> numbers_;  ///< with --resume
-  RecordEncoder encoder_;
-  RecordFields fields_{options_, framer_, encoder_, common_.quiet};
-  decltype(ProduceRun::skipped) skipped_earlier_;
-  JsonTranscoder transcoder_;
-  Buffer buffer_;
-  TopicProducer* topic_ = nullptr;  ///< of the last record
-  TopicProducer* dead_letters_ = nullptr;
-  std::optional<Error> bad_;      ///< why the last record is to go there
-  bool chose_partition_ = false;  ///< for that record
-  bool skips_ = false;            ///< the present file's text existed before --skip-existing
-  bool lacking_ = false;
-  std::vector<HeaderView> headers_;
-  std::string source_name_;
-  SystemClock clock_;
-  TimestampMs now_;
-  int feed_pause_ = 0;      ///< reads before feed() tries again
-  std::int64_t taken_ = 0;  ///< valid records, including one that the producer failed to send
-  std::int64_t taken_earlier_ = 0;  ///< by this command, up to the checkpoint that it resumes from
-  std::int64_t flush_at_ms_ = 0;    ///< when --linger ends; 0 if no record lingers
-  std::int64_t last_input_ms_ = 0;
-  std::int64_t rate_start_ms_ = 0;
-  std::size_t tee_lost_ = 0;  ///< bytes of the failed write to stdout
-  bool timed_out_ = false;
-  bool interrupted_ = false;  ///< exit by the pending signal, even after an error
-  int output_problem_ = 0;
-  int status_ = status::kOk;
-  std::string last_error_;
-};
+}  // namespace
 
 /// Whether an earlier attempt has counted this bad record.
 bool ProduceLoop::is_counted() {
@@ -220,15 +61,21 @@ Result<void> ProduceLoop::on_skip(Error why) {
 
 /// Sends the text of the record that `bad_` is about to the dead-letter topic.
 Result<ProduceLoop::Flow> ProduceLoop::set_aside(std::string_view text) {
-  const Error why = *std::exchange(bad_, std::nullopt);
-  DeadLetter letter(text, options_.framing, *dead_letters_, source_name_, framer_.position().first,
-                    why);
+  Error why = *std::exchange(bad_, std::nullopt);
+  TRY(stop_if_failed_here());
+  // The program's stage names the place by itself.
+  if (const std::string place = framer_.place() + ": ";
+      program_ != nullptr && why.context.starts_with(place))
+    why.context.erase(0, place.size());
+  const TopicProducer& limits =
+      program_ != nullptr ? *program_->target().topics().at(dead_letters_->name()) : *dead_letters_;
+  DeadLetter letter(text, options_.framing, limits, source_name_, framer_.position().first, why);
   if (numbers_ && run_.restarts.refusals.contains(numbers_->upcoming()) &&
       ++run_.refused_letters[numbers_->upcoming()] > kRefusedLettersMax)
     return fail(Errc::kConflict, fmt::format("{}; '{}' does not take it either", why.message(),
                                              dead_letters_->name()));
   lacking_ = lacking_ || letter.truncated;
-  if (!is_counted()) {
+  if (program_ == nullptr && !is_counted()) {
     account_.take();
     account_.dead_letter();
     if (account_.totals().dead_lettered == 1 && !common_.quiet)
@@ -284,7 +131,11 @@ ProduceLoop::Flow ProduceLoop::wait_for_input(std::int64_t until_ms, int watch_f
     if (until_ms != 0 && now >= until_ms) return Flow::kOn;
     if (until_ms != 0) timeout = timeout < 0 ? until_ms - now : std::min(timeout, until_ms - now);
     const bool tracked = options_.tracks_files();
-    const Input::Event event = input_.wait(timeout, {producer_.wake_fd(), watch_fd}, !tracked);
+    WaitSet wait;
+    if (timeout >= 0) wait.at_most(timeout);
+    wait.add(watch_fd);
+    producer_.prepare_wait(wait);
+    const Input::Event event = input_.wait(wait, !tracked);
     pollfd watch{watch_fd, POLLIN, 0};
     if (tracked ? ::poll(&watch, 1, 0) > 0
                 : event == Input::Event::kReadable || input_.readable_now())
@@ -302,7 +153,10 @@ ProduceLoop::Flow ProduceLoop::pace() {
     flush();
     if (producer_.failed()) return Flow::kStop;
     if (any_failed()) break;
-    (void)input_.wait(std::max<std::int64_t>(due - steady_ms(), 0), {producer_.wake_fd()}, false);
+    WaitSet wait;
+    wait.at_most(due - steady_ms());
+    producer_.prepare_wait(wait);
+    (void)input_.wait(wait, false);
   }
   now_ = clock_.now();
   return Flow::kOn;
@@ -317,6 +171,7 @@ void ProduceLoop::tee(std::string_view text) {
 
 Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (skips_) return Flow::kOn;
+  TRY(stop_if_failed_here());
   if (count_reached()) return Flow::kStop;
   if (options_.rate && pace() == Flow::kStop) {
     note_taken(1);
@@ -335,24 +190,17 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
     return reject(Errc::kInvalid, framer_.json() != nullptr
                                       ? framer_.json()->missing_value()
                                       : "the record has no value; add %v to the format");
-  ProducerRecord record{options_.timestamp.value_or(parsed.timestamp.value_or(now_)), parsed.key,
-                        parsed.value, parsed.headers};
+  ProducerRecord record{parsed.timestamp.value_or(now_), parsed.key, parsed.value, parsed.headers};
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
-  if (options_.key) record.key = *options_.key;
-  if (options_.source_key) record.key = source_name_;
-  if (fields_.applies())
-    if (const auto done = fields_.apply(topic_->name(), record); !done) {
-      if (status_of(done.error()) != status::kBadInput) return fail(done.error());
-      return reject(done.error().code, done.error().context);
-    }
-  if (!options_.headers.empty() || options_.source_header) {
-    headers_.assign(parsed.headers.begin(), parsed.headers.end());
-    for (const HeaderArgument& h : options_.headers)
-      headers_.push_back({h.name, h.value});
-    if (options_.source_header) headers_.push_back({*options_.source_header, source_name_});
-    record.headers = headers_;
+  if (program_ != nullptr) {
+    record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
+    if (options_.source_key) record.key = source_name_;  // so that -j keeps a file's order
+  } else if (const auto done = fields_.apply(topic_->name(), source_name_, record); !done) {
+    if (status_of(done.error()) != status::kBadInput) return fail(done.error());
+    return reject(done.error().code, done.error().context);
   }
-  const auto partition = topic_->assign(record, parsed.partition, kProduceHints);
+  const auto partition =
+      topic_->assign(record, program_ != nullptr ? std::nullopt : parsed.partition, kProduceHints);
   if (!partition) return reject(partition.error().code, partition.error().context);
   if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
   if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
@@ -457,6 +305,7 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
   framer_.begin_file(path);
   transcoder_ = JsonTranscoder(!framer_.transcodes());
   source_name_ = name;
+  if (program_ != nullptr) program_->begin_file(name);
 }
 
 void ProduceLoop::inspect(const std::string& path, std::string_view start) {
@@ -592,6 +441,12 @@ bool ProduceLoop::check(const Result<void>& done) {
   if (run_.restarts.absorb_refusal(producer_, error) ||
       ((options_.resume || (options_.follow && taken_ == 0)) && run_.restarts.absorb(error)))
     return false;
+  if (program_ != nullptr && program_->stopped_within_file() && !run_.failure &&
+      pending_signal() == 0) {
+    run_.failure = error;
+    run_.restarts.again();
+    return false;
+  }
   if (const auto record = producer_.refused(); record && !error.subject.empty())
     error.context = fmt::format("record {}: {}", record->offset.value() + 1, error.context);
   if (pending_signal() != 0 && error.code == Errc::kCancelled) {
@@ -620,7 +475,9 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (!options_.resume) {
     // The input after a bad record does not count as read.
     const std::int64_t rest = pumped ? count_rest() : 0;
-    say_counts(producer_, taken_ + rest + account_.totals().dead_lettered, closing_failed);
+    if (program_ != nullptr) say_program_counts(*program_, rest, closing_failed);
+    if (program_ == nullptr)
+      say_counts(producer_, taken_ + rest + account_.totals().dead_lettered, closing_failed);
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
     say("run the same command again to store the rest");
   }
@@ -684,14 +541,16 @@ int ProduceLoop::run() {
   const auto start = [&]() -> Result<void> {
     if (options_.topic) {
       TRY(encoder_.prepare(*options_.topic));
-      framer_.csv().type_of =
-          std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
+      if (program_ == nullptr)
+        framer_.csv().type_of =
+            std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
       TRY_ASSIGN(topic_, producer_.open_topic(*options_.topic));
     }
     if (options_.dead_letter) {
       TRY_ASSIGN(dead_letters_,
                  open_dead_letters(producer_, *options_.dead_letter, options_.producer));
     }
+    if (program_ != nullptr) TRY(start_program(*program_, options_, framer_, fields_));
     if (ResumeFile* const file = producer_.resume_file()) {
       numbers_.emplace(*file, *topic_);
       std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
@@ -704,7 +563,11 @@ int ProduceLoop::run() {
     }
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
   };
-  if (check(start())) options_.producer.transactional ? finish_transaction(pump()) : finish(pump());
+  if (check(start())) {
+    Result<void> pumped = pump();
+    if (run_.failure) pumped = fail(*run_.failure);
+    options_.producer.transactional ? finish_transaction(pumped) : finish(pumped);
+  }
   if (run_.restarts.wanted() && status_ == status::kOk) {
     if (loader_) run_.handles = loader_->handles();
     return status_;
@@ -718,8 +581,6 @@ int ProduceLoop::run() {
   say(fmt::format("no input for {} ms", *common_.timeout_ms));
   return status::kTimeout;
 }
-
-}  // namespace
 
 int produce_at(const Endpoint& given, const Args& args) {
   Endpoint endpoint = given;
@@ -754,6 +615,9 @@ int produce_at(const Endpoint& given, const Args& args) {
   hint_before_input(*options, endpoint.common);
   install_signals();
   std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
+  if (options->program.exec)
+    if (const auto ready = prepare_program(options->program, endpoint.common); !ready)
+      return report_failure("produce", ready.error());
   ProduceRun run{Restarts(endpoint.common, options->follow, "loading")};
   run.restarts.dead_letters_in_target = true;
   if (options->resume) {
@@ -771,15 +635,22 @@ int produce_at(const Endpoint& given, const Args& args) {
     const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
     if (!backend) return not_opened(backend.error());
     run.restarts.prepare(options->producer.resume);
-    const auto producer = (*backend)->producer(options->producer);
+    auto producer = (*backend)->producer(options->producer);
     if (!producer) return not_opened(producer.error());
+    ProgramStage* program = nullptr;
+    if (options->program.exec) {
+      const auto added =
+          ProgramStage::insert(*producer, options->producer, **backend, endpoint.common);
+      if (!added) return not_opened(added.error());
+      program = *added;
+    }
     if (std::exchange(used, true)) {
       framer = Framer::make(options->framing);
       serdes = schema::open_serdes(endpoint.schemas);
     }
     if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
-    return ProduceLoop(**producer, run, *options, endpoint.common, args, std::move(*framer),
-                       std::move(*serdes), reporter.get())
+    return ProduceLoop(**producer, program, run, *options, endpoint.common, args,
+                       std::move(*framer), std::move(*serdes), reporter.get())
         .run();
   });
   if (result == status::kOk && pending_signal() != 0) die_of(pending_signal());

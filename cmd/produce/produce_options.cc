@@ -113,6 +113,7 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   }
   out.record_start = args.value("record-start");
   out.json_lines = out.mode == FramingOptions::Mode::kDelimiter && out.delimiter == "\n" &&
+                   !args.has("exec") &&
                    (args.has("key-from") || args.has("timestamp-from") || args.has("value-schema"));
   out.warns = !args.has("quiet");
   return {};
@@ -366,6 +367,28 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   return {};
 }
 
+Result<void> read_program(const Args& args, ProduceOptions& out) {
+  TRY(read_program_options(args, true, out.program));
+  if (!out.program.exec) return {};
+  if (!out.topic) return fail(Errc::kUsage, "--exec requires a topic on the command line");
+  if (out.count && out.resume)
+    return fail(Errc::kUsage, "-c cannot be used with both --exec and --resume");
+  for (const std::string_view name : {"whole", "record-start"})
+    if (out.program.stream && args.has(name))
+      return fail(Errc::kUsage, fmt::format("--stream needs one line for each record; with --{}, "
+                                            "omit it, so that each record gets a command",
+                                            name));
+  for (const std::string_view name : {"whole", "format", "source-key", "source-header"})
+    if (out.program.batch > 1 && args.has(name))
+      return fail(Errc::kUsage, fmt::format("--batch cannot tell which record a result is for, as "
+                                            "--{} needs; omit it, or use --stream",
+                                            name));
+  if (out.framing.format.find("%p") != std::string::npos)
+    return fail(Errc::kUsage, "a result cannot keep the partition of -F's %p; use -J");
+  out.program.keep_metadata = out.program.batch == 1;
+  return {};
+}
+
 }  // namespace
 
 Result<std::int64_t> read_number(std::string_view option, std::string_view text, std::int64_t min,
@@ -413,6 +436,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_creation(args, validate_config, out));
   TRY(read_dead_letter(args, out));
   TRY(read_tracking(args, out));
+  TRY(read_program(args, out));
   TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");
   if (!out.command.empty() && !out.read_input)

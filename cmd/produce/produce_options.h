@@ -11,6 +11,7 @@
 #include "base/ids.h"
 #include "cli/options.h"
 #include "cli/values.h"
+#include "consume/group_options.h"
 #include "format/framing.h"
 #include "format/json_query.h"
 #include "store/partitioner.h"
@@ -46,16 +47,20 @@ struct ProduceOptions {
   bool report = false;
   std::string report_format = "%p %o";
   ProducerOptions producer;
+  GroupOptions program;              ///< --exec and its options
   std::vector<std::string> command;  ///< with a transaction: whose output is the input
 
   [[nodiscard]] bool tracks_files() const { return resume || follow; }
+  /// Whether RecordFields does more than set a timestamp.
+  [[nodiscard]] bool sets_fields() const {
+    return key || !headers.empty() || source_key || source_header || key_from || timestamp_from ||
+           framing.schemas.any();
+  }
   /// Whether each line is a value and nothing else is to be looked at.
   [[nodiscard]] bool plain_lines() const {
     return framing.mode == FramingOptions::Mode::kDelimiter && framing.delimiter.size() == 1 &&
-           !framing.key_delimiter && !framing.null_marker && !framing.tombstones && !key &&
-           headers.empty() && !source_key && !source_header && !count && !rate && !key_from &&
-           !timestamp_from && !framing.schemas.any() && !framing.record_start &&
-           framing.skip_lines == 0 &&
+           !framing.key_delimiter && !framing.null_marker && !framing.tombstones &&
+           !sets_fields() && !count && !rate && !framing.record_start && framing.skip_lines == 0 &&
            producer.partitioner.value_or(producer.default_partitioner) !=
                PartitionerKind::kRoundRobin &&
            producer.partitioner.value_or(producer.default_partitioner) != PartitionerKind::kRandom;

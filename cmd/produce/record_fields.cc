@@ -75,9 +75,24 @@ Result<void> RecordFields::encode(std::string_view topic, ProducerRecord& record
                                            bytes, options_.framing.record_bytes_max));
 }
 
-Result<void> RecordFields::apply(std::string_view topic, ProducerRecord& record) {
-  return options_.framing.schemas.any() ? encode(topic, record)
-                                        : take_fields(record.value.value_or(""), record);
+Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
+                                 ProducerRecord& record) {
+  if (options_.timestamp.value_or(kNoTimestamp) != kNoTimestamp)
+    record.timestamp = *options_.timestamp;
+  if (options_.key) record.key = *options_.key;
+  if (options_.source_key) record.key = file;
+  if (options_.framing.schemas.any()) {
+    TRY(encode(topic, record));
+  } else if (options_.key_from || options_.timestamp_from) {
+    TRY(take_fields(record.value.value_or(""), record));
+  }
+  if (options_.headers.empty() && !options_.source_header) return {};
+  headers_.assign(record.headers.begin(), record.headers.end());
+  for (const HeaderArgument& h : options_.headers)
+    headers_.push_back({h.name, h.value});
+  if (options_.source_header) headers_.push_back({*options_.source_header, file});
+  record.headers = headers_;
+  return {};
 }
 
 void RecordFields::report() const {

@@ -1,5 +1,5 @@
 #pragma once
-/// What produce takes from a record's JSON value: --key-from, --timestamp-from and the encodings.
+/// What the options of produce do to a record: its key, timestamp and headers, and the encodings.
 
 #include <cstdint>
 #include <string>
@@ -17,11 +17,9 @@ class RecordFields {
                bool quiet)
       : options_(options), framer_(framer), encoder_(encoder), quiet_(quiet) {}
 
-  [[nodiscard]] bool applies() const {
-    return options_.framing.schemas.any() || options_.key_from || options_.timestamp_from;
-  }
-  /// `record` borrows from this until the next call.
-  [[nodiscard]] Result<void> apply(std::string_view topic, ProducerRecord& record);
+  /// `record` borrows from this until the next call, and from the name of its `file`.
+  [[nodiscard]] Result<void> apply(std::string_view topic, std::string_view file,
+                                   ProducerRecord& record);
   void warn_about(const ParsedRecord& parsed);
   /// At the end of the command.
   void report() const;
@@ -36,6 +34,7 @@ class RecordFields {
   RecordEncoder& encoder_;
   const bool quiet_;
   std::string field_key_;
+  std::vector<HeaderView> headers_;
   std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed
   bool warned_of_seconds_ = false;
 };

@@ -21,6 +21,10 @@ RecordNumbers::RecordNumbers(ResumeFile& file, TopicProducer& topic)
     : file_(file), topic_(topic), partitions_(partitions_to_use(file, topic)) {
   std::int32_t source = 0;
   for (const ResumePoint::Source& known : file.next.sources) {
+    if (known.at.topic != kFilesTopic) {
+      ++source;
+      continue;
+    }
     const auto number = static_cast<std::size_t>(known.at.partition.value());
     sources_.resize(std::max(sources_.size(), number + 1), -1);
     sources_[number] = source++;

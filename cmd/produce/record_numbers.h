@@ -21,6 +21,9 @@ class RecordNumbers {
   void select(std::int32_t file);
   /// Whether the target has records of the file that have not been sent again yet.
   [[nodiscard]] bool is_ahead(std::int32_t file);
+  [[nodiscard]] bool is_ahead() const {
+    return stored_end(selected_) > file_.source(selected_).next;
+  }
   /// Those records will never be sent again.
   void abandon(std::int32_t file);
 

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <array>
 #include <csignal>
 #include <poll.h>
 #include <unistd.h>
@@ -34,9 +33,10 @@ constexpr std::int64_t kBytesPerCount = 128;
 Result<void> Replayer::work() {
   TRY(add_sources());
   left_ = options_.read.count;
-  if (file_ != nullptr && !options_.verbatim) track_ranges();
+  if (file_ != nullptr && !options_.verbatim && program_ == nullptr) track_ranges();
   if (target_ != nullptr) TRY(add_targets());
   if (options_.read.group.dead_letter) TRY(open_dead_letters());
+  if (program_ != nullptr) TRY(start_program());
   if (!options_.groups.empty()) {
     const auto selects = std::bind_front(&RecordDecoder::selects, &decoder_);
     TRY_ASSIGN(groups_,
@@ -74,11 +74,18 @@ void Replayer::show_progress() {
   run_.progress.update(target_ != nullptr ? run_.bytes : output_.bytes(), run_.records, part);
 }
 
+Result<void> Replayer::poll_program() {
+  if (program_ == nullptr) return {};
+  program_->poll();
+  return program_->failed() ? program_->finish() : Result<void>();
+}
+
 /// What is to be done from time to time.
 Result<void> Replayer::look_after(std::int64_t now) {
   looks_ %= kRecordsPerLook;
   if (target_ == nullptr) output_.note_records(account().totals().written);
   show_progress();
+  TRY(poll_program());
   if (target_ == nullptr || !changed_) return {};
   return target_->checkpoint_due(now >= next_sync_ns_) ? checkpoint() : Result<void>();
 }
@@ -161,10 +168,11 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
       }
       left = std::min(left, patience);
     }
-    std::array<pollfd, 2> fds{
-        {{signal_fd(), POLLIN, 0}, {target_ != nullptr ? -1 : STDOUT_FILENO, 0, 0}}};
-    wait_for(fds, static_cast<int>(std::min<std::int64_t>(left / kNanosPerMs, INT32_MAX)));
-    if ((fds[1].revents & (POLLERR | POLLHUP | POLLNVAL)) != 0) die_of(SIGPIPE);
+    WaitSet wait{{{signal_fd(), POLLIN, 0}, {target_ != nullptr ? -1 : STDOUT_FILENO, 0, 0}}};
+    wait.at_most(left / kNanosPerMs);
+    if (program_ != nullptr) program_->prepare_wait(wait);
+    wait.wait();
+    if ((wait.fds[1].revents & (POLLERR | POLLHUP | POLLNVAL)) != 0) die_of(SIGPIPE);
   }
 }
 
@@ -185,12 +193,13 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
         refusal != refusals.end())
       return refuse(refusal->second);
   if (source.needs_key && !record.key) return refuse(missing_key(target_name(source.at().topic)));
-  const ProducerRecord out{options_.timestamps_now ? clock_.now() : record.timestamp,
-                           record.key,
-                           record.value,
-                           options_.origin_headers ? origin_headers_.with(source, record)
-                                                   : std::span<const HeaderView>(*record.headers),
-                           {source.number, record.offset, source.batch().codec()}};
+  const ProducerRecord out{
+      options_.timestamps_now && program_ == nullptr ? clock_.now() : record.timestamp,
+      record.key,
+      record.value,
+      options_.origin_headers ? origin_headers_.with(source, record)
+                              : std::span<const HeaderView>(*record.headers),
+      {source.number, record.offset, source.batch().codec()}};
   const std::size_t bytes = out.bytes();
   if (!source.target->fits(out))
     return refuse(
@@ -204,7 +213,7 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
   }
   source.first_unsaved = std::min(source.first_unsaved, record.offset);
   run_.bytes += static_cast<std::int64_t>(bytes);
-  account().write();
+  program_ != nullptr ? account().give_back(1) : account().write();  // its stage counts it
   if (source.target->send(partition, out)) return true;
   if (target_->failed()) TRY(target_->finish());
   return fail(Errc::kCancelled, "cancelled");
@@ -215,7 +224,11 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   CHECK(phase_ == Phase::kCopying);
   PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
-  TRY_ASSIGN(const RecordView* const selected, decoder_.select(source, *source.counted));
+  auto chosen = decoder_.select(source, *source.counted);
+  // The program's stage sets it aside.
+  if (!chosen && program_ != nullptr && dead_letters_ && decoder_.take_undecodable())
+    chosen = &record;
+  TRY_ASSIGN(const RecordView* const selected, std::move(chosen));
   if (selected != nullptr && ends_.writer != nullptr &&
       source.target->stored_ahead(source.number, partition) >= record.offset) {
     TRY(emit(source, record, partition));  // it is only compared

@@ -80,7 +80,7 @@ Result<void> Replayer::load_source_ends() {
 /// What is due between two rounds.
 Result<void> Replayer::tend(bool caught_up) {
   const std::int64_t now = Pacer::now_ns();
-  if (caught_up && changed_ && ends_.writer != nullptr) TRY(push_out());
+  if (caught_up && (program_ != nullptr || (changed_ && ends_.writer != nullptr))) TRY(push_out());
   if (caught_up && ends_.writer == nullptr)
     next_sync_ns_ = std::min(next_sync_ns_, synced_ns_ + kCaughtUpCommitNs);
   if (run_.progress.enabled() && !options_.verbatim && now >= next_backlog_ns_) {
@@ -139,6 +139,7 @@ Result<Replayer::Flow> Replayer::await_records() {
   if (options_.verbatim) wait.at_most(kVerbatimPollMs + std::ssize(sources_));
   wait.add(signal_fd());
   ends_.finder->prepare_wait(wait);
+  if (program_ != nullptr) program_->prepare_wait(wait);
   wait.wait();
   if (pending_signal() != 0) return Flow::kStop;
   TRY(ends_.finder->poll());

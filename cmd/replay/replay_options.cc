@@ -36,6 +36,10 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
     return fail(Errc::kUsage, "--backlog requires --resume FILE, or --verbatim and its target");
   }
   if (!options.to_target()) {
+    if (args.has("exec"))
+      return fail(Errc::kUsage,
+                  "--exec stores its results with --to-topic, --to-dir or --to-bootstrap-server; "
+                  "to print them, use consume --exec");
     if (options.read.follow)
       return fail(Errc::kUsage,
                   "-f forwards to --to-topic, --to-dir or --to-bootstrap-server; to "
@@ -51,13 +55,13 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
   }
   for (const std::string_view name :
        {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "unbuffered", "raw"})
-    if (args.has(name))
+    if (args.has(name) && (!args.has("exec") || name == "unbuffered" || name == "raw"))
       return fail(
           Errc::kUsage,
           fmt::format("--{} formats printed records and cannot be used with a replay target",
                       name));
   if (options.read.schemas.any() && !args.has("where") && !args.has("grep") && !args.has("key") &&
-      !options.read.skip_undecodable)
+      !options.read.skip_undecodable && !args.has("exec"))
     return fail(Errc::kUsage,
                 "a replay target gets the original bytes, so a schema needs --where, --grep, --key "
                 "or --skip-undecodable");
@@ -73,6 +77,22 @@ Result<void> check_verbatim(const Args& args) {
           Errc::kUsage,
           fmt::format("--verbatim copies whole batches unchanged and cannot be used with --{}",
                       name));
+  return {};
+}
+
+Result<void> check_program(const Args& args, const ConsumeOptions& read) {
+  if (!read.group.exec) return {};
+  if (args.has("verbatim"))
+    return fail(Errc::kUsage,
+                "--verbatim copies whole batches unchanged and cannot be used with --exec");
+  if (args.has("groups"))
+    return fail(Errc::kUsage,
+                "--groups cannot translate offsets, because --exec replaces the records");
+  if ((args.has("origin-headers") || args.value("timestamps") == "keep") && !read.json &&
+      !read.group.stream && !read.group.keep_metadata)
+    return fail(Errc::kUsage,
+                fmt::format("with --exec, --{} requires --stream, --keep-metadata or -J",
+                            args.has("origin-headers") ? "origin-headers" : "timestamps keep"));
   return {};
 }
 
@@ -137,6 +157,7 @@ Result<ReplayOptions> read_replay_options(const Args& args, TimestampMs now) {
   TRY_ASSIGN(out.resume, read_resume(args, ResumeKind::kReplay));
   out.verbatim = args.has("verbatim");
   out.backlog = args.has("backlog");
+  TRY(check_program(args, out.read));
   TRY(check_target(args, out));
   TRY(read_groups(args, out));
   out.filter = filter_of(args);

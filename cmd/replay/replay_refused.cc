@@ -85,8 +85,8 @@ Error Replayer::with_first_unstored(Error error) const {
     const std::string place = fmt::format("{}-{}", target_name(s.at().topic), partition.value());
     if (first == nullptr || error.subject == place) first = &s;
   }
-  if (first == nullptr || !options_.read.follow || recovery_of(error.code) != Recovery::kStop ||
-      error.code == Errc::kConflict)
+  if (first == nullptr || program_ != nullptr || !options_.read.follow ||
+      recovery_of(error.code) != Recovery::kStop || error.code == Errc::kConflict)
     return error;
   error.context = "cannot forward: " + error.context;
   return at_offset(*first, first->first_unsaved, std::move(error));

@@ -23,6 +23,21 @@ constexpr double kAnnouncedSeconds = 5;
 /// The last record of a range is looked for among so many offsets, which may be markers.
 constexpr std::int64_t kLastOffsets = 8;
 
+/// Only what says how a program is run, and in which form it gets the records.
+ConsumeOptions unfiltered(const ConsumeOptions& options) {
+  ConsumeOptions out;
+  out.follow = options.follow;
+  out.format = options.format;
+  out.json = options.json;
+  out.embed_json = options.embed_json;
+  out.delimiter = options.delimiter;
+  out.key_delimiter = options.key_delimiter;
+  out.null_marker = options.null_marker;
+  out.schemas = options.schemas;
+  out.group = options.group;
+  return out;
+}
+
 }  // namespace
 
 Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
@@ -92,11 +107,6 @@ Result<void> Replayer::add_sources() {
     s.done = s.synced = s.start;
   }
   return {};
-}
-
-std::uint64_t source_checksum(const RecordView& record) {
-  return record_checksum(record.key, record.value) +
-         static_cast<std::uint64_t>(record.timestamp.value());
 }
 
 namespace {
@@ -289,11 +299,37 @@ Result<void> Replayer::add_targets() {
       if (target_name(s.at().topic) != name) continue;
       s.target = target;
       // In a compacted source its end is near as well; but a cluster does not even take it.
-      s.needs_key = compacts && (ends_.writer == nullptr || !s.info->config.compacts());
+      s.needs_key = compacts && program_ == nullptr &&
+                    (ends_.writer == nullptr || !s.info->config.compacts());
       s.rule = &kept;
     }
   }
   return {};
+}
+
+Result<void> Replayer::start_program() {
+  ConsumeOptions text = unfiltered(options_.read);
+  Upstream upstream;
+  std::vector<ProgramStage::Input> inputs;
+  for (const ReplaySource& s : sources_) {
+    const bool told = options_.partitions == ReplayOptions::Partitions::kKeep;
+    upstream.routes[s.at().topic] = {s.target->name(), told ? ResultPartition::kInput
+                                                       : s.rule->keep
+                                                           ? ResultPartition::kInputUnlessMoved
+                                                           : ResultPartition::kByKey};
+    inputs.push_back({s.at(), s.number, s.start});
+    text.group.other_outputs.insert(*(text.group.to = s.target->name()));
+  }
+  TRY(open_result_encoder(result_schemas, text.json, text.group));
+  if (options_.timestamps_now)
+    upstream.shape = [this](Offset /*offset*/, ProducerRecord& record) {
+      record.timestamp = clock_.now();
+      return Result<void>();
+    };
+  TRY_ASSIGN(Printer printer, Printer::make(text));
+  return program_->start({std::move(text), std::move(printer), std::move(inputs),
+                          std::move(upstream), std::move(program_serdes), dead_letters_.get(),
+                          std::bind_front(&Replayer::sync_source, this)});
 }
 
 /// Making a partition, or repairing its end, takes syncs of the disk: before the pace begins.

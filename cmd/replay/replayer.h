@@ -29,6 +29,7 @@
 #include "replay/group_mover.h"
 #include "replay/pacer.h"
 #include "replay/replay_options.h"
+#include "stage/program_stage.h"
 
 namespace spool {
 
@@ -96,8 +97,9 @@ struct ReplayEnds {
   std::vector<TopicInfo> topics = {};
   bool outdated = false;  ///< topics or partitions have come or gone since
   Backend* to = nullptr;
-  bool clone = false;          ///< a verbatim copy that keeps the topic ids
-  Producer* target = nullptr;  ///< null: records are printed
+  bool clone = false;               ///< a verbatim copy that keeps the topic ids
+  Producer* target = nullptr;       ///< null: records are printed
+  ProgramStage* program = nullptr;  ///< with --exec, the target
   // Set where the target is a directory.
   ReplayWriter* writer = nullptr;
   Store* store = nullptr;  ///< the writer's
@@ -107,9 +109,6 @@ struct ReplayEnds {
 [[nodiscard]] Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
                                                                  const ConsumeOptions& options);
 
-/// What a checkpoint notes of a record of the source.
-[[nodiscard]] std::uint64_t source_checksum(const RecordView& record);
-
 class VerbatimCopy;
 
 class Replayer {
@@ -118,6 +117,7 @@ class Replayer {
            const Printer& printer, schema::Serdes serdes)
       : consumer_(*ends.consumer),
         target_(ends.target),
+        program_(ends.program),
         file_(target_ != nullptr ? target_->resume_file() : nullptr),
         ends_(ends),
         run_(run),
@@ -133,6 +133,9 @@ class Replayer {
     int status = status::kOk;  ///< of what is reported already
   };
   [[nodiscard]] Outcome run();
+  /// With --exec, before run(): the schemas of the program's input and of its results.
+  schema::Serdes program_serdes;
+  schema::SerdeOptions result_schemas;
 
  private:
   enum class Flow { kOn, kStop };
@@ -152,6 +155,8 @@ class Replayer {
   [[nodiscard]] Result<TopicInfo> grow(TopicInfo topic, std::int32_t partitions);
   [[nodiscard]] Result<PartitionRule> rule_for(const TopicInfo& target);
   [[nodiscard]] Result<void> open_targets();
+  [[nodiscard]] Result<void> start_program();
+  [[nodiscard]] Result<void> poll_program();
   void track_ranges();
   void note_ranges();
   [[nodiscard]] Result<void> move_groups();
@@ -189,6 +194,7 @@ class Replayer {
 
   Consumer& consumer_;
   Producer* const target_;
+  ProgramStage* const program_;
   ResumeFile* const file_;  ///< the target's, with --resume
   ReplayEnds& ends_;
   ReplayRun& run_;

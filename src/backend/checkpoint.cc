@@ -101,6 +101,14 @@ bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out,
   } else if (what == "end") {
     auto& e = out.ends[f.at()];
     e = {f.offset(), f.witness(), Epoch(f.none() ? -1 : f.natural<std::int32_t>())};
+  } else if (what == "program") {
+    out.program.emplace();
+  } else if (what == "processed" && out.program) {
+    Witness& last = out.program->processed[f.natural<std::int32_t>()];
+    last = {f.offset(), f.natural<std::uint64_t>()};
+  } else if (what == "mark" && out.program) {
+    std::string& mark = out.program->marks[f.at()];
+    mark = f.rest();
   } else if (what == "count") {
     out.count = f.natural();
   } else if (what == "note") {
@@ -194,6 +202,13 @@ void format_point(const ResumePoint& point, const ResumeDigest& base, const std:
     fmt::format_to(out, "{}end {} {} {} {} {}\n", prefix, at.topic, at.partition.value(),
                    e.offset.value(), witness(e.last),
                    e.leader_epoch < Epoch(0) ? "-" : std::to_string(e.leader_epoch.value()));
+  if (point.program) {
+    fmt::format_to(out, "{}program\n", prefix);
+    for (const auto& [source, last] : point.program->processed)
+      fmt::format_to(out, "{}processed {} {}\n", prefix, source, witness(last));
+    for (const auto& [at, mark] : point.program->marks)
+      fmt::format_to(out, "{}mark {} {} {}\n", prefix, at.topic, at.partition.value(), mark);
+  }
   fmt::format_to(out, "{}count {}\n", prefix, point.count);
   format_changed(point.notes, base.notes, prefix + "same-notes", text,
                  [&](const auto& note) { fmt::format_to(out, "{}note {}\n", prefix, note); });
@@ -220,6 +235,11 @@ std::uint64_t record_checksum(const std::optional<std::string_view>& key,
                               const std::optional<std::string_view>& value) {
   const std::uint64_t seed = key ? XXH3_64bits(key->data(), key->size()) : 0;
   return value ? XXH3_64bits(value->data(), value->size()) - seed * 3 : ~seed;
+}
+
+std::uint64_t source_checksum(const RecordView& record) {
+  return record_checksum(record.key, record.value) +
+         static_cast<std::uint64_t>(record.timestamp.value());
 }
 
 bool ResumePoint::unfinished() const {

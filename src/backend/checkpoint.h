@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "group/offset_store.h"
+#include "record/record.h"
 
 namespace spool {
 
@@ -30,6 +31,9 @@ struct Witness {
 };
 [[nodiscard]] std::uint64_t record_checksum(const std::optional<std::string_view>& key,
                                             const std::optional<std::string_view>& value);
+
+/// What a checkpoint notes of a record of a replay's source.
+[[nodiscard]] std::uint64_t source_checksum(const RecordView& record);
 
 struct ResumePoint {
   struct Source {
@@ -51,7 +55,14 @@ struct ResumePoint {
     Epoch leader_epoch{-1};  ///< of a broker whose log reached `offset`
     bool operator==(const End&) const = default;
   };
+  /// Of a run with --exec that has not ended at a checkpoint.
+  struct Program {
+    /// By the place in `sources`: the last record whose results are stored, if `next` is below it.
+    std::map<std::int32_t, Witness> processed;
+    std::map<TopicPartition, std::string> marks;  ///< as a group's offsets have metadata
+  };
   std::vector<Source> sources;
+  std::optional<Program> program;
   std::map<std::string, Target> targets;
   std::map<TopicPartition, End> ends;
   std::int64_t count = 0;          ///< records that all runs stored below the ends

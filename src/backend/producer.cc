@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/consumer.h"
 #include "backend/record_limit.h"
 #include "base/clock.h"
 #include "base/human_time.h"
@@ -134,6 +135,10 @@ Result<TopicProducer*> Producer::open_topic(const TopicInfo& info) {
 Result<void> Producer::checkpoint(Save save) {
   if (save == Save::kBeside) (void)flush();
   return save == Save::kBeside && !failed() ? Result<void>() : finish();
+}
+
+void Producer::prepare_wait(WaitSet& wait) {
+  wait.add(wake_fd());
 }
 
 Result<void> Producer::commit_transaction(const TransactionOffsets* /*offsets*/) {

@@ -37,6 +37,7 @@ enum class Fsync : std::uint8_t {
 };
 
 class ReplayWriter;
+struct WaitSet;
 
 /// Where a record comes from.
 struct RecordOrigin {
@@ -157,6 +158,11 @@ class TopicProducer {
     return record.bytes() <= record_bytes_max_ || fits_compressed(record);
   }
 
+  /// What the record would be compressed with, as far as that lets it pass max.message.bytes.
+  [[nodiscard]] virtual Codec codec_for(const ProducerRecord& /*record*/) const {
+    return Codec::kNone;
+  }
+
   /// What a command adds to the errors of assign(), to name its own options.
   struct Hints {
     std::string_view key;
@@ -214,10 +220,6 @@ class TopicProducer {
   const ProducerOptions& options_;
 
  private:
-  /// What the record would be compressed with, as far as that lets it pass max.message.bytes.
-  [[nodiscard]] virtual Codec codec_for(const ProducerRecord& /*record*/) const {
-    return Codec::kNone;
-  }
   [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
   [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;
   [[nodiscard]] virtual std::optional<BatchBuilder::Taken> write_delimited(
@@ -254,7 +256,7 @@ class Producer {
   [[nodiscard]] Result<TopicProducer*> open_topic(const TopicInfo& topic);
 
   /// Null without ProducerOptions::resume.
-  [[nodiscard]] ResumeFile* resume_file() const { return resume_.get(); }
+  [[nodiscard]] virtual ResumeFile* resume_file() const { return resume_.get(); }
   enum class Save : std::uint8_t {
     kBeside,  ///< may complete in the background
     kNow,
@@ -275,6 +277,8 @@ class Producer {
 
   /// Readable when poll() and flush() should be called again.
   [[nodiscard]] virtual int wake_fd() const = 0;
+  /// Adds wake_fd(), and whatever else poll() is due after.
+  virtual void prepare_wait(WaitSet& wait);
   /// Handles delivery reports and resets wake_fd(). Does not block.
   virtual void poll() = 0;
   /// Starts sending partially filled batches. False if it must be called again after a wake-up.

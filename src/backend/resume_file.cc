@@ -102,6 +102,12 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
                                              out->options.path, job_of(kind),
                                              to_cluster ? "a directory, not a cluster"
                                                         : "a cluster, not a directory"));
+  if (!out->options.has_program &&
+      (state.done.program || (state.pending && state.pending->program)))
+    return fail(Errc::kConflict,
+                fmt::format("the {} with '{}' was interrupted, and had --exec; finish it with a "
+                            "program",
+                            job_of(kind), out->options.path));
   state.kind = kind;
   const std::string& prefix = out->options.transactional_prefix;
   // Runs without transactions have not used the id.

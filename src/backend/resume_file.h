@@ -30,7 +30,11 @@ struct ResumeOptions {
   std::string transactional_prefix = {};  ///< of a new file's id
   std::string side_target = {};           ///< may be added to a file that has another target
   bool traces_refusal = false;            ///< an earlier attempt met RecordOrigin::kUntraced
+  bool has_program = false;
 };
+
+/// With a program, a file of this name beside the resume file has the results of the last commit.
+inline constexpr const char* kResultsSuffix = ".results";
 
 /// The Error::subject of a cluster's refusal to give this user transactions.
 inline constexpr std::string_view kNoTransactions = "no transactions";

@@ -9,6 +9,7 @@ each run, and every case checks its result.
 
 import os
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -168,6 +169,67 @@ class Pipelines(run.Bench):
             used = self.peak(self.consume("-g", case, "--exec", tool, "--stream", *tags.split(), "--to", "out"))
             yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
 
+    def produce_exec(self, name):
+        def timed(script):
+            self.clean(self.path("state"))
+            return self.shell_seconds(script, SPOOL_DIR=self.target, IN=self.lines(), STATE=self.path("state"))
+
+        other, mine = self.turns(self.runs, partial(timed, 'cat "$IN" | cat | spool produce t'),
+                                 partial(timed, 'spool produce t "$IN" --resume "$STATE" --stream --exec cat'))
+        yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 1.5)
+        self.seconds([self.spool, "-d", self.target, "consume", "t"], stdout=self.out)
+        self.same(self.out, self.lines())
+        self.clean(self.path("state"))
+        used = self.peak(self.produce(self.lines(), "--resume", self.path("state"), "--stream", "--exec", "cat"))
+        yield self.row(f"{name}-memory", "MB", used / run.MB, 0, "most", 64)
+
+    def state(self, name):
+        """The manual's count, beside the same script on a file."""
+        with open(os.path.join(os.path.dirname(__file__), "../../man/spool-pipelines.7"), encoding="ascii") as page:
+            script = re.search(r"count\.py <<.*?\n(.*?)^> EOF", page.read(), re.M | re.S)[1]
+        log, keyed, dump, count = (self.fresh(word) for word in ("log", "keyed", "dump", "count"))
+        with open(count, "w", encoding="ascii") as f:
+            f.write(re.sub(r"^> ", "", script, flags=re.M))
+        with open(self.lines(), encoding="ascii") as lines, open(keyed, "w", encoding="ascii") as f:
+            f.writelines(f"{n % 8}|{line}" for n, line in enumerate(lines))
+        spool = [self.spool, "-d", log]
+        self.seconds([*spool, "produce", "t", "-K|", keyed])
+        self.seconds([*spool, "consume", "t", "-J"], stdout=dump)
+        other = self.shell_seconds('"$P" "$S" <"$IN" >"$OUT"', P=sys.executable, S=count, IN=dump, OUT=self.expected,
+                                   SPOOL_STATE=os.devnull)
+        mine = self.seconds([*spool, "consume", "t", "-g", "g", "-J", "--stream", "--to", "counts",
+                             "--state", "counts.state", "--run", sys.executable, count])
+        yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 1.3)
+        self.seconds([*spool, "consume", "counts", "--last-per-key"], stdout=self.out)
+        with open(self.out, encoding="ascii") as f:
+            if sum(map(int, f)) != self.lines_count:
+                raise SystemExit("pipelines.py: the counts are wrong")
+
+    def restore(self, name):
+        """A command counts the lines of a state that has two records for each key."""
+        keys = self.lines_count // 2
+        log, keyed = self.fresh("log"), self.fresh("keyed")
+        with open(keyed, "w", encoding="ascii") as f:
+            f.writelines(f"user{n * 7919 % keys}|{n}\n" for n in range(self.lines_count))
+        spool = [self.spool, "-d", log]
+        self.seconds([*spool, "produce", "state", "-K|", keyed])
+        job = [*spool, "consume", "t", "-g", "g", "-J", "--to", "out", "--state", "state",
+               "--exec", 'printf \'{"value":%s}\\n\' "$(wc -l <"$SPOOL_STATE")"']
+
+        def with_input(measure):
+            self.seconds([*spool, "produce", "t", "--value", "1"])
+            return measure(job)
+
+        mine, other = self.turns(self.runs, partial(with_input, self.seconds),
+                                 partial(self.seconds, [*spool, "consume", "state", "--last-per-key", "-J"],
+                                         stdout=self.expected))
+        yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 1.5)
+        yield self.row(f"{name}-memory", "MB", with_input(self.peak) / run.MB, 0, "most", 64 + 100 * keys / run.MB)
+        self.seconds([*spool, "consume", "out", "-n", "1"], stdout=self.out)
+        with open(self.out, encoding="ascii") as f:
+            if int(f.read()) != keys:
+                raise SystemExit("pipelines.py: the state lacks keys")
+
     def stream_size(self, name):
         """The CPU of spool and cat for 20 records."""
         def cpu(size):
@@ -197,6 +259,9 @@ class Pipelines(run.Bench):
     CASES = (
         ("stream", stream),
         ("stream-size", stream_size),
+        ("produce-exec", produce_exec),
+        ("state", state),
+        ("restore", restore),
         ("jobs", jobs),
         ("where", where),
         ("where-functions", where_functions),

@@ -1,7 +1,7 @@
 #!/bin/sh
 # The options of --help and those of the manual are the same: letters, long names, aliases, values.
 # Common ones stand in spool(1), those of a command in its own page; and each command has a page.
-# The processing options of consume are in spool-pipelines(7).
+# The processing options are in spool-pipelines(7).
 set -eu
 . tests/lint/common.sh
 : "${SPOOL:?the path of the program}"
@@ -100,6 +100,9 @@ compare() {
 		of_help own <"$dir/text" >"$dir/help"
 		case $command in
 		consume) of_manual "$page" man/spool-pipelines.7 ;;
+		produce | replay)
+			{ of_manual "$page"; of_manual man/spool-pipelines.7 | grep -Fxf "$dir/help"; } | sort -u
+			;;
 		*) of_manual "$page" ;;
 		esac >"$dir/manual"
 		compare "$page"

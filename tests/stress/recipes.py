@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The manual's recipes for state, databases and files, while two members, their programs and the
-broker are killed at random.
+"""The manual's recipes for state, databases and files, and a program in produce and replay, while
+two processes, their programs and the broker are killed at random.
 
     recipes.py [KILLS [BOOTSTRAP]]
 
@@ -27,6 +27,7 @@ import time
 SPOOL = os.environ["SPOOL"]
 KILLS = int(sys.argv[1]) if sys.argv[1:] else 8
 WHERE = ["-b", sys.argv[2], "-X", "session.timeout.ms=6000"] if sys.argv[2:] else ["-d", "d"]
+RETRIES = ["--retries", "50", "--retry-delay", "10ms"]
 MANUAL = (pathlib.Path(__file__).parents[2] / "man/spool-pipelines.7").read_text()
 MANUAL = MANUAL.replace("\\(aq", "'").replace("\\e", "\\").replace("\n> ", "\n")
 
@@ -43,20 +44,29 @@ def children(pid):
 
 def torment(name, *options):
     """Returns the keys and values that were produced."""
+    consume = [SPOOL, *WHERE, "consume", name, "-g", name, "-J", *RETRIES]
+
+    def command(who, *more):
+        return [*consume, *more, *["-X", f"group.instance.id={who}"] * ("-b" in WHERE), *options]
+
+    def feed(text):
+        output(SPOOL, *WHERE, "produce", name, "-K:", "--partitions", "4", text=text)
+
+    return kill_at_random(name, command, feed)
+
+
+def kill_at_random(name, command, feed):
     said = pathlib.Path(name + ".said").open("ab")  # noqa: SIM115
-    consume = [SPOOL, *WHERE, "consume", name, "-g", name, "-J", "--retries", "50", "--retry-delay", "10ms"]
 
     def start(who):
-        member = [*consume, "-f", *["-X", f"group.instance.id={who}"] * ("-b" in WHERE), *options]
-        argv = member if who < 2 else [SPOOL, *WHERE, "serve", "--listen", "127.0.0.1:0"]
+        argv = command(who, "-f") if who < 2 else [SPOOL, *WHERE, "serve", "--listen", "127.0.0.1:0"]
         return subprocess.Popen(argv, stdout=said, stderr=said)
 
     sent, running = [], {}
     try:
         for _ in range(KILLS):
             more = [(random.choice("abcdefgh"), str(len(sent) + n)) for n in range(300)]
-            output(SPOOL, *WHERE, "produce", name, "-K:", "--partitions", "4",
-                   text="".join(f"{k}:{v}\n" for k, v in more))
+            feed("".join(f"{k}:{v}\n" for k, v in more))
             sent += more
             for who in range(2 if "-b" in WHERE else 3):
                 if (who not in running or running[who].poll() is not None) and random.random() < (0.8, 0.8, 0.3)[who]:
@@ -75,13 +85,32 @@ def torment(name, *options):
             process.kill()
             process.wait()
         said.close()
-    subprocess.run([*consume, *["-X", "group.instance.id=0"] * ("-b" in WHERE), *options], check=True)
+    for who in range(2):
+        subprocess.run(command(who), check=True)
     print(f"{name}: {len(sent)} records, {KILLS} kills", flush=True)
     return sorted(sent)
 
 
 def pairs(lines):
     return sorted((record["key"], record["value"]) for record in map(json.loads, lines))
+
+
+def whole_job():
+    """A file goes through two programs, each of which appends its process id."""
+    def command(who, *more):
+        job = (["produce", "loaded", "job.log", "-K:"] if who == 0 else
+               ["replay", "loaded", "--to-topic", "shipped", "--speed", "max"])
+        return [SPOOL, *WHERE, *job, *more, "--resume", f"{who}.state", *RETRIES, "--stream",
+                "--exec", 'exec sed -u "s/$/ $$/"']
+
+    def feed(text):
+        with open("job.log", "a", encoding="ascii") as log:
+            log.write(text)
+
+    output(SPOOL, *WHERE, "topics", "create", "loaded", "-p", "4")
+    sent = kill_at_random("job", command, feed)
+    results = pairs(output(SPOOL, *WHERE, "consume", "shipped", "-J").splitlines())
+    assert sorted((key, value.rsplit(" ", 2)[0]) for key, value in results) == sent
 
 
 def count():
@@ -144,7 +173,7 @@ def main():
         os.chdir(root)
         for name, text in re.findall(r"^\$ cat >(\S+) <<'EOF'\n(.*?)^EOF", MANUAL, re.M | re.S):
             pathlib.Path(name).write_text(text)
-        for recipe in count, sqlite, files, postgresql:
+        for recipe in whole_job, count, sqlite, files, postgresql:
             recipe()
 
 

@@ -20,7 +20,8 @@ Record Ledger::add(int stream, bool aborted) {
 std::size_t Ledger::index_of(const Record& record) const {
   std::size_t index = SIZE_MAX;
   std::from_chars(record.value.data(), record.value.data() + record.value.size(), index);
-  if (index >= size() || entries_[index].record.value != record.value ||
+  if (index >= size() ||
+      entries_[index].record.value != record.value.substr(0, record.value.find(kNonce)) ||
       entries_[index].record.key != record.key)
     throw Broken{fmt::format("the source never had '{}:{:.40}'", record.key, record.value)};
   return index;
@@ -65,6 +66,9 @@ std::optional<std::string> Ledger::check(Topic& target, std::size_t count) {
         return Broken{fmt::format("record {} at out-{} offset {} is {}", index, partition,
                                   record.offset.value(), how)};
       };
+      if ((record.value.find(kNonce) == std::string::npos) !=
+          (plan_.program == Plan::Program::kNone))
+        throw broken("not the program's result");
       if (++copies[index] > entry.most) throw broken(entry.most > 0 ? "a duplicate" : "unwanted");
       if (!entry.loose && std::exchange(last[entry.stream], index) > index)
         throw broken("out of order");

@@ -4,7 +4,7 @@
 ///     spool_writer_sim [FIRST_SEED] [COUNT]    counts the endings; status 1 if something broke
 ///     spool_writer_sim --trace SEED            what happens in one schedule
 ///
-/// With --workers first, the schedules are those of workers.h.
+/// With --workers or --memories first, the schedules are those of the header of that name.
 
 #include <charconv>
 #include <chrono>
@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "memories.h"
 #include "schedule.h"
 #include "workers.h"
 #include "world.h"
@@ -50,10 +51,12 @@ extern "C" int socket(int /*domain*/, int /*type*/, int /*protocol*/) noexcept {
 
 int main(int argc, char** argv) {
   using namespace spool::sim;
-  const bool workers = argc > 1 && std::string_view(argv[1]) == "--workers";
-  const auto run = workers ? run_workers : run_schedule;
-  argc -= workers ? 1 : 0;
-  argv += workers ? 1 : 0;
+  const std::string_view kind = argc > 1 ? argv[1] : "";
+  const auto run = kind == "--workers"    ? run_workers
+                   : kind == "--memories" ? run_memories
+                                          : run_schedule;
+  argc -= run != run_schedule ? 1 : 0;
+  argv += run != run_schedule ? 1 : 0;
   const bool trace = argc == 3 && std::string_view(argv[1]) == "--trace";
   const std::uint64_t first = trace ? number(argv[2]) : argc > 1 ? number(argv[1]) : 1;
   const std::uint64_t count = trace ? 1 : argc > 2 ? number(argv[2]) : 2000;

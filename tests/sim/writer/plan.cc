@@ -72,6 +72,8 @@ Plan Plan::draw(World& world) {
   out.trickle = out.job == Job::kReplay && world.chance(4);
   out.follow_percent = 50 * world.pick(0, 2);
   out.resends = world.chance(50);
+  if (out.job != Job::kConsume && world.chance(30))
+    out.program = world.chance(60) ? Program::kStream : Program::kBatches;
   return out;
 }
 
@@ -104,6 +106,10 @@ std::vector<std::string> Plan::options(World& world, bool follow) const {
       add("-d", kSourceDir, "-g", "copy", "--to", kTargetTopic);
       break;
   }
+  if (program == Program::kStream) add("--stream");
+  if (program == Program::kBatches) add("--batch", world.chance(50) ? "1" : "5");
+  if (program == Program::kBatches && job == Job::kReplay && keyed) add("-J");
+  if (program != Program::kNone && world.chance(30)) add("-j", "3");
   if (filtered) add("--grep", kSelected);
   if (follow) add("-f");
   return out;

@@ -55,12 +55,16 @@ inline const std::string kBrokerHost = "127.0.0.1";
 /// The values that a filter selects contain this.
 inline const std::string kSelected = "selected";
 
+inline const std::string kNonce = " #";
+
 struct Plan {
   Job job = Job::kProduce;
   bool cluster = false;  ///< the target is one
   std::string target_dir = kSourceDir;
   int streams = 1;  ///< files, or partitions of the source
   int target_partitions = 1;
+  enum class Program : std::uint8_t { kNone, kStream, kBatches };
+  Program program = Program::kNone;  ///< it appends kNonce and a random number to each value
   bool keyed = false;
   bool filtered = false;
   bool hashed = false;   ///< replay repartitions

@@ -2,10 +2,9 @@
 
 #include <fmt/ranges.h>
 
-#include "cli/endpoint.h"
-#include "commands.h"
 #include "directory_topic.h"
 #include "nemesis.h"
+#include "worker.h"
 
 namespace spool::sim {
 namespace {
@@ -34,7 +33,7 @@ class Schedule {
   void grow_all();
   void feed_follower(std::int64_t& busy_ms);
   void watch_follower(std::int64_t patience_ms);
-  [[nodiscard]] int execute(const std::vector<std::string>& words);
+  [[nodiscard]] int execute(std::vector<std::string> words);
   /// Whether it ended with everything copied.
   bool run_command(bool follow, bool faulty);
   /// A record that the running command should have copied by now.
@@ -49,6 +48,7 @@ class Schedule {
   World& world_;
   const Plan& plan_;
   Ledger ledger_{world_, plan_};
+  Habits habits_ = Habits::draw(world_).fit_for(plan_.program == Plan::Program::kStream, true);
   std::optional<Cluster> cluster_;
   std::optional<Network> network_;
   std::optional<DirectoryTopic> directory_;
@@ -66,6 +66,7 @@ class Schedule {
 
 Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
     : world_(world), plan_(plan) {
+  habits_.slowest_ms = std::min(habits_.slowest_ms, 200);  // a follower must catch up in time
   must(world.disk.make_dir(kRoot, 0));
   must(world.disk.sync_dir("/"));
   if (plan.cluster) {
@@ -122,18 +123,24 @@ void Schedule::watch_follower(std::int64_t patience_ms) {
   });
 }
 
-int Schedule::execute(const std::vector<std::string>& words) {
-  const std::string name = plan_.job_name();
-  world_.trace("$ spool {} {}", name, fmt::join(words, " "));
-  static std::map<std::vector<std::string>, Args> parsed;  // parsing is slower than most runs
-  if (!parsed.contains(words)) parsed[words] = must(parse_options(*find_command(name), words));
-  const Args& args = parsed[words];
-  Endpoint endpoint = must(read_endpoint(name, args));
-  account_ = endpoint.common.account;
-  endpoint.common.fs = &world_.disk;
-  endpoint.common.transport = network_ ? &*network_ : nullptr;
-  if (plan_.job == Job::kProduce) return produce_at(endpoint, args);
-  return plan_.job == Job::kReplay ? replay_at(endpoint, args) : consume_at(endpoint, args);
+int Schedule::execute(std::vector<std::string> words) {
+  if (plan_.program != Plan::Program::kNone)
+    std::ranges::copy(habits_.options(false), std::back_inserter(words));
+  const auto add_nonce = [this](std::string line) -> std::optional<std::string> {
+    constexpr std::string_view kValue = R"("value":")";
+    const std::size_t value = line.find(kValue);
+    return line.insert(
+        value == std::string::npos ? line.size() : line.find('"', value + kValue.size()),
+        kNonce + std::to_string(world_.pick(100, 999)));
+  };
+  return run_spool(world_, plan_.job_name(), words, [&](Common& common) {
+    account_ = common.account;
+    common.transport = network_ ? &*network_ : nullptr;
+    common.make_process = [&] {
+      return make_worker(world_, habits_,
+                         [&](const JobVariables& /*variables*/) { return Logic{add_nonce}; });
+    };
+  });
 }
 
 std::int64_t Schedule::stored() {
@@ -150,7 +157,8 @@ void Schedule::judge_account(std::int64_t stored_before, bool alone) {
   const std::int64_t gained = stored() - stored_before;
   if (nemesis_->truncations() == 0 && (alone ? t.written != gained : t.written > gained))
     throw Broken{fmt::format("the account has {} written, the target {}", t.written, gained)};
-  if (t.read != t.written + t.filtered || (t.filtered > 0 && !plan_.filtered))
+  if (t.read != (plan_.program == Plan::Program::kNone ? t.written : t.processed) + t.filtered ||
+      (t.filtered > 0 && !plan_.filtered))
     throw Broken{fmt::format("the account has {} read and {} filtered", t.read, t.filtered)};
   if (t.lost > 0 && !world_.injected.any(kTrimSource, kCompactSource))
     throw Broken{fmt::format("the account has {} lost, but none was deleted", t.lost)};
@@ -275,7 +283,8 @@ Outcome run_schedule(std::uint64_t seed, bool trace, const std::string& folder) 
   World world(seed, trace);
   const Plan plan = Plan::draw(world);
   Outcome out;
-  out.job = plan.job_name() + (plan.cluster ? " into a cluster" : " into a directory");
+  out.job = plan.job_name() + (plan.program != Plan::Program::kNone ? " --exec" : "") +
+            (plan.cluster ? " into a cluster" : " into a directory");
   world.trace("{}, with:{}", out.job, plan.faults.text());
   try {
     out.ending = Schedule(world, plan, folder).run();

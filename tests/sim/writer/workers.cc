@@ -1,145 +1,10 @@
 #include "workers.h"
 
-#include <csignal>
-
-#include <fmt/ranges.h>
-
-#include "cli/endpoint.h"
-#include "commands.h"
 #include "directory_topic.h"
-#include "exec/process.h"
+#include "worker.h"
 
 namespace spool::sim {
 namespace {
-
-const std::string kDeadTopic = "dead";
-constexpr int kBadStatus = 65;
-constexpr int kOutageStatus = 75;
-constexpr std::size_t kPipeBytes = 256;
-
-struct Habits {
-  bool tagged = false;
-  bool reorders = false;  ///< works on all that it has read at once
-  bool greets = false;
-  int slowest_ms = 0;
-  int buffered_lines = 0;
-  int retires_after = 0;  ///< records; 0 for never
-  int accident_percent = 0;
-  std::int64_t outage_until_ms = 0;
-};
-
-/// Lives on the simulated clock, and catches up with it whenever it is looked at.
-class Worker final : public Process {
- public:
-  Worker(World& world, const Habits& habits) : world_(world), habits_(habits) {}
-
-  Result<void> start(Output /*output*/, const JobVariables& /*variables*/) override {
-    if (world_.chance(habits_.accident_percent)) accident_at_ = world_.pick(1, 30);
-    if (habits_.greets) print("ready");
-    world_.trace("a worker starts");
-    return {};
-  }
-  std::size_t write(std::string_view input) override {
-    live();
-    if (input_.empty() && jobs_.empty()) clock_ms_ = steady_ms();
-    input = input.substr(0, kPipeBytes - input_.size());
-    input_ += input;
-    return input.size();
-  }
-  void close_input() override { closed_ = true; }
-  std::size_t unread() const override { return input_.size(); }
-  Result<std::size_t> read(Buffer& into) override {
-    const std::string piece = output_.substr(0, world_.pick<std::size_t>(1, 4 * kPipeBytes));
-    into.append(as_bytes(piece));
-    output_.erase(0, piece.size());
-    return piece.size();
-  }
-  void stop(bool timed_out) override {
-    if (end_) return;
-    print("stopping");
-    exit(timed_out ? status::kTimeout : 0);
-    end_->timed_out = timed_out;
-  }
-  const std::optional<CommandEnd>& poll() override {
-    live();
-    return end_;
-  }
-  void prepare_wait(WaitSet& wait, bool writes, bool reads) const override {
-    if (hangs_ && !end_) return;
-    if (end_ || (reads && !output_.empty()) || (writes && input_.size() < kPipeBytes) ||
-        (jobs_.empty() && (closed_ || input_.find('\n') != std::string::npos)))
-      wait.at_most(0);
-    if (!jobs_.empty()) wait.at_most(jobs_.begin()->first - steady_ms());
-  }
-
- private:
-  void print(const std::string& line) {
-    buffer_ += line + '\n';
-    if (std::ranges::count(buffer_, '\n') > habits_.buffered_lines)
-      output_ += std::exchange(buffer_, {});
-  }
-  void exit(int status) {
-    if (status != status::kSignal + SIGKILL) output_ += buffer_;
-    end_ = CommandEnd{status};
-    world_.trace("a worker exits with {} after {} records", status, done_);
-  }
-  void answer(const std::string& line) {
-    const std::size_t tag = habits_.tagged ? line.find('\t') + 1 : 0;
-    if (++done_ == accident_at_) {
-      hangs_ = world_.chance(30);
-      if (!hangs_) exit(world_.chance(50) ? 1 : status::kSignal + SIGKILL);
-    } else if (clock_ms_ < habits_.outage_until_ms) {
-      exit(kOutageStatus);
-    } else if (line.ends_with('!')) {
-      exit(kBadStatus);
-    } else {
-      print(line.substr(0, tag) + "result of " + line.substr(tag));
-      if (done_ == habits_.retires_after) exit(0);
-    }
-  }
-  void live() {
-    while (!end_ && !hangs_) {
-      if (const std::size_t end = input_.find('\n');
-          end != std::string::npos && (habits_.reorders || jobs_.empty())) {
-        jobs_.emplace(clock_ms_ + world_.pick(0, habits_.slowest_ms), input_.substr(0, end));
-        input_.erase(0, end + 1);
-      } else if (!jobs_.empty() && jobs_.begin()->first <= steady_ms()) {
-        const auto job = jobs_.extract(jobs_.begin());
-        clock_ms_ = job.key();
-        answer(job.mapped());
-      } else {
-        if (closed_ && jobs_.empty()) exit(0);
-        return;
-      }
-    }
-  }
-
-  World& world_;
-  const Habits& habits_;
-  std::int64_t clock_ms_ = steady_ms();
-  std::string input_;
-  std::multimap<std::int64_t, std::string> jobs_;  ///< by when they are done
-  std::string buffer_;
-  std::string output_;
-  int done_ = 0;
-  int accident_at_ = 0;
-  bool closed_ = false;
-  bool hangs_ = false;
-  std::optional<CommandEnd> end_;
-};
-
-Habits draw_habits(World& world) {
-  Habits h;
-  h.tagged = world.chance(50);
-  h.reorders = h.tagged && world.chance(60);
-  h.greets = world.chance(25);
-  h.slowest_ms = world.chance(50) ? 0 : world.chance(70) ? 20 : 3000;
-  h.buffered_lines = world.chance(25) ? world.pick(1, 40) : 0;
-  h.retires_after = world.chance(25) ? world.pick(1, 30) : 0;
-  h.accident_percent = world.chance(40) ? 30 : 0;
-  if (world.chance(20)) h.outage_until_ms = steady_ms() + 60 * kSecond;
-  return h;
-}
 
 class Queue {
  public:
@@ -176,38 +41,22 @@ class Queue {
   }
 
   int consume() {
-    std::vector<std::string> words{"-d",
-                                   kSourceDir,
-                                   kSourceTopic,
-                                   "-g",
-                                   "g",
-                                   "--to",
-                                   kTargetTopic,
-                                   "--dead-letter",
-                                   kDeadTopic,
-                                   "--stream",
-                                   "--exec",
-                                   "simulated",
-                                   "--exec-timeout",
-                                   "10m",
-                                   "--retries",
-                                   "100",
-                                   "--retry-on",
-                                   std::to_string(kOutageStatus),
-                                   "--reject-on",
-                                   std::to_string(kBadStatus),
-                                   "-j",
-                                   std::to_string(jobs_)};
-    if (habits_.tagged) words.emplace_back("--tagged");
+    std::vector<std::string> words = habits_.options(true);
+    for (const std::string& word : {std::string("-d"), kSourceDir, kSourceTopic})
+      words.push_back(word);
+    words.insert(words.end(),
+                 {"-g", "g", "--to", kTargetTopic, "--stream", "-j", std::to_string(jobs_)});
     if (limits_failures_) words.insert(words.end(), {"--max-failures", "50"});
-    world_.trace("$ spool consume {}", fmt::join(words, " "));
-    static std::map<std::vector<std::string>, Args> parsed;  // parsing is slower than most runs
-    if (!parsed.contains(words))
-      parsed[words] = must(parse_options(*find_command("consume"), words));
-    Endpoint endpoint = must(read_endpoint("consume", parsed[words]));
-    endpoint.common.fs = &world_.disk;
-    endpoint.common.make_process = [this] { return std::make_unique<Worker>(world_, habits_); };
-    return consume_at(endpoint, parsed[words]);
+    return run_spool(world_, "consume", words, [this](Common& common) {
+      common.make_process = [this] {
+        return make_worker(world_, habits_, [](const JobVariables& /*variables*/) {
+          return Logic{[](const std::string& line) -> std::optional<std::string> {
+            if (line.ends_with('!')) return std::nullopt;
+            return "result of " + line;
+          }};
+        });
+      };
+    });
   }
 
   void judge(bool complete) {
@@ -228,7 +77,7 @@ class Queue {
   }
 
   World& world_;
-  const Habits habits_ = draw_habits(world_);
+  const Habits habits_ = Habits::draw(world_);
   const int partitions_ = world_.pick(1, 3);
   const int jobs_ = world_.chance(70) ? 1 : 3;
   const int bad_percent_ = world_.chance(50) ? 0 : 8;

@@ -1,0 +1,184 @@
+#pragma once
+/// One attempt of `spool produce`. Another follows where Restarts asks for it.
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/clock.h"
+#include "base/json_transcoder.h"
+#include "cli/child.h"
+#include "cli/progress.h"
+#include "cli/restarts.h"
+#include "produce/file_loader.h"
+#include "produce/input.h"
+#include "produce/produce_options.h"
+#include "produce/record_encoder.h"
+#include "produce/record_fields.h"
+#include "produce/reporter.h"
+#include "stage/program_stage.h"
+
+namespace spool {
+
+/// Whether named files are decompressed. Other framings take bytes as they are.
+[[nodiscard]] inline bool unpacks(const Args& args) {
+  return !args.has("whole") && !args.has("format") && !args.has("delimiter") && !args.has("null");
+}
+
+/// What outlasts the ProduceLoops of a command.
+struct ProduceRun {
+  Restarts restarts;
+  FileLoader::Handles handles = {};
+  std::optional<std::int64_t> stored_before = {};  ///< by earlier commands with the resume file
+  /// By source, the place of the last skipped record, which a restart may read again.
+  std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>> skipped = {};
+  std::map<std::pair<std::int32_t, Offset>, int> refused_letters = {};
+  /// Of the program. The last attempt reads up to its record, so that the checkpoint is exactly
+  /// there, and the file may be corrected from there on.
+  std::optional<Error> failure = {};
+};
+
+class ProduceLoop final : private TextTaker {
+ public:
+  /// `reporter` is null without --report. With --exec, `program` is the producer.
+  ProduceLoop(Producer& producer, ProgramStage* program, ProduceRun& run,
+              const ProduceOptions& options, const Common& common, const Args& args, Framer framer,
+              schema::Serdes serdes, const Reporter* reporter)
+      : producer_(producer),
+        program_(program),
+        run_(run),
+        options_(options),
+        common_(common),
+        account_(*common.account),
+        reporter_(reporter),
+        args_(args),
+        unpacks_(unpacks(args)),
+        input_(options.files, unpacks_),
+        input_bytes_(options.command.empty() ? input_.total_bytes() : 0),
+        progress_(args, options.command.empty() && !options.follow && input_.reads_file()),
+        framer_(std::move(framer)),
+        encoder_(std::move(serdes), framer_.json() != nullptr),
+        skipped_earlier_(run.skipped) {
+    framer_.on_skip = std::bind_front(&ProduceLoop::on_skip, this);
+  }
+
+  /// The exit status.
+  int run();
+
+ private:
+  enum class Flow { kOn, kStop };
+
+  [[nodiscard]] bool count_reached() const {
+    return options_.count && taken_earlier_ + taken_ >= *options_.count;
+  }
+  /// Whether the next records need no parsing or validation beyond finding the delimiter.
+  [[nodiscard]] bool at_plain_lines() const {
+    return options_.plain_lines() && !topic_->needs_key() && framer_.at_record() &&
+           run_.restarts.refusals.empty() && !skips_ && !run_.failure;
+  }
+  [[nodiscard]] std::size_t line_bytes_max() const {
+    return std::min(options_.framing.record_bytes_max, topic_->record_bytes_max());
+  }
+  /// Lines are transcoded only in named files.
+  [[nodiscard]] bool transcodes() const {
+    return framer_.transcodes() || (unpacks_ && !input_.name().empty());
+  }
+  void flush() {
+    if (producer_.flush()) flush_at_ms_ = 0;
+  }
+  void note_taken(std::int64_t records) {
+    taken_ += records;
+    if (program_ == nullptr) account_.take(records);
+    if (program_ == nullptr) account_.write(records);
+    if (options_.producer.linger_ms && flush_at_ms_ == 0)
+      flush_at_ms_ = steady_ms() + *options_.producer.linger_ms;
+  }
+  /// Fails, or skips the record, as --on-bad says.
+  [[nodiscard]] Result<Flow> reject(Errc code, const std::string& why) {
+    TRY(framer_.bad(code, why));
+    return Flow::kOn;
+  }
+
+  [[nodiscard]] Result<void> stop_if_failed_here() const {
+    return run_.failure && !numbers_->is_ahead() ? fail(Errc::kCancelled, "") : Result<void>();
+  }
+  [[nodiscard]] Result<void> on_skip(Error why);
+  [[nodiscard]] bool is_counted();
+  [[nodiscard]] Result<Flow> set_aside(std::string_view text);
+  [[nodiscard]] Result<void> drop_cut_line(std::size_t from);
+  [[nodiscard]] bool any_failed();
+  [[nodiscard]] Flow wait_for_input(std::int64_t until_ms, int watch_fd);
+  void begin_file(const std::string& path, const std::string& name, bool skips) override;
+  bool take_lacking() override { return std::exchange(lacking_, false); }
+  void inspect(const std::string& path, std::string_view start) override;
+  Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
+  bool pause(std::int64_t until_ms, int fd) override {
+    return wait_for_input(until_ms, fd) == Flow::kOn;
+  }
+  void show_progress(std::int64_t done, std::int64_t total) override {
+    progress_.update(done, taken_, {done, total});
+  }
+  void note_working() override { run_.restarts.note_working(); }
+  [[nodiscard]] Flow pace();
+  void tee(std::string_view text);
+  [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
+  [[nodiscard]] Flow take_plain_lines(std::string_view text, Taken& taken);
+  [[nodiscard]] bool feed();
+  [[nodiscard]] Result<Flow> take_records(std::string_view text, bool eof, Taken& taken);
+  [[nodiscard]] Result<Flow> take_buffer(std::size_t bytes, bool eof);
+  [[nodiscard]] Result<Flow> wait_for_text();
+  [[nodiscard]] Result<void> send_given();
+  [[nodiscard]] Result<void> pump();
+  [[nodiscard]] std::int64_t count_rest();
+  void say_lost_output();
+  bool check(const Result<void>& done);
+  void finish(const Result<void>& pumped);
+  void finish_transaction(const Result<void>& pumped);
+
+  Producer& producer_;
+  ProgramStage* const program_;
+  ProduceRun& run_;
+  const ProduceOptions& options_;
+  const Common& common_;
+  Account& account_;
+  const Reporter* const reporter_;
+  const Args& args_;
+  InputCommand command_;
+  const bool unpacks_;
+  Input input_;
+  const std::int64_t input_bytes_;
+  Progress progress_;
+  Framer framer_;
+  std::unique_ptr<FileLoader> loader_;    ///< with --resume or -f, instead of input_
+  std::optional<RecordNumbers> numbers_;  ///< with --resume
+  RecordEncoder encoder_;
+  RecordFields fields_{options_, framer_, encoder_, common_.quiet};
+  decltype(ProduceRun::skipped) skipped_earlier_;
+  JsonTranscoder transcoder_;
+  Buffer buffer_;
+  TopicProducer* topic_ = nullptr;  ///< of the last record
+  TopicProducer* dead_letters_ = nullptr;
+  std::optional<Error> bad_;      ///< why the last record is to go there
+  bool chose_partition_ = false;  ///< for that record
+  bool skips_ = false;            ///< the present file's text existed before --skip-existing
+  bool lacking_ = false;
+  std::string program_text_;
+  std::string source_name_;
+  SystemClock clock_;
+  TimestampMs now_;
+  int feed_pause_ = 0;      ///< reads before feed() tries again
+  std::int64_t taken_ = 0;  ///< valid records, including one that the producer failed to send
+  std::int64_t taken_earlier_ = 0;  ///< by this command, up to the checkpoint that it resumes from
+  std::int64_t flush_at_ms_ = 0;    ///< when --linger ends; 0 if no record lingers
+  std::int64_t last_input_ms_ = 0;
+  std::int64_t rate_start_ms_ = 0;
+  std::size_t tee_lost_ = 0;  ///< bytes of the failed write to stdout
+  bool timed_out_ = false;
+  bool interrupted_ = false;  ///< exit by the pending signal, even after an error
+  int output_problem_ = 0;
+  int status_ = status::kOk;
+  std::string last_error_;
+};
+
+}  // namespace spool
