@@ -386,11 +386,31 @@ Result<void> Subscription::start_assigned(const std::function<Result<void>()>& p
   return {};
 }
 
+/// The group follows the program's store, so they differ by more than a batch only after a mistake.
+void Subscription::report_own_offsets(const PartitionOffsets& own,
+                                      const PartitionOffsets& committed) {
+  for (const ConsumedPartition* p : in_state(State::kAssigned)) {
+    const Offset theirs = own.contains(p->at()) ? own.at(p->at()) : Offset(0);
+    const Offset ours = committed.contains(p->at()) ? committed.at(p->at()) : Offset(0);
+    if (!own.contains(p->at()) && ours > Offset(0))
+      consumer_.options.notice(
+          fmt::format("warning: --offsets-from has no line for {}, which continues at the group's "
+                      "offset {}; to load an empty store, reset the group",
+                      p->name(), ours.value()));
+    if (!committed.contains(p->at()) && theirs > Offset(0))
+      consumer_.options.notice(
+          fmt::format("warning: --offsets-from skips to offset {} of {}, which the group has never "
+                      "read; if the topic was recreated, that position is of the old one",
+                      theirs.value(), p->name()));
+  }
+}
+
 Result<void> Subscription::try_start_assigned() {
   const auto assigned = in_state(State::kAssigned);
   TRY_ASSIGN(auto own, own_offsets ? own_offsets() : std::optional(PartitionOffsets()));
   if (!own) return {};
   TRY_ASSIGN(auto offsets, committed(assigned, true));
+  if (own_offsets) report_own_offsets(*own, offsets);
   for (const auto& [at, offset] : *own)
     offsets[at] = offset;
   for (ConsumedPartition* p : assigned)

@@ -145,6 +145,7 @@ class Subscription {
   void unassign(ConsumedPartition& partition);
   [[nodiscard]] Result<void> open(ConsumedPartition& partition, Offset from);
   [[nodiscard]] Result<void> try_start_assigned();
+  void report_own_offsets(const PartitionOffsets& own, const PartitionOffsets& committed);
   void note_waiting();
 
   Consumer& consumer_;

@@ -70,6 +70,7 @@ ProgramState::~ProgramState() {
 Result<void> ProgramState::open(Producer& producer, std::span<const TopicInfo> sources) {
   TRY_ASSIGN(TopicSpec spec, topic_like(sources, {.partitions = true}));
   TRY(spec.config.set("cleanup.policy", "compact"));
+  created_ = !producer.find_topic(name_);
   TRY_ASSIGN(const TopicInfo info, producer.find_or_create(name_, std::move(spec)));
   if (info.config_known && info.config.deletes() &&
       (info.config.retention_ms() >= 0 || info.config.retention_bytes() >= 0))
@@ -177,6 +178,11 @@ Result<bool> ProgramState::restore(Writer& out) {
   std::vector<Fetcher*> fetchers;
   for (const ConsumedPartition& p : context_.subscription.partitions()) {
     if (!p.owned()) continue;
+    if (p.start > p.fetcher->log_start && std::exchange(created_, false))
+      context_.notice(
+          fmt::format("warning: the state topic '{}' is new, but {} continues at offset "
+                      "{}, so the state lacks what the records before had set",
+                      name_, p.name(), p.start.value()));
     if (!std::ranges::binary_search(topic.partitions, p.at().partition) ||
         !std::ranges::binary_search(topic_->info().partitions, p.at().partition))
       return fail(

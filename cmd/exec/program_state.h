@@ -73,6 +73,7 @@ class ProgramState {
   PartitionOffsets awaited_;  ///< the ends when the restoring began
   std::vector<int> awaited_for_;
   std::optional<LongWait> waiting_;
+  bool created_ = false;  ///< the topic is new, and nobody has been warned of that
   std::vector<int> assignment_;
   int fd_ = -1;
   std::string path_;

@@ -173,7 +173,7 @@ TopicProducer& Results::output_for(const ParsedRecord& parsed, int lane) {
       !std::exchange(warned_of_topic_, true))
     context_.notice(
         fmt::format("warning: a result names the topic {}, but goes to '{}'; to write "
-                    "to both, give --to for each",
+                    "to both, give --to for each, or --state for a state topic",
                     in_quotes(checked_topic_), topic_->name()));
   return *topic_;
 }

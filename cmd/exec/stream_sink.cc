@@ -430,9 +430,9 @@ Result<void> StreamSink::on_end() {
     const bool left = run_->failure() || !run_->has_read_all() || trials_.retires();
     if (finishing_ || (run_->answers() == 0 && (sent_ == 1 || !left)) ||
         (!left && !trials_.fell_short(sent_)))
-      return fail(
-          miscounted(fmt::format("the command printed {} line{} fewer than it was given records",
-                                 missing, missing == 1 ? "" : "s")));
+      return fail(miscounted(
+          fmt::format("the command printed {} {}line{} fewer than it was given records", missing,
+                      options_.tagged ? "tagged " : "", missing == 1 ? "" : "s")));
     if (left) trials_.retired(answered_, run_->answers());
     start_over();
   }

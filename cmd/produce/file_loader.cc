@@ -571,10 +571,11 @@ Result<void> FileLoader::run(const Settings& settings, RecordNumbers* numbers) {
                               "use the same options, or another file to load everything again",
                               *options_.resume));
     if (numbers_->is_ahead(f.source) && !saved.front().starts_with(records))
-      return fail(Errc::kConflict,
-                  fmt::format("the load of '{}' was interrupted, and had other options for "
-                              "parsing, keys or partitions; finish it with the same options",
-                              f.path));
+      return fail(
+          Errc::kConflict,
+          fmt::format("the load of '{}' was interrupted, and had other options for "
+                      "parsing, keys, partitions or dead letters; finish it with the same options",
+                      f.path));
   }
   const auto begun = [](const TrackedFile& f) { return f.stored.bytes > 0; };
   if (!quiet_ && std::ranges::any_of(tracker_.files(), begun) && !saved.front().ends_with(contents))

@@ -1,6 +1,7 @@
 #include "stage/program_stage.h"
 
 #include <algorithm>
+#include <sys/statvfs.h>
 
 #include "base/check.h"
 
@@ -14,6 +15,16 @@ constexpr std::size_t kWindowMax = std::size_t{24} << 20;
 constexpr std::size_t kWindowMin = std::size_t{32} << 10;
 constexpr std::size_t kWindowFirst = std::size_t{256} << 10;
 constexpr std::int64_t kWindowCommitMs = 2000;
+
+/// The results of a window wait in a file, which must not take the space that storing them needs.
+std::size_t window_for_disk(const ResumeFile* file) {
+  constexpr std::size_t kShareOfFreeSpace = 8;
+  struct statvfs disk{};
+  if (file == nullptr || ::statvfs(parent_path(file->options.path).c_str(), &disk) != 0)
+    return kWindowMax;
+  return std::clamp<std::size_t>(disk.f_bavail * disk.f_frsize / kShareOfFreeSpace, kWindowMin,
+                                 kWindowMax);
+}
 
 }  // namespace
 
@@ -116,7 +127,9 @@ ProgramStage::ProgramStage(std::unique_ptr<Producer> target, const ProducerOptio
       common_(common),
       queue_({.notice = writing.notice}, std::bind_front(&ProgramStage::commit, this),
              [this](const TopicPartition& at) { return commits_->mark_of(at); }),
-      window_bytes_(writing.resume && backend.store() == nullptr ? kWindowFirst : kWindowMax) {
+      window_bytes_(writing.resume && backend.store() == nullptr
+                        ? kWindowFirst
+                        : window_for_disk(target_->resume_file())) {
   holding_.notice = nullptr;  // the target gives the warnings
 }
 

@@ -56,6 +56,7 @@ class ProgramStage final : public Producer {
     return {*run.file, run.line + (offset - run.first)};
   }
   /// Records that were sent, and whose results are not stored.
+  [[nodiscard]] bool program_failed() const { return !program_status_ && target_status_; }
   [[nodiscard]] std::int64_t unprocessed() const { return queue_.records() + turned_away_; }
   [[nodiscard]] Producer& target() { return *target_; }
   /// Whether the program has failed, after records of a file that no checkpoint has passed.

@@ -69,6 +69,14 @@ check() {
 		"$(got out --key k -F '%p%v\n') $(got out --key k2 -F '%p%v\n')"
 	expect_eq bad "$(got in.dead)"
 
+	# What the program has failed on is not stored raw by mistake.
+	printf 'a\nb\n' >secret
+	run spool produce masked secret --resume secret.state --exec 'grep a'
+	expect_status 1
+	run spool produce masked secret --resume secret.state
+	expect_status 4
+	rm secret.state*
+
 	# A follower's results appear while it runs. After a kill it cannot go on without a program.
 	echo 1 >d.log
 	start spool produce live d.log -f --resume d.state --stream --exec cat

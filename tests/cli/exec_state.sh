@@ -53,6 +53,13 @@ check() {
 	expect_eq rows,0,6 "$(spool groups export second)"
 	spool consume rows -g each --batch 2 --commit each --exec 'spool groups export each 2>/dev/null; cat >/dev/null' >out
 	expect_out 'rows,0,2\nrows,0,4\n'
+	run spool consume rows -g second --offsets-from true --exec cat
+	expect_err_has 'has no line for rows-0'
+	run spool consume rows -g third --offsets-from 'cat position' --exec cat
+	expect_err_has 'the group has never read'
+	echo 7 | spool produce rows
+	run spool consume rows -g third -J --to rows.out --state rows.state --exec true
+	expect_err_has "the state topic 'rows.state' is new"
 	run spool consume rows -g bad --offsets-from 'echo rows,0' --exec cat
 	expect_status 5
 	expect_err_has 'TOPIC PARTITION OFFSET'

@@ -97,6 +97,16 @@ TEST(ResumeFile, ReadsVersion3OfReplayAndVersion2OfProduce) {
   }
 }
 
+TEST(ResumeFile, ReadsTheLinesOfAProgram) {
+  const std::string text = with_checksum(
+      "spool produce 2\nsource @results - 1 0 20 19 77\nprogram\nprocessed 0 7 66\nmark t 1 m\n"
+      "count 20\n");
+  const ResumeState state = must(parse(text, ResumeKind::kProduce));
+  EXPECT_EQ(state.done.program->processed.at(0), (Witness{Offset(7), 66}));
+  EXPECT_EQ(state.done.program->marks.at({"t", PartitionId(1)}), "m");
+  EXPECT_EQ(format_resume_state(state), text);
+}
+
 TEST(ResumeFile, ChecksumsAreThoseOfSavedFiles) {
   EXPECT_EQ(record_checksum(std::nullopt, ""), 0x2d06800538d394c2U);  // XXH3 of no bytes
   EXPECT_EQ(record_checksum("", ""), 0U - 2 * 0x2d06800538d394c2U);
