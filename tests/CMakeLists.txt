@@ -213,7 +213,8 @@ spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.p
 # Many processes on one partition or on the list of topics; many members of one group that come, go,
 # stop and die, swap all they have, and are reset; and transactions whose processes are killed.
 # SPOOL_STRESS_SECONDS and SPOOL_STRESS_KILLS make them longer.
-foreach(name writers topics verify members swap force transactions dead_letters workers recipes)
+foreach(name writers topics verify members swap force transactions dead_letters workers recipes
+    node_files)
   spool_test(stress.${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py
     LABELS stress threads COST 30 TIMEOUT 600)
 endforeach()

@@ -186,6 +186,11 @@ class Reader {
       TRY_ASSIGN(out_.cluster->lag_ms, parse_number<std::int64_t>(s.name, s.value, 100, INT32_MAX));
       return {};
     }
+    if (out_.cluster && s.name == "broker.session.timeout.ms") {
+      TRY_ASSIGN(out_.cluster->session_ms,
+                 parse_number<std::int64_t>(s.name, s.value, 2000, INT32_MAX));
+      return {};
+    }
     if (out_.cluster && (s.name == "offsets.topic.replication.factor" ||
                          s.name == "transaction.state.log.replication.factor" ||
                          s.name == "transaction.state.log.min.isr"))

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/uuid.h"
+#include "io/disk_watch.h"
 #include "io/owner.h"
 #include "io/unforked.h"
 
@@ -68,6 +69,7 @@ class PosixFile final : public File {
   PosixFile(int fd, std::string path, bool made) : fd_(fd), path_(std::move(path)), made_(made) {}
 
   [[nodiscard]] Result<std::size_t> read_at(MutableBytes out, std::int64_t at) override {
+    const DiskWatch::Call call(path_);
     std::size_t done = 0;
     while (done < out.size()) {
       const ssize_t n = ::pread(fd_.get(), out.data() + done, out.size() - done,
@@ -94,6 +96,7 @@ class PosixFile final : public File {
   }
 
   [[nodiscard]] Result<void> write_at(Bytes data, std::int64_t at) override {
+    const DiskWatch::Call call(path_);
     while (!data.empty()) {
       const ssize_t n = ::pwrite(fd_.get(), data.data(), data.size(), at);
       if (n < 0) {
@@ -107,6 +110,7 @@ class PosixFile final : public File {
   }
 
   [[nodiscard]] Result<void> sync() override {
+    const DiskWatch::Call call(path_, /*is_sync=*/true);
     while (::fdatasync(fd_.get()) != 0) {
       if (errno != EINTR) return sys_fail("sync", path_);
     }
@@ -180,6 +184,7 @@ class PosixFile final : public File {
 /// Does not wait for the other end of a FIFO, which cannot be read at a position either.
 int open_retrying(const std::string& path, int flags, unsigned mode) {
   const auto open = [&] { return ::open(path.c_str(), flags | O_CLOEXEC | O_NONBLOCK, mode); };
+  const DiskWatch::Call call(path);
   int fd = -1;
   do {
     fd = open_unforked(std::ref(open));
@@ -254,6 +259,7 @@ class PosixFs final : public Fs {
   }
 
   [[nodiscard]] Result<FileStat> stat(const std::string& path) override {
+    const DiskWatch::Call call(path);
     struct stat st{};
     if (::stat(path.c_str(), &st) != 0) return sys_fail("stat", path);
     return from_stat(st);
@@ -305,11 +311,13 @@ class PosixFs final : public Fs {
   }
 
   [[nodiscard]] Result<void> rename(const std::string& from, const std::string& to) override {
+    const DiskWatch::Call call(to);
     if (::rename(from.c_str(), to.c_str()) != 0) return sys_fail("rename", from);
     return {};
   }
 
   [[nodiscard]] Result<void> unlink(const std::string& path) override {
+    const DiskWatch::Call call(path);
     if (::unlink(path.c_str()) != 0) return sys_fail("remove", path);
     return {};
   }
@@ -322,6 +330,7 @@ class PosixFs final : public Fs {
   [[nodiscard]] Result<void> sync_dir(const std::string& path) override {
     const Fd fd(open_retrying(path, O_RDONLY | O_DIRECTORY, 0));
     if (fd.get() < 0) return sys_fail("open", path);
+    const DiskWatch::Call call(path, /*is_sync=*/true);
     while (::fsync(fd.get()) != 0) {
       if (errno != EINTR) return sys_fail("sync", path);
     }

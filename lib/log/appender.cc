@@ -486,7 +486,8 @@ Result<void> Appender::raise_epoch() {
   };
   while (!epochs.empty() && !has_batches(epochs.back()))
     epochs.pop_back();
-  epochs.push_back({epoch_, tail_.next_offset});
+  if (epochs.empty() || epochs.back().epoch != epoch_)
+    epochs.push_back({epoch_, tail_.next_offset});
   TRY(write_epochs(env_.fs, place_.dir, epochs, env_.file_mode));
   epoch_is_new_ = false;
   return {};

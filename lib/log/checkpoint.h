@@ -25,6 +25,10 @@ inline constexpr const char* kLogStartCheckpoint = "log-start-offset-checkpoint"
 /// Up to where each replica has the same: a partition's high watermark.
 inline constexpr const char* kWatermarkCheckpoint = "replication-offset-checkpoint";
 
+/// A cluster node's checksummed copy of that: `spool watermarks 1`, lines `TOPIC-ID PARTITION
+/// OFFSET` and `xxh3 HEX`.
+inline constexpr const char* kWatermarksFile = "spool.watermarks";
+
 /// The first offset of a partition that compaction has not looked at yet.
 inline constexpr const char* kCleanerCheckpoint = "cleaner-offset-checkpoint";
 

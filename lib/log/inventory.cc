@@ -81,10 +81,13 @@ Result<void> check_inventory(const LogEnv& env, const PartitionPlace& place, Off
   for (auto at = inventory.lower_bound(from); at != inventory.lower_bound(to); ++at) {
     const auto log = stat_segment_log(env.fs, place.dir, at->first);
     if (!log && log.error().code != Errc::kNotFound) return fail(log.error());
-    if (log && log->size >= at->second) continue;
+    // Nothing has the size that a repair lists for what it has yet to fetch.
+    if (log && (log->size == at->second || (at->second == 1 && log->size > 1))) continue;
     return fail(Errc::kCorrupt,
                 fmt::format("'{}' is {}", segment_path(place.dir, at->first, kLogSuffix),
-                            log ? "truncated" : "missing"));
+                            !log                     ? "missing"
+                            : log->size < at->second ? "truncated"
+                                                     : "a copy from before a compaction"));
   }
   return {};
 }

@@ -32,8 +32,8 @@ using Inventory = std::map<Offset, std::int64_t>;
 [[nodiscard]] Result<void> edit_inventory(const LogEnv& env, const PartitionPlace& place,
                                           Offset from, Offset to, const Inventory& entries);
 
-/// Errc::kCorrupt if a segment with a base offset in [from, to) is missing or truncated. Needs the
-/// append lock.
+/// Errc::kCorrupt if a segment with a base offset in [from, to) is missing or has another size.
+/// Needs the append lock.
 [[nodiscard]] Result<void> check_inventory(const LogEnv& env, const PartitionPlace& place,
                                            Offset from, Offset to);
 

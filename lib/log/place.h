@@ -3,6 +3,7 @@
 /// with.
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -110,6 +111,14 @@ struct LogEnv {
   SegmentSource* segment_source = nullptr;
   std::shared_ptr<FileCache> parsed = std::make_shared<FileCache>();
 
+  std::shared_ptr<std::atomic<std::int64_t>> side_files_damaged =
+      std::make_shared<std::atomic<std::int64_t>>(0);
+
+  /// A file that is derived from the log was found missing or wrong.
+  void note_rebuilt(const std::string& path) const {
+    ++*side_files_damaged;
+    notice("'" + path + "' is missing or damaged; rebuilding it");
+  }
   /// Errc::kCancelled when `stop` says so.
   [[nodiscard]] Result<void> go_on() const {
     if (!stop || !stop()) return {};

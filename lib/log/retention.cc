@@ -99,13 +99,17 @@ Result<std::vector<Judged>> too_old(const LogEnv& env, const PartitionPlace& pla
   return out;
 }
 
-/// Sizes of the .log files of these segments.
+/// Sizes of the .log files of these segments. A broker keeps producer snapshots for the last two,
+/// which count too, but never crowd out more than half of the records.
 Result<std::vector<std::int64_t>> sizes_of(const LogEnv& env, const PartitionPlace& place,
                                            std::span<const Offset> bases) {
   std::vector<std::int64_t> out;
   for (const Offset base : bases) {
     TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, base));
     out.push_back(log.size);
+    if (out.size() + 2 <= bases.size() || place.config.retention_bytes < 0) continue;
+    if (const auto snapshot = env.fs.stat(segment_path(place.dir, base, kSnapshotSuffix)))
+      out.back() += std::min(snapshot->size, place.config.retention_bytes / 4);
   }
   return out;
 }

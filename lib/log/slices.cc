@@ -219,10 +219,13 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
       return fail(Errc::kCorrupt,
                   fmt::format("'{}' is damaged: offsets {} to {} are missing{}", place_.dir,
                               offset.value(), at->value() - 1, damage_advice(env_, place_)));
-    if (strict && *at > offset && at != bases_.begin() && place_.replicated) {
+    const bool passes_gap = *at > offset && at != bases_.begin();
+    const bool opens_compacted = !place_.dense && *at < end.segment && !open_.contains(*at);
+    if (strict && place_.replicated && (passes_gap || opens_compacted)) {
       TRY_ASSIGN(const auto operation, env_.locks.begin());
       TRY_ASSIGN(const auto lock, env_.locks.lock_append(place_.topic, place_.partition));
-      TRY(check_inventory(env_, place_, at[-1], *at));
+      TRY(check_inventory(env_, place_, passes_gap ? at[-1] : *at,
+                          *at + (opens_compacted ? 1 : 0)));
     }
     TRY_ASSIGN(Open * open, segment(*at));
     const std::int64_t limit = *at == end.segment ? end.position : open->size;

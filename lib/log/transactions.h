@@ -61,6 +61,15 @@ class TransactionFilter {
 /// counts only while that batch is in the log.
 inline constexpr const char* kStableFile = "spool.stable";
 
+/// `TOPIC-P/spool.aborted` vouches for the .txnindex files, which have no checksum and are absent
+/// where nothing was aborted. A broker writes it, without a sync, when a segment ends:
+///
+///   spool aborted 1
+///   BASE                  of the active segment; it speaks of those before
+///   BASE CRC              for each of them that has a .txnindex
+///   xxh3 HEX
+inline constexpr const char* kAbortedSumsFile = "spool.aborted";
+
 /// The transactions that are open at an offset.
 struct OpenTransactions {
   Offset as_of{-1};                        ///< -1: unknown

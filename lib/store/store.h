@@ -130,6 +130,9 @@ class Store {
   /// return, durably so, and remove_dropped() removes it. False where there is none. Nobody here
   /// may have the partition open.
   [[nodiscard]] Result<bool> drop_partition(const TopicInfo& topic, PartitionId partition);
+  /// Moves the folders of a topic of our catalogue into a log directory of their own below
+  /// `spool.orphans`, durably, and gives its path; empty if there was no folder.
+  [[nodiscard]] Result<std::string> set_aside(const TopicInfo& topic);
   /// Removes what was dropped, also by a process that died since.
   [[nodiscard]] Result<void> remove_dropped();
   /// Errc::kConflict when delete_topic() would refuse.

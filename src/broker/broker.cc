@@ -26,6 +26,7 @@
 #include "broker/txn/txn_service.h"
 #include "group/membership.h"
 #include "io/atomic_file.h"
+#include "io/disk_watch.h"
 #include "store/internal_topics.h"
 
 namespace spool::broker {
@@ -89,7 +90,7 @@ Broker::Broker(Store& store, BrokerOptions options)
       transactions_(std::make_unique<TxnService>(*this, txn_config(settings_))),
       fetch_sessions_(std::make_unique<FetchSessions>()),
       tier_(std::make_unique<TierService>(*this)),
-      metrics_(*this),
+      monitor_(*this),
       upkeep_(*this),
       listeners_(std::make_unique<Listeners>(*this)) {}
 
@@ -98,6 +99,7 @@ Broker::~Broker() {
 }
 
 Result<void> Broker::start() {
+  DiskWatch::instance().watch(store_.root());
   TRY(store_.env().locks.take_over(kTakeOver));
   // Members of groups here come over to us when they see it.
   TRY(MembersFile(store_.env().fs, store_.root()).count_server());
@@ -116,7 +118,7 @@ Result<void> Broker::start() {
   TRY(begin_coordinators());
   TRY(listeners_->open(reactors_.front()->loop, std::bind_front(&Broker::accept, this)));
   if (cluster_) TRY(begin_cluster());
-  TRY(open_watchers());
+  TRY(monitor_.start());
   TRY(announce());
   for (auto& r : reactors_) {
     Reactor& reactor = *r;
@@ -220,7 +222,15 @@ void Broker::join_cluster(ClusterOptions options) {
 }
 
 bool Broker::ready() const {
-  return ready_ && (!cluster_ || cluster_->serving());
+  return ready_ && !monitor_.disk_stalled() && (!cluster_ || cluster_->serving());
+}
+
+std::string Broker::why_not_ready() const {
+  if (monitor_.disk_stalled())
+    return fmt::format("the disk of '{}' has not answered for {} s{}", store_.root(),
+                       monitor_.disk_wait_ms() / 1000,
+                       cluster_ ? "; the other nodes take over until it does" : "");
+  return ready_ && cluster_ ? cluster_->why_not_serving() : "starting or stopping";
 }
 
 bool Broker::leads(std::string_view topic) const {
@@ -232,38 +242,6 @@ bool Broker::leads(std::string_view topic) const {
 
 cluster::ReplicationWindows* Broker::replication_windows() const {
   return cluster_ ? &cluster_->replication_windows() : nullptr;
-}
-
-/// Who asks how it goes is answered until the end.
-Result<void> Broker::open_watchers() {
-  net::Loop& loop = reactors_.front()->loop;
-  using Answer = std::function<void(net::HttpAnswer)>;
-  if (options_.metrics) {
-    scrapes_.emplace(1);
-    TRY_ASSIGN(auto server,
-               net::HttpServer::open(
-                   loop, *options_.metrics, [this](const std::string& path, const Answer& answer) {
-                     if (path != "/metrics")
-                       return answer({404, {}, "the metrics are at /metrics\n"});
-                     scrapes_->run([this, answer] {
-                       answer({200, "text/plain; version=0.0.4; charset=utf-8", metrics_.read()});
-                     });
-                   }));
-    log("metrics at http://" + net::format_address(server->address()) + "/metrics",
-        LogLevel::kInfo);
-    watchers_.push_back(std::move(server));
-  }
-  if (options_.health) {
-    TRY_ASSIGN(auto server,
-               net::HttpServer::open(
-                   loop, *options_.health, [this](const std::string&, const Answer& answer) {
-                     if (!ready_) return answer({503, {}, "starting or stopping\n"});
-                     answer(ready() ? net::HttpAnswer{200, {}, "ready\n"}
-                                    : net::HttpAnswer{503, {}, cluster_->why_not_serving() + '\n'});
-                   }));
-    watchers_.push_back(std::move(server));
-  }
-  return {};
 }
 
 /// `spool.server` says where the server is, to those who find the directory taken.
@@ -382,7 +360,7 @@ Result<void> Broker::stop(std::int64_t drain_ms) {
   tier_->cancel();
   upkeep_.stop();
   if (!std::exchange(started_, false)) {
-    watchers_.clear();
+    monitor_.stop();
     listeners_->close();
     return {};
   }
@@ -426,13 +404,12 @@ Result<void> Broker::stop(std::int64_t drain_ms) {
     r->loop.stop();
     r->thread.join();
   }
-  watchers_.clear();
+  monitor_.stop();  // who asks how it goes is answered until here
   if (cluster_) cluster_->stop();
   tier_->stop();
   groups_->stop();
   logins_->stop();
   judges_.stop();
-  if (scrapes_) scrapes_->stop();
   workers_.stop();
   reactors_.clear();
   offsets_.close();

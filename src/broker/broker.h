@@ -22,6 +22,7 @@
 #include "broker/metadata/metadata_store.h"
 #include "broker/metadata/topics.h"
 #include "broker/metrics.h"
+#include "broker/monitor.h"
 #include "broker/partition/upkeep.h"
 #include "group/offset_store.h"
 #include "net/connection.h"
@@ -107,6 +108,9 @@ class Broker {
   [[nodiscard]] std::size_t connections() const { return connections_; }
   /// Serves clients; a node also needs a quorum for that.
   [[nodiscard]] bool ready() const;
+  /// For an operator, while it does not.
+  [[nodiscard]] std::string why_not_ready() const;
+  [[nodiscard]] const Monitor& monitor() const { return monitor_; }
   /// Nobody is to wait any more.
   [[nodiscard]] bool ends() const { return ends_; }
   [[nodiscard]] std::int64_t fetch_bytes_max() const { return fetch_bytes_max_; }
@@ -134,7 +138,6 @@ class Broker {
   void adopt(Reactor& reactor, int fd, const std::string& peer, std::size_t listener);
   void sweep(Reactor& reactor);
   [[nodiscard]] Result<void> announce();
-  [[nodiscard]] Result<void> open_watchers();
   [[nodiscard]] Result<void> begin_coordinators();
   void offsets_grew(PartitionId partition);
   [[nodiscard]] Result<void> begin_cluster();
@@ -162,13 +165,10 @@ class Broker {
   std::unique_ptr<FetchSessions> fetch_sessions_;
   std::unique_ptr<TierService> tier_;
   RequestTimes request_times_;
-  MetricsReader metrics_;
-  /// One scrape at a time. It waits for who waits for the disk, and so for the other workers.
-  std::optional<net::Workers> scrapes_;
+  Monitor monitor_;
   Upkeep upkeep_;
   std::vector<std::unique_ptr<Reactor>> reactors_;
-  std::unique_ptr<Listeners> listeners_;                    ///< of the first loop
-  std::vector<std::unique_ptr<net::HttpServer>> watchers_;  ///< of the first loop
+  std::unique_ptr<Listeners> listeners_;  ///< of the first loop
   std::size_t next_reactor_ = 0;
   std::atomic<std::size_t> connections_{0};
   std::atomic<bool> ready_{false};

@@ -121,11 +121,19 @@ std::string MetricsReader::read() {
   read_partitions();
   MetricsText out;
   write_server(out);
+  write_readiness(out);
   write_health(out);
   write_requests(out);
   write_topics(out);
   write_partitions(out);
   write_groups(out);
+  return out.take();
+}
+
+std::string MetricsReader::read_without_disk() const {
+  MetricsText out;
+  write_readiness(out);
+  write_requests(out);
   return out.take();
 }
 
@@ -235,13 +243,23 @@ void MetricsReader::write_requests(MetricsText& out) const {
   }
 }
 
+void MetricsReader::write_readiness(MetricsText& out) const {
+  out.family("spool_ready", "gauge", "Whether this broker serves clients.");
+  out.value({}, std::int64_t{broker_.ready()});
+  out.family("spool_disk_stalled", "gauge", "Whether the disk has stopped answering.");
+  out.value({}, std::int64_t{broker_.monitor().disk_stalled()});
+  out.family("spool_disk_wait_seconds", "gauge", "Age of the oldest unfinished call to the disk.");
+  out.value({}, static_cast<double>(broker_.monitor().disk_wait_ms()) / 1000);
+}
+
 void MetricsReader::write_health(MetricsText& out) const {
   const auto write = [&](std::string_view name, std::string_view help, std::int64_t number) {
     out.family(name, name.ends_with("_total") ? "counter" : "gauge", help);
     out.value({}, number);
   };
   const LogEnv& env = broker_.store().env();
-  write("spool_ready", "Whether this broker serves clients.", broker_.ready() ? 1 : 0);
+  write("spool_rebuilt_files_total", "Damaged indexes, snapshots and checkpoints that were found.",
+        *env.side_files_damaged);
   if (struct statvfs disk{}; ::statvfs(env.root.c_str(), &disk) == 0) {
     write("spool_disk_free_bytes", "Free space of the log directory's file system.",
           static_cast<std::int64_t>(disk.f_bavail * disk.f_frsize));

@@ -76,6 +76,8 @@ class MetricsReader {
  public:
   explicit MetricsReader(Broker& broker) : broker_(broker) {}
   [[nodiscard]] std::string read();
+  /// What can be told without the disk or a partition. Any thread.
+  [[nodiscard]] std::string read_without_disk() const;
 
  private:
   struct Ends {
@@ -90,6 +92,7 @@ class MetricsReader {
   void write_partitions(MetricsText& out) const;
   void write_groups(MetricsText& out) const;
   void write_requests(MetricsText& out) const;
+  void write_readiness(MetricsText& out) const;
   void write_health(MetricsText& out) const;
   void write_server(MetricsText& out) const;
 

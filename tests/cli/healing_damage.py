@@ -59,7 +59,8 @@ def test_a_deleted_folder_of_an_idle_topic():
         cluster.fill("t", [1, 2, 3])
         intact = cluster.log_bytes(1, "t")
         for node in (1, 3):
-            shutil.rmtree(cluster.segments(node, "t")[0].parent)
+            # In one step: the node may write there at any time.
+            cluster.segments(node, "t")[0].parent.rename(cluster.root / f"deleted{node}")
             eventually("the copy", lambda n=node: cluster.log_bytes(n, "t") == intact)
             cluster.all_in_sync("t")
             equal(cluster.remote("consume", "t").stdout, ALL)

@@ -40,10 +40,11 @@ def test_one_mistaken_node_deletes_nothing():
             equal(cluster.remote("consume", topic).stdout, ALL)
             equal([start_of(cluster, node, topic) for node in NODES], [0, 0, 0])
 
-        cluster.restart(2, "-c", "log.retention.ms=1000")
+        cluster.restart(2, "-c", "log.retention.ms=1000", "-v")
         for topic in ("plain", "tiered"):
             eventually("the deletion", lambda t=topic: {start_of(cluster, n, t) for n in NODES} == {400})
-        cluster.wait_log("plain-0: deleted offsets 0 to", 3)
+        cluster.wait_log("plain-0: deleted offsets 0 to", 2)
+        assert "deleted offsets" not in cluster.log(3)
         eventually("an empty store", lambda: not list(cluster.root.glob("store/**/*.log")))
 
 

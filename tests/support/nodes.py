@@ -1,6 +1,7 @@
 """A cluster of three nodes whose logs, metrics and files a test can inspect. For scripts in tests/cli."""
 
 import contextlib
+import os
 import re
 import signal
 import subprocess
@@ -11,15 +12,29 @@ import urllib.request
 from pathlib import Path
 
 from ports import free_ports
-from replicas import NODES, PATIENCE, Cluster, clean_up, create, eventually
-from replicas_moved import move
+from replicas import NODES, PATIENCE, Cluster, clean_up, create, eventually, partitions
+from replicas_moved import elect, move
 from serve import SPOOL, Server, equal
+
+# Makes syncs wait while the file $STALL_FILE exists.
+STALL = """
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdlib.h>
+#include <unistd.h>
+static int later(const char *call, int fd) {
+  while (access(getenv("STALL_FILE"), F_OK) == 0) usleep(20000);
+  return ((int (*)(int))dlsym(RTLD_NEXT, call))(fd);
+}
+int fsync(int fd) { return later("fsync", fd); }
+int fdatasync(int fd) { return later("fdatasync", fd); }
+"""
 
 
 class Node(Server):
-    def __init__(self, argv, port, log):
+    def __init__(self, argv, port, log, env=None):
         with open(log, "ab") as stderr:
-            self.process = subprocess.Popen([SPOOL, "serve", "--print-address", *argv],
+            self.process = subprocess.Popen([SPOOL, "serve", "--print-address", *argv], env=env,
                                             stdout=subprocess.PIPE, stderr=stderr)
         Server.running.append(self.process)
         self.port = port
@@ -34,11 +49,31 @@ class Nodes(Cluster):
         self.health = dict(zip(NODES, free_ports(3), strict=True))
 
     def start(self, node, *more, peers=None):
+        env = None
+        if (self.root / "stall.so").exists():
+            env = {**os.environ, "LD_PRELOAD": str(self.root / "stall.so"), "STALL_FILE": f"{self.root}/stall{node}",
+                   "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
         named = ",".join(f"{n}@127.0.0.1:{port}" for n, port in (peers or self.ports).items())
         self.servers[node] = Node(
             ["-d", self.directory(node), "--node-id", str(node), "--peers", named, "--listen", self.address(node),
              "--metrics", f"127.0.0.1:{self.metrics[node]}", "--health", f"127.0.0.1:{self.health[node]}",
-             *self.options, *more], self.clients[node], self.root / f"log{node}")
+             *self.options, *more], self.clients[node], self.root / f"log{node}", env)
+
+    @contextlib.contextmanager
+    def stalled(self, node):
+        """Needs nodes(stalls=True)."""
+        (self.root / f"stall{node}").touch()
+        yield
+        (self.root / f"stall{node}").unlink()
+
+    def lead(self, topic, node):
+        """Makes one of the topic's three replicas its leader."""
+        def leads():
+            self.all_in_sync(topic)
+            move(self.servers[node], topic, sorted(NODES, key=lambda n: n != node))
+            elect(self.servers[node], topic)
+            return partitions(self.servers[node], topic).get(0, (0, -1))[1] == node
+        eventually(f"node {node} to lead {topic}", leads)
 
     def stop(self, node):
         equal(self.servers.pop(node).end(signal.SIGTERM)[0], 0)
@@ -124,9 +159,12 @@ def flip_value(path):
 
 
 @contextlib.contextmanager
-def nodes(*options, root=None, start=True):
+def nodes(*options, root=None, start=True, stalls=False):
     cluster = Nodes(root or tempfile.mkdtemp(prefix="spool-nodes."), options)
     try:
+        if stalls:
+            subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", cluster.root / "stall.so", "-", "-ldl"],
+                           input=STALL, text=True, check=True)
         for node in NODES if start else ():
             cluster.start(node)
         if start:

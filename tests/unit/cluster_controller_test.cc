@@ -591,7 +591,54 @@ TEST_F(ReplicaRecordsTest, Version6RecordsAreReadAndGoWithTheirTopic) {
   EXPECT_EQ(agreed_start(controller_.draft(), {id_, 0}), Offset(42));
   EXPECT_EQ(replica_health(controller_.draft(), {id_, 0}, 2), Health::kDamaged);
   (void)controller_.delete_topic(id_);
-  EXPECT_EQ(controller_.draft().configs().size(), 4) << "#enabled, and the nodes' versions";
+  EXPECT_EQ(controller_.draft().configs().size(), 5)
+      << "#enabled, the nodes' versions and the deletion";
+}
+
+TEST_F(ReplicaRecordsTest, Version7RecordsAreRead) {
+  (void)controller_.set_configs({{-5, id_.text() + "/0/purge", "42"},
+                                 {-5, "#deleted/" + id_.text(), "00000000000000000009"},
+                                 {2, "#session.ms", "9000"}});
+  EXPECT_EQ(agreed_purge(controller_.draft(), {id_, 0}), Offset(42));
+  EXPECT_TRUE(was_deleted(controller_.draft(), id_));
+  for (; now_ < 8000; now_ += 100)
+    (void)controller_.on_time(now_);
+  EXPECT_EQ(state().isr, Nodes{2}) << "only its session lasts";
+}
+
+TEST_F(ReplicaRecordsTest, APurgeNeedsAMajorityAndNobodyCatchingUp) {
+  const auto vote_purge = [this](NodeId id, std::int64_t offset) {
+    (void)controller_.vote_purge({id, {id_, 0}, Offset(offset)});
+    return agreed_purge(controller_.draft(), {id_, 0}).value();
+  };
+  EXPECT_EQ(vote_purge(1, 100), 0);
+  EXPECT_EQ(vote_purge(2, 50), 50);
+  ASSERT_EQ(propose(1, {1, 2}), ErrorCode::kNone);
+  EXPECT_EQ(vote_purge(2, 100), 50);
+  (void)controller_.gone(3);
+  EXPECT_EQ(vote_purge(2, 100), 100);
+}
+
+TEST_F(ReplicaRecordsTest, NothingOfVersion7IsWrittenBesideAnOlderNode) {
+  (void)controller_.set_configs({{3, "#metadata.version", "6@" + std::to_string(lives_[3])}});
+  for (NodeId id = 1; id <= 3; ++id)
+    EXPECT_EQ(controller_.vote_purge({id, {id_, 0}, Offset(9)}).change, "");
+  (void)controller_.delete_topic(id_);
+  EXPECT_FALSE(was_deleted(controller_.draft(), id_));
+}
+
+TEST_F(ReplicaRecordsTest, OfTwoIsrChangesForOnePartitionTheFirstCounts) {
+  const auto ask = [this](NodeId other) {
+    return IsrAsk{1,
+                  lives_[1],
+                  id_,
+                  0,
+                  {state().leader_epoch, state().partition_epoch, {{1, -1}, {other, -1}}}};
+  };
+  const auto decisions = controller_.change_isrs({ask(3), ask(2)});
+  EXPECT_EQ(decisions[0].error, ErrorCode::kNone);
+  EXPECT_EQ(decisions[1].error, ErrorCode::kInvalidUpdateVersion);
+  EXPECT_EQ(state().isr, (Nodes{1, 3}));
 }
 
 }  // namespace

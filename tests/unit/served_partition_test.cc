@@ -105,7 +105,7 @@ TEST_F(ServedPartitionThreads, MissingSegmentFailsConsumersAndFollowers) {
     EXPECT_EQ(slice.error().code, Errc::kCorrupt);
   }
 
-  partition->replicate(1, [] { FAIL() << "the leader resigned"; });
+  partition->replicate(1, {[] { FAIL() << "the leader resigned"; }, {}, {}});
   cluster::PartitionState state;
   state.replicas = {1, 2};
   state.isr = {1};
@@ -138,7 +138,7 @@ TEST_F(ServedPartitionThreads, AllOfAParkedOneIsOnDisk) {
 
 /// One of several replicas, as others may need its descriptors.
 TEST_F(ServedPartitionThreads, AParkedLeaderLeadsOn) {
-  partition->replicate(1, [] { FAIL() << "nothing was lost"; });
+  partition->replicate(1, {[] { FAIL() << "nothing was lost"; }, {}, {}});
   cluster::PartitionState state;
   state.replicas = state.isr = {1};
   state.leader = 1;
@@ -167,7 +167,7 @@ TEST_F(ServedPartitionThreads, TakesNoBatchThatIsTooLongForOtherNodes) {
   partition->configure(p->place("t"), config);
   const std::string large(std::size_t{100} << 20, 'x');
   EXPECT_EQ(append(large, std::nullopt).base, Offset(0));
-  partition->replicate(1, [] { FAIL() << "nothing was lost"; });
+  partition->replicate(1, {[] { FAIL() << "nothing was lost"; }, {}, {}});
   cluster::PartitionState state;
   state.replicas = state.isr = {1};
   state.leader = 1;
@@ -244,7 +244,7 @@ TEST_F(ServedPartitionThreads, TellsHowMuchItHasDecompressed) {
 /// log than on the disk.
 TEST_F(ServedPartitionThreads, AFollowerTellsOfNothingThatIsNotOnDisk) {
   append("a");
-  partition->replicate(2, [] {});
+  partition->replicate(2, {[] {}, {}, {}});
   cluster::PartitionState state;
   state.replicas = state.isr = {1, 2};
   state.leader = 1;
@@ -259,7 +259,7 @@ TEST_F(ServedPartitionThreads, AFollowerTellsOfNothingThatIsNotOnDisk) {
 
 /// Nobody knows when there will be enough again: who waits is told, and tries again.
 TEST_F(ServedPartitionThreads, WhoWaitsIsToldWhenTooFewAreInSync) {
-  partition->replicate(1, [] {});
+  partition->replicate(1, {[] {}, {}, {}});
   cluster::PartitionState state;
   state.replicas = state.isr = {1, 2};
   state.leader = 1;
@@ -281,7 +281,7 @@ TEST_F(ServedPartitionThreads, WhoWaitsIsToldWhenTooFewAreInSync) {
 
 /// Who fails them may hold what who waits wants.
 TEST_F(ServedPartitionThreads, WhoWaitsIsToldInAnotherThreadWhenItMayBeReplaced) {
-  partition->replicate(1, [] {});
+  partition->replicate(1, {[] {}, {}, {}});
   cluster::PartitionState state;
   state.replicas = state.isr = {1, 2};
   state.leader = 1;
@@ -324,8 +324,8 @@ TEST_F(ServedPartitionThreads, WhatWasAcknowledgedIsReadAfterARestart) {
   for (const char* value : {"a", "b", "c"})
     append(value);
   begin_again();
-  partition->replicate(1, [] {});
-  partition->know_high(Offset(2));
+  partition->replicate(1, {[] {}, {}, {}});
+  partition->know_high({Offset(2)});
   cluster::PartitionState state;
   state.replicas = {1, 2};
   state.isr = {1};
@@ -336,14 +336,14 @@ TEST_F(ServedPartitionThreads, WhatWasAcknowledgedIsReadAfterARestart) {
   EXPECT_EQ(partition->standing(), broker::Partition::Standing::kSettling);
   const auto size = static_cast<std::int64_t>(batch_starts(log_file())[2]);
   EXPECT_EQ(must(partition->read(Offset(0), 1000, true, false)).bytes, size);
-  EXPECT_EQ(partition->high_for_disk(), Offset(2));
+  EXPECT_EQ(partition->high_for_disk().offset, Offset(2));
 }
 
 /// Until all of it is here again, whatever the log has meanwhile.
 TEST_F(ServedPartitionThreads, ALogThatLostItsEndSaysSo) {
   append("a");
   begin_again();
-  partition->replicate(1, [] {});
+  partition->replicate(1, {[] {}, {}, {}});
   partition->know_high(Offset(5));
   cluster::PartitionState state;
   state.replicas = {1, 2};
@@ -355,14 +355,14 @@ TEST_F(ServedPartitionThreads, ALogThatLostItsEndSaysSo) {
             std::tuple(0, 3, Epoch(0), Offset(1), Offset(5), false));
   state.leader = 2;
   must(partition->follow(state));
-  EXPECT_EQ(partition->high_for_disk(), Offset(5));
+  EXPECT_EQ(partition->high_for_disk().offset, Offset(5));
   broker::ReplicaNews more;
   more.high = Offset(9);
   hears(next_ask(), more);
-  EXPECT_EQ(partition->high_for_disk(), Offset(9));
+  EXPECT_EQ(partition->high_for_disk().offset, Offset(9));
   state.isr = {1, 2};
   must(partition->follow(state));
-  EXPECT_EQ(partition->high_for_disk(), Offset(1));
+  EXPECT_EQ(partition->high_for_disk().offset, Offset(1));
   std::ofstream(file("spool.cut-1")) << "half a batch";
   EXPECT_TRUE(must(partition->tell_log()).unsure);
 }
@@ -374,7 +374,7 @@ TEST_F(ServedPartitionThreads, RetentionLeavesWhatOthersHaveNotGotYet) {
     place.config.retention_bytes = 300;
   };
   begin_again();
-  partition->replicate(1, [] {});
+  partition->replicate(1, {[] {}, {}, {}});
   cluster::PartitionState state;
   state.replicas = {1, 2};
   state.isr = {1};
@@ -399,7 +399,7 @@ TEST_F(ServedPartitionThreads, RetentionLeavesWhatOthersHaveNotGotYet) {
 
 /// Leadership may go and come back between an append and the question whether it is on disk.
 TEST_F(ServedPartitionThreads, ARecordThatWasReplacedIsNotAcknowledged) {
-  partition->replicate(1, [] {});
+  partition->replicate(1, {[] {}, {}, {}});
   cluster::PartitionState state;
   state.replicas = state.isr = {1};
   state.leader = 1;
@@ -480,7 +480,7 @@ TEST_F(ServedPartitionThreads, AFollowerBeginsWhereItsLeadersLogStarts) {
   cluster::PartitionState state;
   state.replicas = state.isr = {1, 2};
   const auto follow = [&](std::int32_t epoch) {
-    partition->replicate(2, [] {});
+    partition->replicate(2, {[] {}, {}, {}});
     state.leader = 1;
     state.leader_epoch = epoch;
     must(partition->follow(state));

@@ -96,6 +96,7 @@ void PartitionCheck::check_names(const std::vector<DirEntry>& entries) {
     }
     if (e.name == kEpochFile || e.name == kMetadataFile || e.name == kStateFile) continue;
     if (e.name == kStableFile || e.name == kTimesFile || e.name == kUpkeepDueFile) continue;
+    if (e.name == kAbortedSumsFile) continue;
     if (e.name == kSyncedFile || e.name == kInventoryFile || e.name.starts_with(kRemoteLogFile) ||
         e.name.ends_with(kCheckpointSuffix))
       continue;

@@ -122,6 +122,7 @@ class Compaction {
   const CompactRules& rules_;
   const CompactOptions& options_;
   Compacted result_;
+  Offset unmapped_ = kOffsetMax;
   std::int64_t done_bytes_ = 0;
   std::int64_t total_bytes_ = 0;
 };
@@ -202,7 +203,7 @@ Result<Compacted> Compaction::run() {
       if (whole && !options_.when_due) break;
     }
   }
-  if (reached) TRY(note_progress(*reached));
+  if (reached) TRY(note_progress(std::min(*reached, unmapped_)));
   return result_;
 }
 
@@ -289,7 +290,7 @@ Result<std::optional<Offset>> Compaction::pass(const CompactPlan& plan) {
   TRY_ASSIGN(const auto last_of_producers, producers(plan));
   CompactFilter filter(env_, place_,
                        {keys, mapped_to, plan.upto, env_.clock.now(), rules_.delete_retention_ms,
-                        last_of_producers});
+                        last_of_producers, from, rules_.purge_below.value_or(kOffsetMax)});
   TRY_ASSIGN(const auto all, groups(plan, mapped_to));
   const std::function<void(std::int64_t)> on_read = [this](std::int64_t n) { read(n); };
   for (const auto& sources : all) {
@@ -305,6 +306,9 @@ Result<std::optional<Offset>> Compaction::pass(const CompactPlan& plan) {
     result_.bytes_after += segment.bytes_out();
     result_.records_removed += filter.records_in() - filter.records_out() - removed;
   }
+  result_.reached = mapped_to;
+  result_.purge_wanted = std::max(result_.purge_wanted, filter.purge_wanted());
+  unmapped_ = std::min(unmapped_, filter.first_unmapped().value_or(kOffsetMax));
   return std::optional(std::max(mapped_to, plan.dirty_from));
 }
 

@@ -31,6 +31,9 @@ struct CompactRules {
   /// A producer's last batch stays that long; -1: for ever.
   std::int64_t producer_expiration_ms = std::int64_t{24} * 3600 * 1000;
   std::size_t map_bytes = std::size_t{16} << 20;
+  /// Of a replica: tombstones and markers go only below this offset. The others may have removed
+  /// them already, so compaction is due until it has got there.
+  std::optional<Offset> purge_below = {};
 };
 
 /// What a run would find.
@@ -50,7 +53,8 @@ struct CompactPlan {
   }
   /// Whether a broker would compact it now.
   [[nodiscard]] bool due(const CompactRules& rules) const {
-    return dirty_bytes > 0 && (lag_passed || dirty_ratio() > rules.min_dirty_ratio);
+    return dirty_bytes > 0 &&
+           (lag_passed || dirty_ratio() > rules.min_dirty_ratio || rules.purge_below > dirty_from);
   }
 };
 
@@ -66,6 +70,8 @@ struct Compacted {
   std::int64_t bytes_before = 0;
   std::int64_t bytes_after = 0;
   std::int64_t records_removed = 0;
+  Offset reached{0};       ///< no aborted record is left below it
+  Offset purge_wanted{0};  ///< after the last expired tombstone or marker that had to stay
 };
 
 struct CompactOptions {

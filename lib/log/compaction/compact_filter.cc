@@ -45,19 +45,26 @@ bool CompactFilter::holds_state(const BatchHeader& h) const {
   return h.control() && h.producer_epoch == p.epoch;
 }
 
-bool CompactFilter::survives(const BatchHeader& h, const RecordView& r) const {
+/// Whether the tombstones of the batch, or its marker, may go now.
+bool CompactFilter::may_purge(const BatchHeader& h) {
+  if (!has_horizon(h) || scope_.now < h.base_timestamp) return false;
+  if (h.next_offset() <= scope_.purge_below) return true;
+  purge_wanted_ = h.next_offset();
+  return false;
+}
+
+bool CompactFilter::survives(const BatchHeader& h, const RecordView& r) {
   if (h.control() || r.offset >= scope_.mapped_to) return true;
   if (!r.key) return false;
   if (const auto newest = scope_.keys.find(*r.key); newest && *newest > r.offset) return false;
-  return r.value || !has_horizon(h) || scope_.now < h.base_timestamp;
+  return r.value || !may_purge(h);
 }
 
 Result<CompactFilter::Verdict> CompactFilter::judge(const BatchView& batch) {
   const BatchHeader& h = batch.header;
   records_in_ += h.count;
   TRY_ASSIGN(const bool gone, transaction_is_gone(batch));
-  const bool drop_records =
-      gone && (!h.control() || (has_horizon(h) && h.base_timestamp <= scope_.now));
+  const bool drop_records = gone && (!h.control() || may_purge(h));
   if (drop_records || h.count == 0) {
     if (!holds_state(h)) return Verdict::kDrop;
     return empty(h);
@@ -94,6 +101,10 @@ Result<CompactFilter::Verdict> CompactFilter::judge_records(const BatchView& bat
   if (!records.ok()) return fail(Errc::kCorrupt, "its records are malformed");
   records_out_ += left;
   if (left == 0) return may_stay_empty ? empty(h) : Verdict::kDrop;
+  if (tombstones && !h.control() && !has_horizon(h) && h.next_offset() <= scope_.mapped_from) {
+    first_unmapped_ = first_unmapped_.value_or(h.base_offset);
+    tombstones = false;
+  }
   const bool set_horizon = (tombstones || marker_without_data) && !has_horizon(h);
   if (left == h.count && !set_horizon) return Verdict::kKeep;
   rewriter_.shrink(kKeptBytes);

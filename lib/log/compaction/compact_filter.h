@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "log/compaction/key_map.h"
+#include "log/inventory.h"
 #include "log/place.h"
 #include "log/producer_replay.h"
 #include "log/transactions.h"
@@ -30,6 +31,8 @@ struct CompactScope {
   TimestampMs now;
   std::int64_t delete_retention_ms = 0;
   const std::map<std::int64_t, ProducerEntry>& producers;  ///< those whose state still counts
+  Offset mapped_from{0};            ///< the checkpoint says that earlier runs mapped all below it
+  Offset purge_below = kOffsetMax;  ///< tombstones and markers from here on stay
 };
 
 /// For the batches of a log in order. Not thread-safe.
@@ -46,11 +49,17 @@ class CompactFilter {
 
   [[nodiscard]] std::int64_t records_in() const { return records_in_; }
   [[nodiscard]] std::int64_t records_out() const { return records_out_; }
+  /// After the last tombstone or marker that only `purge_below` has kept.
+  [[nodiscard]] Offset purge_wanted() const { return purge_wanted_; }
+  /// The first tombstone below `mapped_from` that no run has met, so that the checkpoint is wrong.
+  /// It gets no horizon, because its key may still have older records.
+  [[nodiscard]] std::optional<Offset> first_unmapped() const { return first_unmapped_; }
 
  private:
+  [[nodiscard]] bool may_purge(const BatchHeader& header);
   [[nodiscard]] Result<bool> transaction_is_gone(const BatchView& batch);
   [[nodiscard]] bool holds_state(const BatchHeader& header) const;
-  [[nodiscard]] bool survives(const BatchHeader& header, const RecordView& record) const;
+  [[nodiscard]] bool survives(const BatchHeader& header, const RecordView& record);
   [[nodiscard]] Result<Verdict> judge_records(const BatchView& batch, bool may_stay_empty,
                                               bool marker_without_data);
   [[nodiscard]] Verdict empty(const BatchHeader& header);
@@ -65,6 +74,8 @@ class CompactFilter {
   std::vector<bool> stays_;
   BatchRewriter rewriter_;
   Bytes replacement_;
+  Offset purge_wanted_{0};
+  std::optional<Offset> first_unmapped_;
   std::int64_t records_in_ = 0;
   std::int64_t records_out_ = 0;
 };

@@ -104,6 +104,7 @@ constexpr std::array kTexts = std::to_array<Text>({
     {"log.scrub.bytes.per.second",
      "Read rate at which a cluster node verifies its logs; 0: never."},
     {"log.scrub.interval.ms", "Minimum pause between two verifications of all logs."},
+    {"log.stall.timeout.ms", "Time after which a disk that does not answer counts as failed."},
     {"max.connections", "Maximum number of client connections."},
     {"max.connections.per.ip", "Maximum number of connections from one IP address."},
     {"max.connections.per.ip.overrides", "Limits for single addresses, as IP_ADDRESS:COUNT."},

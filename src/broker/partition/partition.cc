@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
-#include "log/state_file.h"
 #include "log/trim.h"
 #include "store/reserve.h"
 
@@ -167,6 +166,7 @@ Result<void> Partition::open_now() {
     if (parked_ && replicas_ && replicas_->leader())
       leads = Epoch(replicas_->leader()->leader_epoch());
   }
+  if (replicas_) discard_malformed_epochs(place.dir);
   auto appender = std::make_shared<Appender>(env_, place);
   if (replicas_) appender->agree(kNoneAgreed);
   TRY(appender->open());
@@ -188,10 +188,9 @@ Result<void> Partition::open_now() {
   on_disk_ = Offset(0);
   slices_.emplace(env_, place_);
   TRY(look_at_start());
-  if (replicas_) know_end();
+  if (replicas_) know_end(appender.get());
   producers_.unload();
-  TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
-  if (!state || !state->plain) TRY(producers_.ensure_loaded());
+  TRY(producers_.load_for_readers());
   appender_ = std::move(appender);
   return {};
 }
@@ -225,7 +224,7 @@ void Partition::note_placed(const BatchView& placed, const Appender::End& before
   end_ = appender_->end();
   if (replicas_) replicas_->appended(end_);
   const bool rolled = end_.segment != before.segment;
-  if (rolled) producers_.save_snapshot(before.segment);
+  if (rolled) producers_.save_snapshot();
   if (placed.header.producer_id >= 0)
     producers_.appended(placed, {end_.segment, rolled ? 0 : before.position,
                                  placed.header.base_offset, end_.epoch});
@@ -482,9 +481,10 @@ Result<Offset> Partition::trim(std::optional<Offset> target) {
   // On a full disk it may fail after it has deleted segments.
   const auto done = trim_partition(env_, place, *target, TrimBelowStart::kNothing);
   const Result<Offset> start = trimmed();
-  if (replicas_ && done && done->new_start > done->old_start)
-    env_.notice(fmt::format("{}: deleted offsets {} to {}, {} bytes", place.name(),
-                            done->old_start.value(), done->new_start.value() - 1, done->bytes));
+  if (listeners_.inform && done && done->new_start > done->old_start)
+    listeners_.inform(fmt::format("{}: deleted offsets {} to {}, {} bytes", place.name(),
+                                  done->old_start.value(), done->new_start.value() - 1,
+                                  done->bytes));
   TRY(done);
   if (replicas_) longer();  // followers hear of the new start
   return start;
@@ -504,7 +504,7 @@ Result<Offset> Partition::trimmed() {
   if (replicas_) know_end();
   producers_.locate_open_transactions();
   // Nothing is left that says who wrote it.
-  if (end_.segment == end_.next_offset) producers_.save_snapshot(end_.segment);
+  if (end_.segment == end_.next_offset) producers_.save_snapshot();
   return start_;
 }
 
@@ -518,7 +518,7 @@ Result<void> Partition::end_segment() {
   TRY(rolled);
   const Offset ended = end_.segment;
   end_ = appender_->end();
-  if (end_.segment != ended) producers_.save_snapshot(ended);
+  if (end_.segment != ended) producers_.save_snapshot();
   if (replicas_) know_end();
   slices_->forget();
   return {};
@@ -539,6 +539,11 @@ void Partition::look_again() {
   slices_->forget();
   (void)look_at_start();
   producers_.locate_open_transactions();
+}
+
+void Partition::compacted_to(Offset offset) {
+  const std::lock_guard guard(mutex_);
+  producers_.compacted_to(offset);
 }
 
 void Partition::configure(PartitionPlace place, const TopicConfig& config) {

@@ -172,6 +172,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] Offset agreed();
   /// After the log start was moved, or segments were replaced.
   void look_again();
+  /// After look_again(), for a compaction that has reached `offset`.
+  void compacted_to(Offset offset);
   /// The server has appended with another appender: readers are told. Waits for the disk.
   void follow_end();
   /// The topic's configs are other ones now: the next append opens the log with them.
@@ -181,15 +183,21 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
   // Of a partition that other nodes have too; partition_replicas.cc.
 
-  /// Nothing is taken or told from now on, until lead(). Before anything else.
-  /// `lost`, from any thread: the disk lost what this node led with, so that another one has to.
-  void replicate(NodeId me, std::function<void()> lost);
+  /// Called from any thread. They must not block or call this partition.
+  struct Listeners {
+    /// The disk lost what this node led with, so that another one has to.
+    std::function<void()> lost;
+    std::function<DamageState(Offset offset, const std::string& what)> damage;
+    std::function<void(const std::string&)> inform;  ///< of what is routine
+  };
+  /// Nothing is taken or told from now on, until lead(). Before anybody can find the partition.
+  void replicate(NodeId me, Listeners listeners);
   /// Adopts the manifest in the cluster's metadata, and writes it once there is a folder.
   [[nodiscard]] Result<void> set_remote(RemoteLogPtr log);
   /// What the disk says of the high watermark. Before it is opened.
-  void know_high(Offset high);
+  void know_high(Watermark high);
   /// What it is to say.
-  [[nodiscard]] Offset high_for_disk();
+  [[nodiscard]] Watermark high_for_disk();
   /// For the controller, where nobody leads. May take long: opens the log.
   [[nodiscard]] Result<cluster::LogTold> tell_log();
   /// This node leads as `state` says, or goes on leading. May take long: opens the log.
@@ -244,9 +252,6 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
   // A replica's integrity; partition_repair.cc.
 
-  /// Must not block or call this partition. Before anybody can find the partition.
-  using DamageListener = std::function<DamageState(Offset offset, const std::string& what)>;
-  void on_damage(DamageListener listener);
   /// Returns the error for a client, which is retriable while a repair is likely.
   kafka::ErrorCode report_damage(Offset offset, const Error& error);
   /// The log start offset in the cluster metadata. Returns whether there are records below it.
@@ -254,10 +259,18 @@ class Partition : public std::enable_shared_from_this<Partition> {
   /// The same as the leader has announced it, which may be before the metadata arrives.
   void adopt_leader_start(Offset start);
   [[nodiscard]] Result<void> trim_to_agreed_start();
+  /// The purge offset in the cluster metadata; see replica_records.h.
+  void set_agreed_purge(Offset offset);
+  /// Returns up to where a compaction that begins now may remove tombstones and markers: nowhere if
+  /// `hold`, as while a replica copies the log.
+  [[nodiscard]] Offset begin_purge(bool hold);
   /// Whether the log starts after the agreed offset.
   [[nodiscard]] bool has_lost_start() const;
-  /// Rereads the list of files, and returns the first offset that must be in the local log.
+  /// Rereads the list of files, checks those that describe the whole log, and returns the first
+  /// offset that must be in the local log.
   [[nodiscard]] Offset begin_scrub();
+  /// Checks and rebuilds the indexes of a segment whose batches are intact.
+  [[nodiscard]] Result<void> scrub_indexes(Offset base);
   /// Reads about a megabyte of verified batches into `out`; none at the end. A `limit` below the
   /// log end stands for the high watermark. Errc::kCorrupt, Errc::kOutOfRange.
   [[nodiscard]] Result<IntactBatches> read_verified(Offset offset, Offset limit, std::string& out);
@@ -295,7 +308,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   void sync_all();
 
   [[nodiscard]] bool lead_on(const cluster::PartitionState& state, std::int32_t min_isr);
-  void know_end();
+  void know_end(Appender* opened = nullptr);
+  void discard_malformed_epochs(const std::string& dir) const;
+  void load_epochs(Appender* appender);
   [[nodiscard]] Appender::End end_at(Offset offset);
   void raise_high(Offset high, DeferredCalls& later);
   void sync_for_followers();
@@ -336,8 +351,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   WaitingFetches consumers_;
   WaitingFetches followers_;
   std::unique_ptr<ReplicaState> replicas_;  ///< empty on a standalone broker
-  std::function<void()> lost_;              ///< see replicate()
-  DamageListener damage_listener_;
+  Listeners listeners_;
+  Offset agreed_purge_{0};
   std::optional<Offset> agreed_start_;
   Offset restarted_at_{0};  ///< where the leader had this log begin anew
   bool start_lost_ = false;

@@ -2,15 +2,18 @@
 // replicas. The Scrubber decides when.
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
+#include "broker/partition/epoch_check.h"
 #include "broker/partition/partition.h"
+#include "log/check/mend_indexes.h"
 #include "log/checkpoint.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
 #include "log/remove_segments.h"
-#include "log/state_file.h"
+#include "log/segment_source.h"
 #include "log/tiered_retention.h"
 
 namespace spool::broker {
@@ -19,16 +22,23 @@ namespace {
 
 constexpr std::int64_t kRepairChunkBytes = std::int64_t{1} << 20;
 
-}  // namespace
-
-void Partition::on_damage(DamageListener listener) {
-  const std::lock_guard guard(mutex_);
-  damage_listener_ = std::move(listener);
+/// Whether the store has intact copies of all local records below `end`. Reads them.
+bool is_intact_in_store(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
+                        Offset end) {
+  const auto is_intact = [&](const RemoteSegment& segment) {
+    if (segment.end <= view.local_start || segment.base >= end) return true;
+    return std::ranges::all_of(kRemoteSuffixes, [&](std::string_view suffix) {
+      return check_remote(env, place, segment, suffix, [](Bytes) {}).has_value();
+    });
+  };
+  return view.remote && std::ranges::all_of(view.remote->segments, is_intact);
 }
 
+}  // namespace
+
 kafka::ErrorCode Partition::report_damage(Offset offset, const Error& error) {
-  if (!damage_listener_) return kafka::ErrorCode::kCorruptMessage;
-  return damage_listener_(offset, error.message()) == DamageState::kRepairing
+  if (!listeners_.damage) return kafka::ErrorCode::kCorruptMessage;
+  return listeners_.damage(offset, error.message()) == DamageState::kRepairing
              ? kafka::ErrorCode::kNotLeaderOrFollower
              : kafka::ErrorCode::kCorruptMessage;
 }
@@ -90,6 +100,18 @@ Result<void> Partition::trim_to_agreed_start() {
   return {};
 }
 
+void Partition::set_agreed_purge(Offset offset) {
+  const std::lock_guard guard(mutex_);
+  agreed_purge_ = offset;
+}
+
+Offset Partition::begin_purge(bool hold) {
+  const std::lock_guard guard(mutex_);
+  if (hold) return Offset(0);
+  replicas_->copiers().clear();
+  return agreed_purge_;
+}
+
 bool Partition::has_lost_start() const {
   const std::lock_guard guard(mutex_);
   return start_lost_;
@@ -100,7 +122,61 @@ Offset Partition::begin_scrub() {
   const std::lock_guard guard(mutex_);
   close_if_folder_is_lost();
   renew_inventory();
+  if ((appender_ || parked_) && end_.next_offset > log_start_) {
+    know_end();
+    producers_.scrub_files();
+  }
   return std::max(start_, std::min(log_start_, due_local_start()));
+}
+
+Result<void> Partition::scrub_indexes(Offset base) {
+  const PartitionPlace here = place();
+  const bool closed = base < bounds().segment;
+  if (!indexes_are_wrong(env_, here, base, closed)) return {};
+  if (!closed) TRY(end_segment());  // the appender has them open
+  return mend_indexes(env_, here, base);
+}
+
+/// An appender refuses such a file, but takes a missing one for unknown.
+void Partition::discard_malformed_epochs(const std::string& dir) const {
+  const auto epochs = read_epochs(env_.fs, dir);
+  if (!epochs && epochs.error().code == Errc::kCorrupt)
+    (void)env_.fs.unlink(join_path(dir, kEpochFile));
+}
+
+/// Needs the mutex. `appender` is nullptr while the log is parked.
+void Partition::load_epochs(Appender* appender) {
+  discard_malformed_epochs(place_.dir);
+  std::vector<EpochStart>& epochs = replicas_->epochs();
+  auto read = read_epochs(env_.fs, place_.dir);
+  if (!read) return;
+  epochs = std::move(*read);
+  const auto batch_at = [this](Offset offset) -> std::optional<BatchHeader> {
+    const auto slice = slices_->find(offset, 0, true, end_);
+    std::array<std::byte, kBatchHeaderBytes> raw{};
+    if (!slice || !slice->file || slice->file->read_at(raw, slice->position) != raw.size())
+      return std::nullopt;
+    return BatchHeader::decode(raw.data());
+  };
+  const EpochSource log{log_start_, end_.next_offset, batch_at};
+  slices_->forget();
+  const bool fits = epochs_fit(epochs, log);
+  const Epoch current(replicas_->state().leader_epoch);
+  auto rebuilt = fits ? std::nullopt : epochs_of_batches(log, current);
+  slices_->forget();
+  if (!rebuilt) return;  // if a batch is wrong, the scrub replaces it
+  env_.note_rebuilt(join_path(place_.dir, kEpochFile));
+  epochs = std::move(*rebuilt);
+  end_.epoch = replicas_->state().leader == replicas_->me() ? current : epochs.back().epoch;
+  const auto save = [&]() -> Result<void> {
+    {
+      TRY_ASSIGN(const auto operation, env_.locks.begin());
+      TRY_ASSIGN(const auto lock, env_.locks.lock_append(place_.topic, place_.partition));
+      TRY(write_epochs(env_.fs, place_.dir, epochs, env_.file_mode));
+    }
+    return appender != nullptr ? appender->lead(end_.epoch) : Result<void>();
+  };
+  if (const auto saved = save(); !saved) env_.notice(saved.error().message());
 }
 
 Result<IntactBatches> Partition::read_verified(Offset offset, Offset limit, std::string& out) {
@@ -189,15 +265,6 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
   const auto next = std::ranges::upper_bound(bases, offset);
   if (next == bases.end()) return {};
   const auto damaged = static_cast<std::size_t>(next - bases.begin());
-  TRY_ASSIGN(const std::size_t offloaded, count_offloaded(env_, place, view));
-  if (damaged > 0 && damaged <= offloaded && !start_lost)
-    return exclusively([&]() -> Result<void> {
-      TRY_ASSIGN(const auto operation, env_.locks.begin());
-      TRY_ASSIGN(const auto lock, env_.locks.lock_append(place.topic, place.partition));
-      TRY(remove_segments(env_, place, std::span(bases).first(damaged)));
-      return cut_epochs(env_, place, *next);
-    });
-
   const auto source = [&](Offset from) -> Result<std::string> {
     std::string batches;
     if (read_verified(from, kOffsetMax, batches)) return batches;
@@ -213,10 +280,30 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
     batches.resize(static_cast<std::size_t>(intact.bytes));
     return batches;
   };
-  TRY(source(offset));  // before copying what may be a gigabyte
+  // Before copying what may be a gigabyte.
+  if (const auto available = source(offset); !available) {
+    const Errc code = available.error().code;
+    TRY_ASSIGN(const std::size_t offloaded, count_offloaded(env_, place, view));
+    if ((code != Errc::kCorrupt && code != Errc::kUnreachable) || damaged == 0 ||
+        damaged > offloaded || start_lost || !is_intact_in_store(env_, place, view, *next))
+      return fail(available.error());
+    return exclusively([&]() -> Result<void> {
+      TRY_ASSIGN(const auto operation, env_.locks.begin());
+      TRY_ASSIGN(const auto lock, env_.locks.lock_append(place.topic, place.partition));
+      TRY(remove_segments(env_, place, std::span(bases).first(damaged)));
+      return cut_epochs(env_, place, *next);
+    });
+  }
   // What is below the log start offset may be gone everywhere.
   const Offset base = damaged > 0 ? next[-1] : due;
   const Offset first = std::max(base, std::min(view.local_start, due));
+  // The other replica may have compacted less than this one.
+  TRY_ASSIGN(const auto cleaned, checkpoint_offset(env_, kCleanerCheckpoint, place));
+  if (cleaned > first) {
+    TRY_ASSIGN(const auto operation, env_.locks.begin());
+    TRY_ASSIGN(const auto topics, env_.locks.lock_byte("topics"));
+    TRY(set_checkpoint(env_, kCleanerCheckpoint, place.topic, place.partition, first));
+  }
   TRY(refetch_segment(env_, place, {first, *next, source, exclusively}));
   return exclusively([&]() -> Result<void> {
     if (first > base && stat_segment_log(env_.fs, place.dir, base)) {
@@ -228,8 +315,7 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
     }
     slices_->forget();
     producers_.unload();
-    TRY_ASSIGN(const auto state, read_state(env_.fs, place.dir));
-    return state && state->plain ? Result<void>() : producers_.ensure_loaded();
+    return producers_.load_for_readers();
   });
 }
 

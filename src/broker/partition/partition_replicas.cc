@@ -27,19 +27,19 @@ void run_all(const std::vector<std::function<void()>>& calls) {
 
 }  // namespace
 
-void Partition::replicate(NodeId me, std::function<void()> lost) {
+void Partition::replicate(NodeId me, Listeners listeners) {
   const std::lock_guard guard(mutex_);
   place_.replicated = true;
   if (replicas_) return;
-  lost_ = std::move(lost);
+  listeners_ = std::move(listeners);
   replicas_ = std::make_unique<ReplicaState>(me, workers_);
 }
 
 /// The log was opened, or its files are other ones. Where batches end that were there before is not
 /// known, so that the high watermark passes all of them at once: before that no leader is settled.
-void Partition::know_end() {
+void Partition::know_end(Appender* opened) {
   ReplicaState& r = *replicas_;
-  if (auto epochs = read_epochs(env_.fs, place_.dir)) r.epochs() = std::move(*epochs);
+  load_epochs(opened != nullptr ? opened : appender_.get());
   // On a full disk a leader's epoch is not in the file yet.
   if (r.state().leader == r.me() && end_.epoch == Epoch(r.state().leader_epoch) &&
       (r.epochs().empty() || r.epochs().back().epoch < end_.epoch)) {
@@ -70,7 +70,7 @@ void Partition::note_lost_end() {
   if (!replicas_->lose_end()) return;
   env_.notice(fmt::format("{}: the end of the log was lost, up to offset {}; fetching it again",
                           place_.name(), end_.next_offset.value()));
-  workers_.run(lost_);
+  workers_.run(listeners_.lost);
 }
 
 /// Needs the mutex.
@@ -104,12 +104,13 @@ Result<void> Partition::set_remote(RemoteLogPtr log) {
   return slices_ ? look_at_start() : Result<void>();
 }
 
-void Partition::know_high(Offset high) {
+void Partition::know_high(Watermark high) {
   const std::lock_guard guard(mutex_);
-  replicas_->set_checkpoint(high);
+  if (high.verified) return replicas_->set_checkpoint(high.offset);
+  replicas_->set_unverified_checkpoint(high.offset);
 }
 
-Offset Partition::high_for_disk() {
+Watermark Partition::high_for_disk() {
   const std::lock_guard guard(mutex_);
   return replicas_->renew_checkpoint();
 }
@@ -128,11 +129,12 @@ Result<cluster::LogTold> Partition::tell_log() {
     out.end = end_.next_offset;
     out.last = cluster::epoch_before(r.epochs(), out.end);
     out.high = std::max(r.checkpoint(), r.high().next_offset);
+    out.unsure = r.end_in_doubt(out.end);
     cut = cut_path(place_, out.end);
   }
   // What was cut there by a recovery may have been half a batch, or one that has rotted since it
   // was acknowledged.
-  out.unsure = out.end == Offset(0) || env_.fs.stat(cut).has_value();
+  out.unsure = out.unsure || out.end == Offset(0) || env_.fs.stat(cut).has_value();
   return out;
 }
 
@@ -185,6 +187,7 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
       // After an unclean election this log may end before the store's, or below the agreed start.
       if (appender && end_.next_offset < least_end) TRY(begin_anew(least_end, true));
       if (least_end > Offset(0)) TRY(look_at_start());
+      discard_malformed_epochs(place_.dir);
     }
     const auto led = appender ? appender->lead(epoch) : Result<void>();
     const std::lock_guard guard(mutex_);
@@ -315,7 +318,7 @@ bool Partition::trimmed_everywhere(Offset start) {
 /// The disk takes no more: another one in sync leads on, where there is one.
 void Partition::hand_over() {
   if (const std::lock_guard guard(mutex_); !replicas_->hand_over()) return;
-  lost_();
+  listeners_.lost();
 }
 
 // --- a follower
@@ -337,6 +340,7 @@ std::optional<ReplicaAsk> Partition::ask(std::function<void(bool soon)> later) {
       out.last = cluster::epoch_before(r.epochs(), end);
       out.high = r.high().next_offset;
       out.start = start_;
+      out.idle = out.high == end && cluster::contains(r.state().isr, r.me());
       return out;
     }
     if (!r.follows()) end = Offset(-1);
@@ -381,12 +385,18 @@ Result<void> Partition::cut(Offset end) {
 /// starts, for good, so that whoever leads next gives no offset again. `expired`: it was older than
 /// all that the leader has.
 Result<void> Partition::begin_anew(Offset start, bool expired) {
-  if (end_.next_offset > log_start_)
+  if (expired && start < end_.next_offset) {
+    env_.notice(
+        fmt::format("{}: copying the partition again: the other replicas have removed "
+                    "tombstones or transaction markers that this one has not seen",
+                    place_.name()));
+  } else if (end_.next_offset > log_start_) {
     env_.notice(
         fmt::format("{}: truncating fully and restarting at offset {}: the leader does not have "
                     "offsets {} to {}{}",
                     place_.name(), start.value(), log_start_.value(), end_.next_offset.value() - 1,
                     expired ? "" : fmt::format("; they are kept in '{}/spool.cut-*'", place_.dir)));
+  }
   TRY(appender_->begin_anew(start, !expired));
   on_disk_ = restarted_at_ = start;
   return look_at_cut();
@@ -474,6 +484,7 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
       if (end_.next_offset > asked.offset) upto = end_.next_offset;
       raise_high(std::min(news.high, end_.next_offset), later);
     }
+    if (!taken) discard_malformed_epochs(place_.dir);
     close_if_end_is_lost();
   }
   run_all(later);
@@ -510,7 +521,7 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
           "{}: resigning as leader: the log ends at offset {}, but node {} has high watermark {}",
           place_.name(), end_.next_offset.value(), follower, asked.high.value()));
       r.abandon_epoch();
-      workers_.run(lost_);
+      workers_.run(listeners_.lost);
       out.error = ErrorCode::kNotLeaderOrFollower;
       return out;
     }
@@ -521,6 +532,13 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     }
     out.diverging = cluster::diverging(r.epochs(), end_.next_offset, asked.offset, asked.last);
     if (out.diverging) return out;
+    if (asked.offset <= out.log_start) r.copiers().insert(follower);
+    // It may have records whose tombstone or marker it would never get.
+    if (asked.offset < std::min(agreed_purge_, end_.next_offset) &&
+        !r.copiers().contains(follower) && !cluster::contains(r.state().isr, follower)) {
+      out.error = ErrorCode::kOffsetOutOfRange;
+      return out;
+    }
     out.log_start = start_;
     r.follower_starts_at(follower, asked.start);
     if (r.leader()->fetched(follower, life, asked.offset, now_ms))
@@ -588,7 +606,7 @@ void Partition::synced_for_followers(bool ok) {
       // Followers may have more now than this log, and it must not give those offsets again.
       r.abandon_epoch();
       replicas_->fail_pending();
-      later.push_back(lost_);
+      later.push_back(listeners_.lost);
     } else if (r.leader()) {
       // A new leader that is alone in the ISR has raised its high watermark already.
       (void)r.leader()->synced(on_disk_);

@@ -4,9 +4,13 @@
 
 #include <fmt/format.h>
 
+#include "base/crc32c.h"
+#include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "log/cursor.h"
+#include "log/remove_segments.h"
 #include "log/segment.h"
+#include "log/state_file.h"
 
 namespace spool::broker {
 
@@ -17,6 +21,9 @@ using kafka::ErrorCode;
 /// Kafka's producer.id.expiration.ms.
 constexpr std::int64_t kProducerExpirationMs = std::int64_t{24} * 3600 * 1000;
 constexpr std::size_t kProducersMany = 1000;
+/// Loading begins with the older one: a snapshot has only the last batch of each producer, and a
+/// client may send five again.
+constexpr std::size_t kSnapshotsKept = 2;
 
 Offset open_since(const ProducerReplay& replay, std::int64_t producer_id) {
   const auto at = replay.producers().find(producer_id);
@@ -27,10 +34,27 @@ Offset open_since(const ProducerReplay& replay, std::int64_t producer_id) {
 
 /// What is damaged in the log decides nothing.
 Result<void> ProducerState::load() {
-  Known known;
-  aborted_.clear();
   TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
-  TRY_ASSIGN(const Offset from, load_snapshot(known, files));
+  TRY_ASSIGN(const bool transactions, may_have_transactions());
+  const std::vector<Offset> intact = intact_snapshots(files);
+  aborted_.clear();
+  Offset from = intact.size() < kSnapshotsKept ? log_start_ : intact.end()[-2];
+  if (from > log_start_ && transactions && !load_aborted(files, from)) {
+    aborted_.clear();
+    from = log_start_;
+  }
+  // A snapshot at the log start knows who wrote before it: a client may send that again.
+  Known known;
+  TRY_ASSIGN(known.replay, replay_producers(env_, place_, files, from));
+  TRY(known.recent.load(env_, place_, from));
+
+  Snapshots missing;
+  auto due = files.segments.end() - std::ptrdiff_t(std::min(files.segments.size(), kSnapshotsKept));
+  const auto reach = [&](Offset offset) {
+    for (; due != files.segments.end() && *due <= offset; ++due)
+      if (*due > from && !std::ranges::binary_search(intact, *due))
+        missing.emplace(*due, known.replay.snapshot());
+  };
   Cursor cursor(env_, place_, from);
   while (cursor.next_offset() < end_.next_offset) {
     TRY(env_.go_on());
@@ -38,94 +62,149 @@ Result<void> ProducerState::load() {
     if (step == Cursor::Step::kEnd) break;
     const BatchView& batch = cursor.batch();
     if (batch.header.producer_id < 0 || batch.header.base_offset < from) continue;
+    reach(batch.header.base_offset);
     known.recent.note(batch.header);
     if (const auto ended = known.replay.note(batch)) aborted_.push_back(*ended);
   }
+  reach(end_.segment);
   open_.clear();
   for (const auto& [id, p] : known.replay.producers())
     if (p.first_offset >= Offset(0)) open_.emplace(p.first_offset, Appender::End{});
   producers_ = std::move(known);
   expire_producers();
   locate_open_transactions();
-  const auto mended = repair_txn_indexes(files, from);
-  aborted_saved_ = mended.has_value();
-  if (!mended) env_.notice(fmt::format("{}: {}", place_.name(), mended.error().message()));
+  save(missing);
   return {};
 }
 
-/// Begins with what a snapshot knows, and gives the offset behind it; else at the log start, with
-/// what is known of who wrote before it: a client may send again what was trimmed meanwhile. Not
-/// with the newest one: it has the last batch of each producer only, and a client may send five
-/// again.
-Result<Offset> ProducerState::load_snapshot(Known& known, const PartitionFiles& files) {
-  std::vector<Offset> fit;
-  for (const Offset at : files.snapshots)
-    if (at > log_start_ && at <= end_.segment &&
-        std::ranges::find(files.segments, at) != files.segments.end())
-      fit.push_back(at);
-  const auto from_start = [&]() -> Result<Offset> {
-    TRY_ASSIGN(known.replay, replay_producers(env_, place_, files, log_start_));
-    TRY(known.recent.load(env_, place_, log_start_));
-    return log_start_;
-  };
-  if (fit.size() < 2) return from_start();
-  const Offset from = fit[fit.size() - 2];
-  for (const Offset base : files.segments) {
-    if (base >= from) break;
-    const std::string path = segment_path(place_.dir, base, kTxnIndexSuffix);
-    const auto text = read_file(env_.fs, path);
-    if (!text && text.error().code == Errc::kNotFound) continue;  // nothing was aborted
-    if (!text) return fail(text.error());
-    const auto entries = decode_aborted(*text, path);
-    if (!entries) {
-      env_.notice(entries.error().message() + "; rebuilding the producer state from the whole log");
-      aborted_.clear();
-      return from_start();
-    }
-    for (const AbortedEntry& e : *entries)
-      if (e.last >= log_start_) aborted_.push_back(e);
-  }
-  TRY_ASSIGN(known.replay, replay_producers(env_, place_, files, from));
-  TRY(known.recent.load(env_, place_, from));
-  return from;
+Result<void> ProducerState::load_for_readers() {
+  TRY_ASSIGN(const bool transactions, may_have_transactions());
+  return transactions ? ensure_loaded() : Result<void>();
 }
 
-/// A server that was killed may have written a marker and not its entry. The next snapshot says
-/// that the entries before it are all there.
-Result<void> ProducerState::repair_txn_indexes(const PartitionFiles& files, Offset from) {
-  for (std::size_t i = 0; i < files.segments.size(); ++i) {
-    const bool last = i + 1 == files.segments.size();
-    if (!last && files.segments[i + 1] <= from) continue;
-    std::vector<AbortedEntry> entries;
-    for (const AbortedEntry& e : aborted_)
-      if (e.last >= files.segments[i] && (last || e.last < files.segments[i + 1]))
-        entries.push_back(e);
-    const std::string path = segment_path(place_.dir, files.segments[i], kTxnIndexSuffix);
+/// spool.state alone may be an older copy.
+Result<bool> ProducerState::may_have_transactions() const {
+  TRY_ASSIGN(const auto state, read_state(env_.fs, place_.dir));
+  return !state || !state->plain || env_.fs.stat(join_path(place_.dir, kStableFile)) ||
+         env_.fs.stat(join_path(place_.dir, kAbortedSumsFile));
+}
+
+/// The newest ones that begin a segment after the log start, ascending. Removes damaged ones.
+std::vector<Offset> ProducerState::intact_snapshots(const PartitionFiles& files) const {
+  std::vector<Offset> out;
+  for (auto at = files.snapshots.rbegin();
+       at != files.snapshots.rend() && out.size() < kSnapshotsKept; ++at) {
+    if (*at <= log_start_ || *at > end_.segment || !std::ranges::binary_search(files.segments, *at))
+      continue;
+    const std::string path = segment_path(place_.dir, *at, kSnapshotSuffix);
+    const auto text = read_file(env_.fs, path);
+    if (!text) continue;
+    if (parse_snapshot(*text, path)) {
+      out.insert(out.begin(), *at);
+    } else if (env_.fs.unlink(path)) {
+      env_.note_rebuilt(path);
+    }
+  }
+  return out;
+}
+
+/// From the indexes of the segments below `upto`. False if nothing vouches for them.
+bool ProducerState::load_aborted(const PartitionFiles& files, Offset upto) {
+  const std::string sums_path = join_path(place_.dir, kAbortedSumsFile);
+  const auto text = read_file(env_.fs, sums_path);
+  if (!text) return false;
+  auto body = version_1_body(*text, "aborted", sums_path);
+  if (!body) env_.note_rebuilt(sums_path);
+  std::int64_t base = 0;
+  if (!body || !number(next_line(*body), base) || Offset(base) < upto) return false;
+  std::map<Offset, std::uint32_t> sums;
+  for (std::uint32_t crc = 0; number(take_field(*body), base) && number(next_line(*body), crc);)
+    sums[Offset(base)] = crc;
+  for (const Offset segment : files.segments) {
+    if (segment >= upto) break;
+    const std::string path = segment_path(place_.dir, segment, kTxnIndexSuffix);
+    const std::string index = read_file(env_.fs, path).value_or("");
+    const auto entries = decode_aborted(index, path);
+    if (!entries || crc32c(as_bytes(index)) != sums[segment]) {  // that of nothing is 0
+      if (place_.dense_now()) env_.note_rebuilt(path);           // compaction removes them
+      return false;
+    }
+    std::ranges::copy_if(*entries, std::back_inserter(aborted_),
+                         [this](const AbortedEntry& e) { return e.last >= log_start_; });
+  }
+  return true;
+}
+
+/// The files only save time at the next start, so a failure is no more than a notice.
+void ProducerState::save(const Snapshots& snapshots, bool scrubbing) {
+  const auto save_all = [&]() -> Result<void> {
+    if (!env_.fs.stat(place_.dir)) return {};
+    TRY_ASSIGN(const auto operation, env_.locks.begin());
+    TRY_ASSIGN(const auto lock, env_.locks.lock_append(place_.topic, place_.partition));
+    for (const auto& [offset, text] : snapshots)
+      TRY(replace_file(env_.fs, segment_path(place_.dir, offset, kSnapshotSuffix), text,
+                       env_.file_mode, Durability::kNone));
+    TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
+    for (std::size_t i = 0; !snapshots.empty() && i + kSnapshotsKept < files.snapshots.size(); ++i)
+      TRY(unlink_if_there(env_.fs, segment_path(place_.dir, files.snapshots[i], kSnapshotSuffix)));
+    if (scrubbing) (void)intact_snapshots(files);  // the next roll or start replaces it
+    TRY_ASSIGN(const bool transactions, may_have_transactions());
+    return transactions && !files.segments.empty() ? save_txn_indexes(files, scrubbing)
+                                                   : Result<void>();
+  };
+  if (const auto saved = producers_ ? save_all() : Result<void>(); !saved)
+    env_.notice(fmt::format("{}: cannot save the producer state: {}", place_.name(),
+                            saved.error().message()));
+}
+
+Result<void> ProducerState::save_txn_indexes(const PartitionFiles& files, bool scrubbing) {
+  const auto write = [&](const std::string& path, const std::string& text,
+                         bool expected) -> Result<void> {
     const auto there = read_file(env_.fs, path);
     if (!there && there.error().code != Errc::kNotFound) return fail(there.error());
-    const std::string text = encode_aborted(entries);
-    if (there.value_or("") == text) continue;
-    TRY(replace_file(env_.fs, path, text, env_.file_mode, Durability::kNone));
+    if (there.value_or("") == text) return {};
+    if (scrubbing && !expected) env_.note_rebuilt(path);
+    return text.empty() ? env_.fs.unlink(path)
+                        : replace_file(env_.fs, path, text, env_.file_mode, Durability::kNone);
+  };
+  const auto entries_from = [this](Offset offset) {
+    return std::ranges::lower_bound(aborted_, std::max(offset, compacted_to_), {},
+                                    &AbortedEntry::last);
+  };
+  const bool dense = place_.dense_now();
+  std::string sums;
+  for (auto base = files.segments.begin(); base != files.segments.end(); ++base) {
+    const bool active = base + 1 == files.segments.end();
+    const std::string text =
+        encode_aborted({entries_from(*base), active ? aborted_.end() : entries_from(base[1])});
+    TRY(write(segment_path(place_.dir, *base, kTxnIndexSuffix), text,
+              !dense || *base < log_start_));
+    if (!active && !text.empty())
+      sums += fmt::format("{} {}\n", base->value(), crc32c(as_bytes(text)));
   }
-  return {};
+  if (files.segments.size() == 1 && aborted_.empty()) return {};
+  return write(
+      join_path(place_.dir, kAbortedSumsFile),
+      with_checksum(fmt::format("spool aborted 1\n{}\n{}", files.segments.back().value(), sums)),
+      /*expected=*/true);
 }
 
-/// For the segment that begins now: what was known before its first batch.
-void ProducerState::save_snapshot(Offset ended_segment) {
-  if (!producers_ || !aborted_saved_) return;
-  const auto saved = [&]() -> Result<void> {
-    const auto index = env_.fs.open(segment_path(place_.dir, ended_segment, kTxnIndexSuffix),
-                                    OpenMode::kReadWrite, env_.file_mode);
-    if (!index && index.error().code != Errc::kNotFound) return fail(index.error());
-    if (index) TRY((*index)->sync());
-    expire_producers();
-    return replace_file(env_.fs, segment_path(place_.dir, end_.segment, kSnapshotSuffix),
-                        producers_->replay.snapshot(), env_.file_mode, Durability::kNone);
-  }();
-  // It saves time at the next start.
-  if (!saved)
-    env_.notice(fmt::format("{}: cannot write the producer snapshot: {}", place_.name(),
-                            saved.error().message()));
+void ProducerState::save_snapshot() {
+  if (!producers_) return;
+  expire_producers();
+  save({{end_.segment, producers_->replay.snapshot()}});
+}
+
+void ProducerState::scrub_files() {
+  save({}, /*scrubbing=*/true);
+}
+
+/// An entry must not outlive its marker, or readers would drop the producer's later records. It
+/// stays for one more run, though, for readers that still have the old segments open.
+void ProducerState::compacted_to(Offset offset) {
+  std::erase_if(aborted_, [this](const AbortedEntry& e) { return e.last < compacted_to_; });
+  compacted_to_ = offset;
+  save({});
 }
 
 void ProducerState::expire_producers() {
@@ -212,7 +291,7 @@ void ProducerState::appended(const BatchView& placed, const Appender::End& begin
   save_aborted(*aborted);
 }
 
-/// For brokers that get the directory one day; we read the markers themselves.
+/// For brokers that get the directory one day. A failure is made up for when the segment ends.
 void ProducerState::save_aborted(const AbortedEntry& entry) {
   const auto saved = [&]() -> Result<void> {
     TRY_ASSIGN(const auto file,
@@ -222,7 +301,6 @@ void ProducerState::save_aborted(const AbortedEntry& entry) {
     return file->write_at(as_bytes(encode_aborted({entry})), st.size);
   }();
   if (saved) return;
-  aborted_saved_ = false;
   env_.notice(fmt::format("{}: cannot add an aborted transaction to the transaction index: {}",
                           place_.name(), saved.error().message()));
 }
@@ -243,6 +321,7 @@ void ProducerState::unload() {
   producers_.reset();
   open_.clear();
   aborted_.clear();
+  compacted_to_ = Offset(0);
 }
 
 std::vector<AbortedEntry> ProducerState::aborted(Offset from, Offset to) const {

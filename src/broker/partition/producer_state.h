@@ -1,5 +1,8 @@
 #pragma once
 /// A partition's producers: their sequence numbers and their open and aborted transactions.
+///
+/// The snapshots and transaction indexes are caches. A snapshot counts by its own CRC, and the
+/// indexes by kAbortedSumsFile; without that evidence the whole log is replayed.
 
 #include <map>
 #include <vector>
@@ -22,6 +25,8 @@ class ProducerState {
       : env_(env), place_(place), log_start_(log_start), end_(end), slices_(slices) {}
 
   [[nodiscard]] Result<void> ensure_loaded() { return producers_ ? Result<void>() : load(); }
+  /// Loads unless the log is known to have no transactions, so that readers need nothing of it.
+  [[nodiscard]] Result<void> load_for_readers();
   void unload();
 
   /// For a batch with a producer id: the rejection, a duplicate's offsets, or nullopt to append it.
@@ -29,7 +34,12 @@ class ProducerState {
   /// Rejects the marker of a fenced producer; otherwise ends its transaction's verification.
   [[nodiscard]] std::optional<Appended> accept_marker(const TxnMarker& marker);
   void appended(const BatchView& placed, const Appender::End& begin);
-  void save_snapshot(Offset ended_segment);
+  /// For the segment that begins now: what was known before its first batch.
+  void save_snapshot();
+  /// Rewrites the files that differ from what is loaded.
+  void scrub_files();
+  /// Compaction has removed the aborted records below `offset`.
+  void compacted_to(Offset offset);
   void locate_open_transactions();
   void drop_aborted_before_start() {
     std::erase_if(aborted_, [&](const AbortedEntry& e) { return e.last < log_start_; });
@@ -50,9 +60,13 @@ class ProducerState {
     Producers recent;
     ProducerReplay replay;
   };
+  using Snapshots = std::map<Offset, std::string>;
   [[nodiscard]] Result<void> load();
-  [[nodiscard]] Result<Offset> load_snapshot(Known& known, const PartitionFiles& files);
-  [[nodiscard]] Result<void> repair_txn_indexes(const PartitionFiles& files, Offset from);
+  [[nodiscard]] std::vector<Offset> intact_snapshots(const PartitionFiles& files) const;
+  [[nodiscard]] bool load_aborted(const PartitionFiles& files, Offset upto);
+  [[nodiscard]] Result<bool> may_have_transactions() const;
+  void save(const Snapshots& snapshots, bool scrubbing = false);
+  [[nodiscard]] Result<void> save_txn_indexes(const PartitionFiles& files, bool scrubbing);
   [[nodiscard]] std::optional<Appended> check_transaction(const BatchHeader& header);
   void expire_producers();
   void save_aborted(const AbortedEntry& entry);
@@ -66,7 +80,7 @@ class ProducerState {
   std::size_t producers_max_ = 0;         ///< above this count, idle producers are expired
   std::map<Offset, Appender::End> open_;  ///< where each open transaction starts
   std::vector<AbortedEntry> aborted_;     ///< sorted by last offset
-  bool aborted_saved_ = true;             ///< the transaction indexes are complete
+  Offset compacted_to_{0};                ///< entries below it are in no index
   Admissions admitted_;
 };
 

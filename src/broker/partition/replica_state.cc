@@ -12,6 +12,7 @@ void ReplicaState::assign(const cluster::PartitionState& state) {
 void ReplicaState::become_leader(const cluster::PartitionState& state, std::int32_t min_isr,
                                  Offset end, Offset synced) {
   starts_.clear();
+  copiers_.clear();
   const cluster::LeaderState::Log log{end, std::min(synced, end), high_.next_offset};
   leader_.emplace(me_, state, min_isr, log, steady_ms());
 }
@@ -50,10 +51,12 @@ bool ReplicaState::raise_high(Offset high, const Appender::End& end, DeferredCal
   return true;
 }
 
-Offset ReplicaState::renew_checkpoint() {
+Watermark ReplicaState::renew_checkpoint() {
+  if (!checkpoint_applied_ && unverified_ > checkpoint_) return {unverified_, false};
   const bool has_all = leader_ || (follows_ && !lost_end_ && cluster::contains(state_.isr, me_));
   checkpoint_ = has_all ? high_.next_offset : std::max(checkpoint_, high_.next_offset);
-  return checkpoint_;
+  if (has_all) unverified_ = Offset(0);
+  return {checkpoint_};
 }
 
 void ReplicaState::appended(const Appender::End& end) {
@@ -69,6 +72,8 @@ void ReplicaState::truncated(Offset end) {
 void ReplicaState::reopened(Offset start, const Appender::End& end,
                             const std::function<Appender::End(Offset)>& locate) {
   if (high_.next_offset < start) high_ = {start, 0, start, end.epoch};
+  if (!checkpoint_applied_)
+    checkpoint_ = std::max(checkpoint_, std::min(unverified_, end.next_offset));
   // Once: behind a log that was lost or cut other records may come than those that were there.
   if (!std::exchange(checkpoint_applied_, true) && high_.next_offset < checkpoint_)
     high_ = locate(checkpoint_);

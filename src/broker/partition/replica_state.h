@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 
 #include "broker/partition/replication.h"
 #include "broker/partition/waiting_requests.h"
@@ -56,7 +57,11 @@ class ReplicaState {
   bool raise_high(Offset high, const Appender::End& end, DeferredCalls& later);
   [[nodiscard]] Offset checkpoint() const { return checkpoint_; }
   void set_checkpoint(Offset high) { checkpoint_ = high; }
-  Offset renew_checkpoint();
+  /// Counts once the log is open, as far as that reaches.
+  void set_unverified_checkpoint(Offset high) { unverified_ = high; }
+  /// Whether such a checkpoint says that the log has lost its end.
+  [[nodiscard]] bool end_in_doubt(Offset end) const { return unverified_ > end; }
+  Watermark renew_checkpoint();
 
   void appended(const Appender::End& end);
   void truncated(Offset end);
@@ -76,6 +81,8 @@ class ReplicaState {
   }
   void follower_starts_at(NodeId follower, Offset start) { starts_[follower] = start; }
   [[nodiscard]] bool trimmed_everywhere(Offset start) const;
+  /// The followers that have copied this log from its start since tombstones were last removed.
+  [[nodiscard]] std::set<NodeId>& copiers() { return copiers_; }
 
  private:
   const NodeId me_;
@@ -89,11 +96,13 @@ class ReplicaState {
   std::int64_t next_hand_over_ms_ = 0;
   Appender::End high_;
   Offset checkpoint_{0};  ///< the high watermark that is on disk, or is written next
+  Offset unverified_{0};
   bool checkpoint_applied_ = false;
   std::deque<Appender::End> ends_;  ///< of the batches beyond the high watermark
   std::vector<EpochStart> epochs_;
   PendingAcks acks_;
   std::multimap<Offset, cluster::ReplicationWindows::Reservation> reservations_;  ///< by batch end
+  std::set<NodeId> copiers_;
   std::map<NodeId, Offset> sent_;
   std::map<NodeId, Offset> starts_;  ///< the followers' log start offsets
 };

@@ -12,6 +12,8 @@
 ///    not so far yet.
 /// 2. It goes down only where this node leads or is in sync, and so has all that there is.
 /// 3. It is in the directory's own file, since the partition's folder may be what was lost.
+/// 4. Only a checksummed one can say that a log lacks something. Any other is capped at the log
+/// end.
 
 #include <cstdint>
 #include <optional>
@@ -33,6 +35,12 @@ inline constexpr std::int64_t kReplicaBatchBytesMax = std::int64_t{100} << 20;
 /// Of records in an answer, but for a batch that is longer.
 inline constexpr std::int64_t kReplicaAnswerBytesMax = std::int64_t{16} << 20;
 
+struct Watermark {
+  Offset offset{0};
+  bool verified = true;
+  bool operator==(const Watermark&) const = default;
+};
+
 /// What a follower asks of one partition.
 struct ReplicaAsk {
   Uuid topic;
@@ -42,6 +50,8 @@ struct ReplicaAsk {
   Epoch last;     ///< epoch of the record before
   Offset high;    ///< the high watermark that it knows
   Offset start;   ///< its log starts here
+  /// Not sent. The follower is in sync and knows the final high watermark.
+  bool idle = false;
   static void fields(auto& io, auto& m) {
     io(m.topic, m.number, m.leader_epoch, m.offset, m.last, m.high, m.start);
   }

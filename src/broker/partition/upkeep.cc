@@ -234,6 +234,7 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   const TopicInfo before = broker_.topics().effective(topic.info);
   CompactRules rules = compact_rules(before);
   rules.map_bytes = static_cast<std::size_t>(settings.number("log.cleaner.dedupe.buffer.size"));
+  if (node != nullptr) rules.purge_below = node->begin_purge(partition);
   const auto plan = plan_compaction(env, upkeep_place(broker_.store(), before, number), rules);
   if (!plan && plan.error().code == Errc::kNotFound) return {};
   if (!plan) return fail(plan.error());
@@ -257,6 +258,8 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   if (!done && node != nullptr && is_damage(done.error()))
     node->scrubber().check({*info.id, number.value()});
   if (!done) return fail(done.error());
+  if (done->passes > 0) partition.compacted_to(done->reached);
+  if (node != nullptr) node->propose_purge(partition, done->purge_wanted);
   return {};
 }
 

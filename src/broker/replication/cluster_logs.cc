@@ -1,8 +1,10 @@
 // What the disk of this node says of its partitions: the high watermarks that are kept there, and
 // what it has of those that nobody leads.
 
+#include "base/text_file.h"
 #include "broker/broker.h"
 #include "broker/replication/cluster_node.h"
+#include "broker/replication/directory_stamp.h"
 #include "io/atomic_file.h"
 #include "log/checkpoint.h"
 
@@ -17,8 +19,26 @@ constexpr std::int64_t kTellAgainMs = 1000;
 /// The first ones need not wait until all logs are open, see acts_again().
 constexpr std::size_t kLogsAtOnce = 100;
 
-std::string watermarks_path(const LogEnv& env) {
-  return join_path(env.root, kWatermarkCheckpoint);
+/// nullopt if the file is missing or damaged.
+std::optional<std::map<cluster::PartitionKey, Offset>> read_verified_watermarks(const LogEnv& env) {
+  const std::string path = join_path(env.root, kWatermarksFile);
+  const auto text = read_file(env.fs, path);
+  if (!text) return std::nullopt;
+  auto body = version_1_body(*text, "watermarks", path);
+  if (!body) {
+    env.note_rebuilt(path);
+    return std::nullopt;
+  }
+  std::map<cluster::PartitionKey, Offset> out;
+  while (!body->empty()) {
+    const auto topic = Uuid::parse(take_field(*body));
+    std::int32_t partition = 0;
+    std::int64_t offset = 0;
+    if (!topic || !number(take_field(*body), partition) || !number(next_line(*body), offset))
+      return std::nullopt;
+    out.emplace(cluster::PartitionKey{*topic, partition}, Offset(offset));
+  }
+  return out;
 }
 
 /// Empty unless all replicas are running and this one cannot be elected.
@@ -37,20 +57,27 @@ std::string why_offline(const cluster::Image& image, const cluster::PartitionSta
 
 }  // namespace
 
-/// Kafka's file, and read as Kafka does: a line that is damaged costs its own partition what it
-/// said.
+/// Kafka's file has no checksum, so it counts only for partitions that ours does not name.
 void ClusterNode::load_watermarks() {
   const LogEnv& env = broker_.store().env();
-  const auto known = read_checkpoint(env.fs, watermarks_path(env));
-  if (!known) return broker_.log(known.error().message());
-  if (known->damaged)
-    broker_.log(watermarks_path(env) +
-                " is damaged; some checkpointed high watermarks are unknown");
-  for (const CheckpointEntry& e : known->entries) {
-    const TopicPtr topic = broker_.topics().find(e.topic);
-    if (const auto p = topic ? topic->partition(e.partition.value()) : nullptr)
-      p->know_high(e.offset);
+  const auto verified =
+      read_verified_watermarks(env).value_or(std::map<cluster::PartitionKey, Offset>());
+  for (const auto& [key, offset] : verified) {
+    const TopicPtr topic = broker_.topics().find(key.topic);
+    if (const auto p = topic ? topic->partition(key.number) : nullptr) p->know_high({offset});
   }
+  const std::string path = join_path(env.root, kWatermarkCheckpoint);
+  const Checkpoint known = read_checkpoint(env.fs, path).value_or(Checkpoint{{}, true});
+  bool damaged = known.damaged;
+  for (const CheckpointEntry& e : known.entries) {
+    const TopicPtr topic = broker_.topics().find(e.topic);
+    const auto p = topic ? topic->partition(e.partition.value()) : nullptr;
+    if (!p) continue;
+    const auto ours = verified.find({topic->info.id.value_or(Uuid()), e.partition.value()});
+    if (ours == verified.end()) p->know_high({e.offset, false});
+    damaged = damaged || (ours != verified.end() && e.offset > ours->second);
+  }
+  if (damaged) env.note_rebuilt(path);
 }
 
 void ClusterNode::write_watermarks() {
@@ -59,17 +86,31 @@ void ClusterNode::write_watermarks() {
     for (;;) {
       // Partitions are asked before the byte is taken: they take it themselves while they are busy.
       const auto moment = broker_.topics().moment();
-      std::vector<CheckpointEntry> all;
-      for (const TopicPtr& topic : broker_.topics().all())
+      const std::vector<TopicPtr> topics = broker_.topics().all();
+      std::vector<Watermark> now;
+      for (const TopicPtr& topic : topics)
         for (const auto& p : topic->partitions)
-          if (const Offset high = p ? p->high_for_disk() : Offset(0); high > Offset(0))
-            all.push_back({topic->info.name, p->place().partition, high});
-      std::string text = format_checkpoint(all);
-      if (text == watermarks_) return {};
+          now.push_back(p ? p->high_for_disk() : Watermark());
+      if (now == watermarks_ && moment == watermarks_moment_) return {};
+      std::vector<CheckpointEntry> all;
+      std::string verified = "spool watermarks 1\n";
+      auto high = now.begin();
+      for (const TopicPtr& topic : topics) {
+        const std::string id = topic->info.id.value_or(Uuid()).text();
+        for (std::int32_t p = 0; p < std::ssize(topic->partitions); ++p, ++high) {
+          if (high->offset == Offset(0)) continue;
+          all.push_back({topic->info.name, PartitionId(p), high->offset});
+          if (high->verified) verified += fmt::format("{} {} {}\n", id, p, high->offset.value());
+        }
+      }
       TRY_ASSIGN(const auto operation, env.locks.begin());
       TRY_ASSIGN(const auto byte, env.locks.lock_byte("topics"));
-      TRY(replace_file(env.fs, watermarks_path(env), text, env.file_mode, Durability::kNamed));
-      watermarks_ = std::move(text);
+      TRY(replace_file(env.fs, join_path(env.root, kWatermarksFile),
+                       with_checksum(std::move(verified)), env.file_mode, Durability::kSynced));
+      TRY(replace_file(env.fs, join_path(env.root, kWatermarkCheckpoint), format_checkpoint(all),
+                       env.file_mode, Durability::kNamed));
+      watermarks_ = std::move(now);
+      watermarks_moment_ = moment;
       // One that was deleted meanwhile must not leave it to another one of its name.
       if (broker_.topics().moment() == moment) return {};
     }
@@ -79,11 +120,20 @@ void ClusterNode::write_watermarks() {
   told_watermarks_ = !written;
 }
 
+/// A node that abstains keeps its stamp, so that it still does after a restart. If writing fails,
+/// the old stamp stays valid.
+void ClusterNode::renew_stamp() {
+  const std::int64_t version = image()->version();
+  if (!abstains_ && version != stamped_version_ && stamp_directory(broker_.store().env()))
+    stamped_version_ = version;
+}
+
 void ClusterNode::keep_watermarks() {
   control_->loop().post([this] {
     control_->loop().after(kWatermarksMs, [this] {
       makers_.run([this] {
         write_watermarks();
+        renew_stamp();
         keep_watermarks();
       });
     });
@@ -117,7 +167,7 @@ void ClusterNode::tell_logs(const cluster::Image& image) {
       const TopicPtr here = broker_.topics().find(topic->id);
       const auto partition = here ? here->partition(number) : nullptr;
       if (!partition) continue;
-      const auto log = partition->tell_log();
+      auto log = partition->tell_log();
       if (!log) {
         failed(partition->place().name() + ": " + log.error().message());
         continue;
@@ -129,6 +179,7 @@ void ClusterNode::tell_logs(const cluster::Image& image) {
                                 partition->place().name(), why, name),
                     LogLevel::kError);
       told_logs_.emplace(topic->id, number, state.leader_epoch, told.life);
+      log->unsure = log->unsure || restored_;
       told.logs.push_back(*log);
       one = true;
       if (told.logs.size() == kLogsAtOnce) send();

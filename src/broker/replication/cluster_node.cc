@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "broker/broker.h"
 #include "broker/listeners.h"
+#include "broker/replication/directory_stamp.h"
 #include "broker/replication/leave_cluster.h"
 #include "broker/security/replicated_security.h"
 #include "broker/tier/tier_service.h"
@@ -30,6 +31,8 @@ constexpr std::int64_t kCalledMs = 1000;
 constexpr std::int64_t kRememberedMs = 10'000;
 constexpr std::int64_t kWatchMs = 1000;
 constexpr std::int64_t kNotServingMs = 10'000;
+/// A topic that is forgotten before it was removed has its deletion record, or is set aside.
+constexpr std::size_t kDeletionsRemembered = 100'000;
 constexpr const char* kNodeFile = "spool.node";
 constexpr std::string_view kNodeHead = "spool node 1";
 constexpr std::string_view kDirectoryHead = "directory ";
@@ -61,17 +64,18 @@ void ClusterNode::prepare() {
 }
 
 void ClusterNode::join(Partition& partition) {
-  partition.replicate(me_, [this] {
+  const auto lost = [this] {
     broker_.log(
         "a storage failure affected a partition; this node gives up its leaderships and catches up "
         "with the other replicas",
         LogLevel::kError);
     control_->register_again();
-  });
+  };
   const PartitionPlace place = partition.place();
-  partition.on_damage(std::bind_front(
-      &Scrubber::report, &scrubber_,
-      cluster::PartitionKey{place.topic_id.value_or(Uuid()), place.partition.value()}));
+  const cluster::PartitionKey key{place.topic_id.value_or(Uuid()), place.partition.value()};
+  partition.replicate(me_,
+                      {lost, std::bind_front(&Scrubber::report, &scrubber_, key),
+                       [this](const std::string& text) { broker_.log(text, LogLevel::kInfo); }});
 }
 
 /// Which directory this is, and of which cluster: it is known there when what was agreed on is
@@ -85,7 +89,7 @@ Result<void> ClusterNode::read_node_file() {
     directory_ = Uuid::random();
     return write_node_file();
   }
-  TRY_ASSIGN(std::string_view body, without_checksum(*text, path));
+  std::string_view body = without_checksum(*text, path).value_or("");
   const auto line = [&body](std::string_view head) -> std::optional<std::string_view> {
     const std::size_t end = body.find('\n');
     if (!body.starts_with(head) || end == std::string_view::npos) return std::nullopt;
@@ -97,7 +101,11 @@ Result<void> ClusterNode::read_node_file() {
   const auto id = known ? line(kDirectoryHead) : std::nullopt;
   const auto directory = id ? Uuid::parse(*id) : std::nullopt;
   if (!directory)
-    return fail(Errc::kCorrupt, fmt::format("'{}' does not contain a valid directory id", path));
+    return fail(
+        Errc::kCorrupt,
+        fmt::format("'{}' is damaged; delete it and start the node again, which then catches "
+                    "up with the others before it leads",
+                    path));
   directory_ = *directory;
   former_cluster_ = line(kClusterHead).value_or("");
   return {};
@@ -139,6 +147,7 @@ std::optional<std::string> ClusterNode::default_of(std::string_view config) cons
 Control::Options ClusterNode::control_options(const net::Address& address) const {
   Control::Options out;
   out.controller = rules();
+  out.session_ms = options_.session_ms;
   out.node.id = me_;
   out.node.directory = directory_;
   out.node.host = address.host;
@@ -188,6 +197,7 @@ Result<void> ClusterNode::start(const net::Address& address) {
   hooks.log = [this](const std::string& text) { broker_.log(text, LogLevel::kInfo); };
   hooks.warn = [this](const std::string& text) { broker_.log(text); };
   hooks.clock = [this] { return broker_.store().env().clock.now().value(); };
+  hooks.stalled = [this] { return broker_.monitor().disk_stalled(); };
   control_ = std::make_unique<Control>(control_options(address), *channel_, hooks);
   server_ = std::make_unique<ReplicaServer>(
       broker_.topics(), replicas_, control_->loop(), leader_throttle_,
@@ -220,6 +230,14 @@ Result<void> ClusterNode::start(const net::Address& address) {
   if (!options_.new_cluster) options.former_cluster = former_cluster_;
   TRY_ASSIGN(const auto promise, quorum::read_promise(broker_.store().env().fs, options.dir));
   const bool member = promise && promise->settled;
+  options.silent = hooks.stalled;
+  abstains_ = options.restored = restored_ = member && is_copy_of_directory(broker_.store().env());
+  if (restored_)
+    broker_.log(
+        fmt::format("'{}' is a copy or a backup; this node votes again once it has caught up. "
+                    "Partitions with no other replica return to the copy's end offset",
+                    options.dir));
+  renew_stamp();
   const bool brings_topics =
       first && !options.first_snapshot_optional && options.former_cluster.empty();
   if (options.peers.size() == 1 && !member && !brings_topics && !options_.new_cluster) {
@@ -246,6 +264,7 @@ Result<void> ClusterNode::start(const net::Address& address) {
     if (std::exchange(former_cluster_, id) == id) return;
     if (const auto written = write_node_file(); !written) broker_.log(written.error().message());
   };
+  events.caught_up = [this] { abstains_ = false; };
   events.leadership = [this](const quorum::Leadership& l) { control_->on_leadership(l); };
   events.notice = [this](const std::string& text) { broker_.log(text); };
   events.refused = [this](const Error& error) {
@@ -398,7 +417,9 @@ void ClusterNode::stop() {
   quorum_.reset();
   replicas_.stop();
   makers_.stop();
+  watermarks_moment_.reset();
   write_watermarks();
+  renew_stamp();
   channel_.reset();
 }
 
@@ -436,6 +457,11 @@ std::string ClusterNode::why_not_serving() const {
   const std::vector<quorum::Member> members = quorum_->members();
   for (const quorum::Member& m : members.empty() ? options_.peers : members)
     if (m.id != me_) others += (others.empty() ? "" : ", ") + net::format_address(m.address);
+  if (abstains_ && controller() == cluster::kNobody)
+    return fmt::format(
+        "node {} runs on a copy of its directory, so a quorum needs all other nodes ({}); if no "
+        "newer copy of this node ever ran, or they are lost, delete '{}' and restart it",
+        me_, others, join_path(broker_.store().root(), kStampFile));
   if (controller() != cluster::kNobody && !up_to_date())
     return fmt::format("node {} has not caught up with the cluster metadata", me_);
   return fmt::format(
@@ -451,7 +477,7 @@ void ClusterNode::watch_cluster() {
       roles_.run([this] {
         compare_defaults();
         if (serving()) served_ms_ = steady_ms();
-        if (steady_ms() - served_ms_ > kNotServingMs) broker_.log(why_not_serving());
+        if (steady_ms() - served_ms_ > kNotServingMs) broker_.log(broker_.why_not_ready());
         watch_cluster();
       });
     });
@@ -473,7 +499,12 @@ void ClusterNode::apply(std::uint64_t, std::string_view command) {
     std::abort();
   }
   auto next = std::make_shared<cluster::Image>(*image());
-  if (next->apply(*change)) learn(std::move(next));
+  if (!next->apply(*change)) return;
+  if (const std::lock_guard guard(mutex_); !change->topics_gone.empty()) {
+    if (deleted_.size() >= kDeletionsRemembered) deleted_.clear();
+    deleted_.insert(change->topics_gone.begin(), change->topics_gone.end());
+  }
+  learn(std::move(next));
 }
 
 std::string ClusterNode::snapshot() const {
@@ -626,7 +657,8 @@ void ClusterNode::propose(const std::shared_ptr<Partition>& partition,
                           const cluster::IsrProposal& proposal) {
   using Heard = cluster::LeaderState::Answer;
   const PartitionPlace place = partition->place();
-  const IsrAsk body{me_, life_, place.topic_id.value_or(Uuid()), place.partition.value(), proposal};
+  const cluster::IsrAsk body{me_, life_, place.topic_id.value_or(Uuid()), place.partition.value(),
+                             proposal};
   control_->ask(ControlOp::kChangeIsr, body, 2000, false,
                 [this, partition, proposal](const ControlTold& told) {
                   const Heard answer = !told.decided                    ? Heard::kUnknown

@@ -79,6 +79,10 @@ class ClusterNode : private quorum::StateMachine {
   /// Like Partition::trim(), for all replicas of a partition that this node leads. Waits like
   /// agree().
   [[nodiscard]] Result<Offset> delete_records(Partition& partition, std::optional<Offset> target);
+  /// Up to where a compaction that begins now may remove tombstones and markers.
+  [[nodiscard]] Offset begin_purge(Partition& partition) const;
+  /// This replica finds those below `offset` expired. They go once a majority does.
+  void propose_purge(Partition& partition, Offset offset);
   /// Whether this node's default of cleanup.policy=compact is not just its own mistake.
   [[nodiscard]] bool majority_compacts_by_default() const;
   void report_health(const cluster::HealthReport& report);
@@ -152,6 +156,7 @@ class ClusterNode : private quorum::StateMachine {
   void failed(const std::string& what);
   [[nodiscard]] bool mirror(const cluster::Image& image);
   void mirror(const cluster::TopicState& topic);
+  void remove_topic(const cluster::Image& image, const Topic& topic);
   void forget_offsets(const std::string& topic);
   void take_roles(const cluster::Image& image);
   void take_role(const cluster::Image& image, const cluster::TopicState& topic,
@@ -168,6 +173,7 @@ class ClusterNode : private quorum::StateMachine {
   void suspend_all();
   void load_watermarks();
   void write_watermarks();
+  void renew_stamp();
   void keep_watermarks();
   [[nodiscard]] Result<std::optional<std::string>> first_image();
   [[nodiscard]] Result<void> leave_lost_cluster();
@@ -205,6 +211,8 @@ class ClusterNode : private quorum::StateMachine {
   std::atomic<bool> stop_{false};
   std::atomic<bool> refused_{false};  ///< removed from the cluster: serves nothing any more
   std::atomic<bool> acts_later_{false};
+  bool restored_ = false;              ///< started on a copy of its directory
+  std::atomic<bool> abstains_{false};  ///< and has not caught up with a leader yet
   /// Held while partitions are told of `sure_`: what was told last is what holds.
   std::mutex suspend_mutex_;
 
@@ -215,6 +223,7 @@ class ClusterNode : private quorum::StateMachine {
   std::int64_t acted_ = 0;  ///< the version by which this node does
   std::multimap<std::int64_t, peer::Channel::Reply> asking_;  ///< by the version they wait for
   bool due_ = false;
+  std::set<Uuid> deleted_;                     ///< topics whose deletion this process has applied
   std::map<NodeId, std::int64_t> gone_;        ///< with the lives that ended
   std::map<NodeId, std::int64_t> left_at_ms_;  ///< for left_lately()
 
@@ -240,8 +249,11 @@ class ClusterNode : private quorum::StateMachine {
   std::set<std::string> failures_;  ///< of this look at the image, and of the one before
   std::set<std::string> told_failures_;
 
-  std::string watermarks_;        ///< as they were written last; for one thread at a time
-  bool told_watermarks_ = false;  ///< that they cannot be written
+  // For one thread at a time.
+  std::int64_t stamped_version_ = -1;
+  std::shared_ptr<const void> watermarks_moment_;  ///< of the topics, and so of what follows
+  std::vector<Watermark> watermarks_;              ///< as they were written last
+  bool told_watermarks_ = false;                   ///< that they cannot be written
 };
 
 }  // namespace spool::broker

@@ -29,6 +29,8 @@ struct ClusterOptions {
   std::int32_t replication_factor = 0;
   /// A follower that is behind for so long leaves the ISR.
   std::int64_t lag_ms = 4000;
+  /// The others take over from this node when it has been silent for so long.
+  std::int64_t session_ms = 3000;
 };
 
 }  // namespace spool::broker

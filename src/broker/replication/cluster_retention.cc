@@ -65,6 +65,19 @@ Result<Offset> ClusterNode::delete_records(Partition& partition, std::optional<O
   return partition.trim(start);
 }
 
+Offset ClusterNode::begin_purge(Partition& partition) const {
+  return partition.begin_purge(
+      cluster::has_replica_catching_up(*image(), partition_key(partition.place())));
+}
+
+void ClusterNode::propose_purge(Partition& partition, Offset offset) {
+  const cluster::PartitionKey key = partition_key(partition.place());
+  if (offset > cluster::agreed_purge(*image(), key) && offset <= partition.agreed() &&
+      supports(cluster::MetadataVersion::kAgreedDeletion))
+    control_->ask(ControlOp::kVotePurge, cluster::StartVote{me_, key, offset}, kVoteAnswerMs, true,
+                  [](const ControlTold&) {});
+}
+
 /// Before roles are taken, so that a new leader knows where its log must start.
 void ClusterNode::apply_replica_records(const cluster::Image& image) {
   if (!cluster::has_replica_records(image)) return;
@@ -79,6 +92,7 @@ void ClusterNode::apply_replica_records(const cluster::Image& image) {
       if (!partition || !cluster::contains(state.replicas, me_)) continue;
       if (cluster::replica_health(image, key, me_) != cluster::Health::kIntact)
         scrubber_.check(key);
+      partition->set_agreed_purge(cluster::agreed_purge(image, key));
       const auto start = cluster::agreed_start(image, key);
       if (start && (partition->set_agreed_start(*start) || !partition->knows_log())) {
         again = again || *start > Offset(0);

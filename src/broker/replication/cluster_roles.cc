@@ -65,6 +65,7 @@ void ClusterNode::act() {
       failed(applied.error().message());
     broker_.tier().start_if_configured();
     apply_replica_records(*now);
+    fetcher_->allow_long_waits(supports(cluster::MetadataVersion::kAgreedDeletion));
   }
   take_roles(*now);
   if (current) tell_logs(*now);
@@ -105,12 +106,7 @@ bool ClusterNode::mirror(const cluster::Image& image) {
       // Who waits for the disks of others hears that it was in vain.
       if (here->partitions[p]) (void)here->partitions[p]->follow({});
     }
-    if (const auto gone = broker_.topics().remove(*here); !gone) {
-      failed(gone.error().message());
-    } else {
-      broker_.log(fmt::format("deleted topic '{}' ({})", here->info.name,
-                              here->info.id.value_or(Uuid()).text()));
-    }
+    remove_topic(image, *here);
     if (broker_.groups().here() == kafka::ErrorCode::kNone) forget_offsets(here->info.name);
   }
   for (const auto& [name, topic] : image.topics()) {
@@ -118,6 +114,29 @@ bool ClusterNode::mirror(const cluster::Image& image) {
     mirror(*topic);
   }
   return true;
+}
+
+/// That the image lacks a topic does not prove that anybody deleted it.
+void ClusterNode::remove_topic(const cluster::Image& image, const Topic& topic) {
+  const Uuid id = topic.info.id.value_or(Uuid());
+  std::unique_lock guard(mutex_);
+  const bool deleted = deleted_.contains(id) || cluster::was_deleted(image, id);
+  guard.unlock();
+  if (!deleted) {
+    for (const auto& partition : topic.partitions)
+      if (partition) (void)partition->close();
+    const auto kept = broker_.store().set_aside(topic.info);
+    if (!kept) return failed(kept.error().message());
+    if (!kept->empty())
+      broker_.log(fmt::format("the cluster has neither topic '{0}' nor a record of its deletion; "
+                              "its files are kept in '{1}'. Read them with 'spool -d {1} consume "
+                              "{0}', or delete them",
+                              topic.info.name, *kept),
+                  LogLevel::kError);
+  }
+  if (const auto gone = broker_.topics().remove(topic); !gone)
+    return failed(gone.error().message());
+  if (deleted) broker_.log(fmt::format("deleted topic '{}' ({})", topic.info.name, id.text()));
 }
 
 void ClusterNode::mirror(const cluster::TopicState& topic) {
@@ -213,7 +232,7 @@ void ClusterNode::take_role(const cluster::Image& image, const cluster::TopicSta
 /// agreed on.
 void ClusterNode::resign(const Uuid& topic, std::int32_t number,
                          const cluster::PartitionState& state) {
-  IsrAsk ask{me_, life_, topic, number, {state.leader_epoch, state.partition_epoch, {}}};
+  cluster::IsrAsk ask{me_, life_, topic, number, {state.leader_epoch, state.partition_epoch, {}}};
   for (const NodeId id : state.isr)
     if (id != me_) ask.proposal.isr.push_back({id, -1});
   control_->ask(ControlOp::kChangeIsr, ask, kActAgainMs, false, [](const ControlTold&) {});

@@ -22,6 +22,8 @@ constexpr std::int64_t kTickMs = 50;
 constexpr std::int64_t kBeatMs = 500;
 constexpr std::int64_t kAnswerMs = 2000;
 constexpr std::int64_t kAgainMs = 20;
+/// While a change is in flight, ISR changes are collected for so long.
+constexpr std::int64_t kCollectIsrMs = 50;
 constexpr std::int64_t kClockSkewMs = 5000;
 
 template <class T>
@@ -89,7 +91,7 @@ void Control::follow_leader(const quorum::Leadership& now) {
   if (before == options_.node.id) {
     // What this node told itself since it lost the others counts no more than what they heard.
     const std::int64_t heard = steady_ms() - 2 * options_.election_ms;
-    sure_until_ms_ = std::min(sure_until_ms_, heard + options_.controller.session_ms);
+    sure_until_ms_ = std::min(sure_until_ms_, heard + session_ms());
   } else if (before != cluster::kNobody) {
     silent_ms_[before] = steady_ms() - options_.election_ms;
   }
@@ -137,9 +139,34 @@ void Control::agree(Decision decision, ControlTold told, std::function<void(Cont
 
 void Control::decide(const ControlAsk& ask, std::function<void(ControlTold)> reply) {
   if (!controller_) return reply({});
+  if (auto isr = ask.op == ControlOp::kChangeIsr ? cluster::unpack<cluster::IsrAsk>(ask.body)
+                                                 : std::nullopt) {
+    if (isr_asks_.empty())
+      loop_.after(proposed_ > 0 ? kCollectIsrMs : 0, [this] { decide_isr_changes(); });
+    isr_asks_.push_back(*std::move(isr));
+    isr_replies_.push_back(std::move(reply));
+    return;
+  }
   ControlTold told;
   Decision decision = run(ask, told);
   agree(std::move(decision), std::move(told), std::move(reply));
+}
+
+void Control::decide_isr_changes() {
+  const auto asks = std::exchange(isr_asks_, {});
+  auto decisions =
+      controller_ ? controller_->change_isrs(asks) : std::vector<Decision>(asks.size());
+  Decision all{ErrorCode::kNone, {}, std::move(decisions.front().change)};
+  auto reply = [decisions = std::move(decisions),
+                replies = std::exchange(isr_replies_, {})](ControlTold told) {
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+      told.error = decisions[i].error;
+      told.message = decisions[i].message;
+      replies[i](told);
+    }
+  };
+  if (!controller_) return reply({});
+  agree(std::move(all), {}, std::move(reply));
 }
 
 Decision Control::run(const ControlAsk& ask, ControlTold& told) {
@@ -162,11 +189,8 @@ Decision Control::run(const ControlAsk& ask, ControlTold& told) {
       told.value = body.leaving ? c.led_by(body.node) : hooks_.clock();
       return out;
     }
-    case ControlOp::kChangeIsr: {
-      const auto b = body_of<IsrAsk>(ask, good);
-      if (!good) break;
-      return c.change_isr(b.leader, b.life, b.topic, b.partition, b.proposal);
-    }
+    case ControlOp::kChangeIsr:
+      break;  // decide() takes those that can be read
     case ControlOp::kTellLogs: {
       const auto body = body_of<cluster::LogsTold>(ask, good);
       if (!good) break;
@@ -214,10 +238,11 @@ Decision Control::run(const ControlAsk& ask, ControlTold& told) {
               "the leader or the tiered storage metadata has changed; try again",
               {}};
     }
+    case ControlOp::kVotePurge:
     case ControlOp::kVoteStart: {
       const auto vote = body_of<cluster::StartVote>(ask, good);
       if (!good) break;
-      return c.vote_start(vote);
+      return ask.op == ControlOp::kVotePurge ? c.vote_purge(vote) : c.vote_start(vote);
     }
     case ControlOp::kReportHealth: {
       const auto report = body_of<cluster::HealthReport>(ask, good);
@@ -266,7 +291,7 @@ void Control::ask(ControlAsk ask, std::int64_t for_ms, bool again, Done done) {
 // --- this node, as the controller knows it
 
 void Control::register_now() {
-  if (std::exchange(registering_, true)) return;
+  if (hooks_.stalled() || std::exchange(registering_, true)) return;
   cluster::RegisterNode request{options_.node, true};
   const std::int64_t sent = steady_ms();
   ask(ControlOp::kRegister, request, kAnswerMs, false, [this, sent](const ControlTold& told) {
@@ -287,6 +312,7 @@ void Control::register_now() {
 void Control::advertise_version() {
   if (std::exchange(advertising_, true)) return;
   const std::vector records{cluster::metadata_version_record(options_.node.id, life_),
+                            cluster::session_record(options_.node.id, options_.session_ms),
                             cluster::listeners_record(options_.node.id, options_.endpoints)};
   ask(ControlOp::kSetConfigs, records, kAnswerMs, false, [this](const ControlTold& told) {
     advertising_ = false;
@@ -301,15 +327,26 @@ void Control::register_again() {
   });
 }
 
+/// No longer than the controller will wait, be it an older one or not told yet.
+std::int64_t Control::session_ms() const {
+  const auto image = hooks_.image();
+  const std::int64_t usual = options_.controller.session_ms;
+  const bool heeded =
+      cluster::metadata_version(*image, leader_) >= cluster::MetadataVersion::kAgreedDeletion;
+  const auto advertised = cluster::advertised_session_ms(*image, options_.node.id);
+  return std::min(options_.session_ms, heeded ? advertised.value_or(usual) : usual);
+}
+
 /// For this long nobody else thinks that the node is dead.
 void Control::heard(std::int64_t sent_ms, std::int64_t version) {
-  if (hooks_.session) hooks_.session(version, sent_ms + options_.controller.session_ms);
-  sure_until_ms_ = std::max(sure_until_ms_, sent_ms + options_.controller.session_ms);
+  const std::int64_t until_ms = sent_ms + session_ms();
+  if (hooks_.session) hooks_.session(version, until_ms);
+  sure_until_ms_ = std::max(sure_until_ms_, until_ms);
   if (!std::exchange(sure_, true)) hooks_.sure(true);
 }
 
 void Control::beat() {
-  if (life_ < 0 || std::exchange(beating_, true)) return;
+  if (life_ < 0 || hooks_.stalled() || std::exchange(beating_, true)) return;
   const std::int64_t sent = steady_ms();
   const std::uint64_t number = ++beat_;
   beat_ms_ = sent;

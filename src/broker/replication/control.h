@@ -40,6 +40,8 @@ class Control {
     std::function<void(const std::string&)> log;
     std::function<void(const std::string&)> warn;
     std::function<std::int64_t()> clock;  ///< milliseconds since 1970
+    /// The disk does not answer. The node falls silent, so that others take over what it leads.
+    std::function<bool()> stalled;
   };
   struct Options {
     cluster::ControllerConfig controller;
@@ -48,6 +50,7 @@ class Control {
     /// How long the quorum's leader was silent at least when another one is elected, unless its
     /// process is gone; one that hears nobody resigns after twice that at most.
     std::int64_t election_ms = 500;
+    std::int64_t session_ms = 3000;  ///< of this node
   };
 
   Control(Options options, peer::Channel& channel, Hooks hooks);
@@ -88,6 +91,8 @@ class Control {
   void decide(const ControlAsk& ask, std::function<void(ControlTold)> reply);
   void agree(cluster::Decision decision, ControlTold told, std::function<void(ControlTold)> reply);
   [[nodiscard]] cluster::Decision run(const ControlAsk& ask, ControlTold& told);
+  void decide_isr_changes();
+  [[nodiscard]] std::int64_t session_ms() const;
   void compare_clocks(std::int64_t controller_ms, std::int64_t round_trip_ms);
   void heard(std::int64_t sent_ms, std::int64_t version);
 
@@ -105,6 +110,8 @@ class Control {
   std::size_t proposed_ = 0;                  ///< and neither agreed on nor lost
   std::map<NodeId, std::int64_t> gone_;       ///< with the lives that ended
   std::map<NodeId, std::int64_t> silent_ms_;  ///< since when those were that led the quorum
+  std::vector<cluster::IsrAsk> isr_asks_;     ///< wait to be decided together
+  std::vector<std::function<void(ControlTold)>> isr_replies_;
   std::int64_t life_ = -1;
   bool registering_ = false;
   bool advertising_ = false;

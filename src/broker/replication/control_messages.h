@@ -13,7 +13,7 @@ enum class ControlOp : std::uint8_t {
   kRegister = 0,         ///< cluster::RegisterNode; value: the life
   kHeartbeat = 1,        ///< cluster::Heartbeat; value: partitions that a leaving node still leads,
                          ///< else the controller's clock or 0
-  kChangeIsr = 2,        ///< IsrAsk
+  kChangeIsr = 2,        ///< cluster::IsrAsk
   kCreateTopic = 3,      ///< cluster::NewTopic
   kDeleteTopic = 4,      ///< Uuid
   kAlterTopic = 5,       ///< cluster::AlterTopic
@@ -26,6 +26,7 @@ enum class ControlOp : std::uint8_t {
   kUpdateTier = 12,      ///< cluster::TierUpdate
   kVoteStart = 13,       ///< cluster::StartVote
   kReportHealth = 14,    ///< cluster::HealthReport
+  kVotePurge = 15,       ///< cluster::StartVote
 };
 
 struct ControlAsk {
@@ -41,15 +42,6 @@ struct ControlTold {
   std::int64_t version = 0;  ///< of the image that has it
   std::int64_t value = 0;
   static void fields(auto& io, auto& m) { io(m.decided, m.error, m.message, m.version, m.value); }
-};
-
-struct IsrAsk {
-  cluster::NodeId leader = cluster::kNobody;
-  std::int64_t life = -1;
-  Uuid topic;
-  std::int32_t partition = 0;
-  cluster::IsrProposal proposal;
-  static void fields(auto& io, auto& m) { io(m.leader, m.life, m.topic, m.partition, m.proposal); }
 };
 
 struct ElectAsk {

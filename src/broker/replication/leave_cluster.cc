@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "broker/replication/directory_stamp.h"
 #include "broker/tier/replicated_tier.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
@@ -97,8 +98,9 @@ Result<void> become_standalone(Store& store, const std::function<void(const std:
                 fmt::format("'{}' is not the directory of a cluster node", env.root));
   TRY(leave_cluster(store, warn));
   // spool.quorum.lost would make a later --new-cluster a no-op.
-  for (const std::string& path : {join_path(env.root, kWatermarkCheckpoint),
-                                  join_path(env.root, "spool.quorum.lost"), node_file})
+  for (const std::string& path :
+       {join_path(env.root, kWatermarkCheckpoint), join_path(env.root, kWatermarksFile),
+        join_path(env.root, kStampFile), join_path(env.root, "spool.quorum.lost"), node_file})
     TRY(unlink_if_there(env.fs, path));
   return env.fs.sync_dir(env.root);
 }

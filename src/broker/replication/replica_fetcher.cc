@@ -13,6 +13,8 @@ namespace {
 /// How long a leader may keep a question where there is nothing new, and an answer be late.
 constexpr std::int32_t kWaitMs = 500;
 constexpr std::int64_t kLateMs = 2000;
+constexpr std::int32_t kIdleWaitMs = 30'000;
+constexpr std::size_t kIdlePartitionsPerCall = 64;
 /// How long a synced partition waits for others that are still syncing, to share their request.
 constexpr std::int64_t kFetchLingerMs = 2;
 /// After something went wrong: soon, since a new leader begins in a moment, then later and later.
@@ -27,9 +29,17 @@ constexpr std::int64_t kFetchBytesFirst = std::int64_t{1} << 20;
 
 }  // namespace
 
+/// The calls that wait are of the life before.
 void ReplicaFetcher::set_life(std::int64_t life) {
-  const std::lock_guard guard(mutex_);
-  life_ = life;
+  std::vector<std::pair<const Partition*, std::uint64_t>> waiting;
+  {
+    const std::lock_guard guard(mutex_);
+    life_ = life;
+    for (auto& [key, f] : all_)
+      if (std::exchange(f.quiet, false)) waiting.emplace_back(key, f.turn);
+  }
+  for (const auto& [partition, turn] : waiting)
+    ask_now(partition, turn);
 }
 
 void ReplicaFetcher::follow(const std::shared_ptr<Partition>& partition, NodeId leader,
@@ -38,7 +48,8 @@ void ReplicaFetcher::follow(const std::shared_ptr<Partition>& partition, NodeId 
     const std::lock_guard guard(mutex_);
     Followed& f = all_[partition.get()];
     if (f.partition && f.leader == leader && f.epoch == epoch) return;
-    f = {partition, leader, epoch, 0, 0};
+    f = {partition, leader, epoch, 0, 0, false};
+    leaders_[leader].ready.push_back(partition.get());
   }
   look_soon(leader);
 }
@@ -64,7 +75,7 @@ void ReplicaFetcher::look_soon(NodeId leader) {
 }
 
 void ReplicaFetcher::look(NodeId leader) {
-  std::vector<std::shared_ptr<Partition>> partitions;
+  std::vector<Followed> partitions;
   ReplicaFetch fetch;
   std::uint64_t turn = 0;
   {
@@ -73,26 +84,35 @@ void ReplicaFetcher::look(NodeId leader) {
     turn = ++turns_;
     fetch.life = life_;
     fetch.bytes_max = bytes_max_.try_emplace(leader, kFetchBytesFirst).first->second;
-    for (auto& [key, f] : all_) {
-      if (f.leader != leader || f.turn != 0) continue;
-      f.turn = turn;
-      partitions.push_back(f.partition);
+    for (const Partition* const key : std::exchange(leaders_[leader].ready, {})) {
+      const auto at = all_.find(key);
+      if (at == all_.end() || at->second.leader != leader || at->second.turn != 0) continue;
+      at->second.turn = turn;
+      partitions.push_back(at->second);
     }
   }
   std::vector<Asked> asked;
   std::vector<Asked> throttled;
+  std::vector<Asked> idle;
   const bool throttling = throttle_.enabled();
-  for (const auto& p : partitions) {
+  for (const Followed& f : partitions) {
+    const auto& p = f.partition;
     const auto ask = p->ask([this, p, turn](bool soon) { ask_again(p.get(), turn, soon); });
     if (!ask) continue;
-    (throttling && throttle_.applies(*ask, throttle_.node()) ? throttled : asked)
-        .push_back({p.get(), *ask});
+    if (throttling && throttle_.applies(*ask, throttle_.node())) {
+      throttled.push_back({p.get(), *ask});
+    } else {
+      (f.quiet && ask->idle && long_waits_ ? idle : asked).push_back({p.get(), *ask});
+    }
+    if (idle.size() == kIdlePartitionsPerCall)
+      send(leader, turn, fetch, std::exchange(idle, {}), false, kIdleWaitMs);
   }
-  if (!asked.empty()) send(leader, turn, fetch, std::move(asked), false);
+  if (!idle.empty()) send(leader, turn, fetch, std::move(idle), false, kIdleWaitMs);
+  if (!asked.empty()) send(leader, turn, fetch, std::move(asked), false, kWaitMs);
   if (throttled.empty()) return;
   // A separate request, so that its size limit does not slow the other partitions.
   fetch.bytes_max = std::min(fetch.bytes_max, throttle_.available(steady_ms()));
-  if (fetch.bytes_max > 0) return send(leader, turn, fetch, std::move(throttled), true);
+  if (fetch.bytes_max > 0) return send(leader, turn, fetch, std::move(throttled), true, kWaitMs);
   loop_.post([this, turn, throttled] {
     loop_.after(kThrottledRetryMs, [this, turn, throttled] {
       for (const Asked& a : throttled)
@@ -102,14 +122,14 @@ void ReplicaFetcher::look(NodeId leader) {
 }
 
 void ReplicaFetcher::send(NodeId leader, std::uint64_t turn, ReplicaFetch fetch,
-                          std::vector<Asked> asked, bool throttled) {
+                          std::vector<Asked> asked, bool throttled, std::int32_t wait_ms) {
   for (const Asked& a : asked)
     fetch.parts.push_back(a.ask);
-  fetch.wait_ms = kWaitMs;
-  channel_.call(leader, peer::Kind::kReplicaFetch, cluster::pack(fetch), kWaitMs + kLateMs,
-                [this, leader, turn, throttled, sent = steady_ms(),
+  fetch.wait_ms = wait_ms;
+  channel_.call(leader, peer::Kind::kReplicaFetch, cluster::pack(fetch), wait_ms + kLateMs,
+                [this, leader, turn, throttled, wait_ms, sent = steady_ms(),
                  asked = std::move(asked)](Result<std::string> answer) {
-                  if (answer) measure(leader, sent, answer->size());
+                  if (answer && wait_ms == kWaitMs) measure(leader, sent, answer->size());
                   if (answer && throttled) throttle_.record(std::ssize(*answer));
                   workers_.run([this, leader, turn, asked, answer = std::move(answer)] {
                     answered(leader, turn, asked, answer);
@@ -147,11 +167,14 @@ void ReplicaFetcher::answered(NodeId leader, std::uint64_t turn, const std::vect
     for (const Asked& a : asked) {
       const auto at = all_.find(a.partition);
       if (at == all_.end() || at->second.turn != turn) continue;
-      if (const auto n = news.find({a.ask.topic, a.ask.number}); n != news.end()) {
+      const auto n = news.find({a.ask.topic, a.ask.number});
+      at->second.quiet = n == news.end();
+      if (n != news.end()) {
         changed.emplace_back(at->second.partition, a.ask, n->second);
       } else {
         at->second.turn = 0;
         at->second.failing_ms = 0;
+        leaders_[leader].ready.push_back(a.partition);
         any_idle = true;
       }
     }
@@ -218,6 +241,7 @@ void ReplicaFetcher::ask_now(const Partition* partition, std::uint64_t turn) {
     at->second.turn = 0;
     leader = at->second.leader;
     Leader& state = leaders_[leader];
+    state.ready.push_back(partition);
     linger = state.storing > 0;
     if (linger && std::exchange(state.lingering, true)) return;
   }

@@ -2,8 +2,11 @@
 /// Keeps the partitions that this node follows up to date: asks their leaders, and gives the
 /// answers to the partitions. One call asks for all partitions of a leader that wait for nothing;
 /// those that have records to write join the next one. Over a slow link less is asked for at a
-/// time, so that partitions that have little to get need not wait long for the others.
+/// time, so that partitions that have little to get need not wait long for the others. Idle
+/// partitions wait in small calls of their own, so that neither time nor a record elsewhere costs
+/// anything for them.
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -31,6 +34,8 @@ class ReplicaFetcher {
 
   /// As which registration of this node the leaders hear of it.
   void set_life(std::int64_t life);
+  /// An older leader takes a follower whose call it has held for long for one that lags.
+  void allow_long_waits(bool allowed) { long_waits_ = allowed; }
   /// From now on `leader` is asked, in this epoch.
   void follow(const std::shared_ptr<Partition>& partition, NodeId leader, std::int32_t epoch);
   void forget(const Partition* partition);
@@ -44,20 +49,22 @@ class ReplicaFetcher {
     std::int32_t epoch = -1;
     std::uint64_t turn = 0;       ///< of the call that it is in; 0: none
     std::int64_t failing_ms = 0;  ///< since when nothing went well; 0: it does
+    bool quiet = false;           ///< the last call brought nothing
   };
   struct Asked {
     const Partition* partition = nullptr;
     ReplicaAsk ask;
   };
   struct Leader {
-    bool due = false;        ///< a look() is under way
-    bool lingering = false;  ///< a timer will start one
-    int storing = 0;         ///< partitions whose records are being written and synced
+    bool due = false;                     ///< a look() is under way
+    bool lingering = false;               ///< a timer will start one
+    std::vector<const Partition*> ready;  ///< for the next call; some may have gone since
+    int storing = 0;                      ///< partitions whose records are being written and synced
   };
   void look_soon(NodeId leader);
   void look(NodeId leader);
   void send(NodeId leader, std::uint64_t turn, ReplicaFetch fetch, std::vector<Asked> asked,
-            bool throttled);
+            bool throttled, std::int32_t wait_ms);
   void answered(NodeId leader, std::uint64_t turn, const std::vector<Asked>& asked,
                 const Result<std::string>& answer);
   void measure(NodeId leader, std::int64_t sent_ms, std::size_t bytes);
@@ -71,6 +78,7 @@ class ReplicaFetcher {
   net::Workers& makers_;
   net::Loop& loop_;  ///< for who has to wait
   ReplicationThrottle& throttle_;
+  std::atomic<bool> long_waits_{false};
   std::mutex mutex_;  ///< guards all below
   std::int64_t life_ = -1;
   std::uint64_t turns_ = 0;

@@ -161,7 +161,16 @@ std::optional<std::int64_t> Scrubber::step(Scan& scan, std::string& buffer) {
     if (!partition->open_if_written()) return std::nullopt;  // logged by whoever assigns its role
     scan.next = partition->begin_scrub();
     scan.end = partition->log_end();
+    scan.segments = list_partition(broker_.store().env().fs, partition->place().dir)
+                        .value_or(PartitionFiles())
+                        .segments;
   }
+  // Each segment just after its batches, while they are cached.
+  auto& bases = scan.segments;
+  for (; !bases.empty() && *scan.next >= (bases.size() > 1 ? bases[1] : scan.end);
+       bases.erase(bases.begin()))
+    if (const auto done = partition->scrub_indexes(bases.front()); !done)
+      broker_.log(done.error().message());
   if (*scan.next >= scan.end) return std::nullopt;
   const auto intact = partition->read_verified(*scan.next, kOffsetMax, buffer);
   if (intact) {
@@ -176,7 +185,8 @@ std::optional<std::int64_t> Scrubber::step(Scan& scan, std::string& buffer) {
     scan.next.reset();  // closed, or out of descriptors
     return std::nullopt;
   }
-  // The repair covers the rest of this segment.
+  // The repair covers the rest of this segment, and its indexes.
+  if (!bases.empty()) bases.erase(bases.begin());
   const auto files = list_partition(broker_.store().env().fs, partition->place().dir);
   if (!files) return std::nullopt;
   const auto next = std::ranges::upper_bound(files->segments, *scan.next);

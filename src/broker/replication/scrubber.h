@@ -61,6 +61,7 @@ class Scrubber {
     Key key;
     std::optional<Offset> next = {};  ///< unset before the first step
     Offset end = {};
+    std::vector<Offset> segments = {};  ///< whose indexes are still to be checked
   };
   /// A partition that is damaged or has to be verified.
   struct Job {

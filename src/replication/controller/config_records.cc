@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/text_file.h"
 #include "replication/controller/pack.h"
 
 namespace spool::cluster {
@@ -12,6 +13,7 @@ namespace spool::cluster {
 namespace {
 
 constexpr const char* kMetadataVersionName = "#metadata.version";
+constexpr const char* kSessionName = "#session.ms";
 constexpr const char* kListenersName = "#listeners";
 constexpr std::string_view kListenersFormat = "1:";
 
@@ -43,6 +45,23 @@ MetadataVersion metadata_version(const Image& image, NodeId node) {
   if (text.ends_with(fmt::format("@{}", registered->life)))
     std::from_chars(text.data(), text.data() + text.size(), version);
   return static_cast<MetadataVersion>(version);
+}
+
+bool all_support(const Image& image, MetadataVersion version) {
+  return std::ranges::all_of(image.nodes(), [&](const auto& node) {
+    return metadata_version(image, node.first) >= version;
+  });
+}
+
+Change::Config session_record(NodeId node, std::int64_t session_ms) {
+  return {node, kSessionName, std::to_string(session_ms)};
+}
+
+std::optional<std::int64_t> advertised_session_ms(const Image& image, NodeId node) {
+  const auto record = image.configs().find({node, kSessionName});
+  std::int64_t ms = 0;
+  if (record == image.configs().end() || !spool::number(record->second, ms)) return std::nullopt;
+  return ms;
 }
 
 Change::Config listeners_record(NodeId node, const std::vector<Endpoint>& endpoints) {

@@ -5,6 +5,7 @@
 ///     node           name                 value
 ///     ID             #metadata.version    VERSION@BROKER_EPOCH
 ///     ID             #listeners           1: and the packed list of its Endpoints
+///     ID             #session.ms          its broker.session.timeout.ms
 ///     ID             #retention.defaults  its defaults for retention, to compare them
 ///     ID, or -1      a broker config      =VALUE if it is set, - if it was deleted
 ///     -3             a group config       =VALUE; see broker/config/group_configs.h
@@ -34,12 +35,19 @@ enum class MetadataVersion : std::int32_t {
   kConsumerGroups = 4,  ///< reads KIP-848 group records and applies group configs
   kTieredStorage = 5,   ///< keeps manifests of offloaded segments; see tier_records.h
   kReplicaRecords = 6,  ///< votes on retention and repairs replicas; see replica_records.h
-  kLatest = kReplicaRecords,
+  kAgreedDeletion = 7,  ///< keeps purge offsets and deletion records, and holds idle fetches
+  kLatest = kAgreedDeletion,
 };
 
 [[nodiscard]] Change::Config metadata_version_record(NodeId node, std::int64_t broker_epoch);
 /// The version that `node` advertised in its latest broker epoch, even if it is down now.
 [[nodiscard]] MetadataVersion metadata_version(const Image& image, NodeId node);
+
+/// Whether all registered nodes have advertised `version`.
+[[nodiscard]] bool all_support(const Image& image, MetadataVersion version);
+
+[[nodiscard]] Change::Config session_record(NodeId node, std::int64_t session_ms);
+[[nodiscard]] std::optional<std::int64_t> advertised_session_ms(const Image& image, NodeId node);
 
 /// The advertised address of a listener.
 struct Endpoint {

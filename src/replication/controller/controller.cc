@@ -424,7 +424,8 @@ Decision Controller::on_time(std::int64_t now_ms) {
   }
   std::vector<NodeId> silent;
   for (const auto& [id, heard] : heard_ms_)
-    if (now_ms - heard > config_.session_ms) silent.push_back(id);
+    if (now_ms - heard > advertised_session_ms(draft_, id).value_or(config_.session_ms))
+      silent.push_back(id);
   if (!silent.empty()) return fence(silent, std::nullopt, true);
   if (counted_ != draft_.nodes().size()) return count_again();
   if (Decision chosen = choose_leaders(); !chosen.change.empty()) return chosen;
@@ -478,8 +479,8 @@ Decision Controller::prefer_first() {
   return commit(std::move(change));
 }
 
-Decision Controller::change_isr(NodeId leader, std::int64_t life, const Uuid& id,
-                                std::int32_t partition, const IsrProposal& proposal) {
+Decision Controller::add_isr_change(const IsrAsk& ask, Change& change) {
+  const auto& [leader, life, id, partition, proposal] = ask;
   const Node* const node = draft_.node(leader);
   if (node == nullptr || node->life != life)
     return refuse(ErrorCode::kStaleBrokerEpoch,
@@ -517,9 +518,8 @@ Decision Controller::change_isr(NodeId leader, std::int64_t life, const Uuid& id
   settle(*topic, static_cast<std::size_t>(partition), state, draft_, unclean(*topic));
   // Also where nothing else changes: nothing that was proposed before counts any more.
   if (!number(*before, state)) ++state.partition_epoch;
-  Change change;
   change.partitions.push_back({id, partition, std::move(state)});
-  return commit(std::move(change));
+  return {};
 }
 
 /// One rack after the other, and who is alive first.
@@ -623,7 +623,10 @@ Decision Controller::delete_topic(const Uuid& id) {
   if (!draft_.topic(id)) return refuse(ErrorCode::kUnknownTopicId, "the topic does not exist");
   Change change;
   change.topics_gone.push_back(id);
+  if (all_support(draft_, MetadataVersion::kAgreedDeletion))
+    change.configs = deletion_records(draft_, id);
   std::erase_if(start_votes_, [&](const auto& votes) { return votes.first.topic == id; });
+  std::erase_if(purge_votes_, [&](const auto& votes) { return votes.first.topic == id; });
   return commit(std::move(change));
 }
 

@@ -45,7 +45,7 @@
 namespace spool::cluster {
 
 struct ControllerConfig {
-  std::int64_t session_ms = 3000;
+  std::int64_t session_ms = 3000;  ///< of a node that advertises none
   /// Where a topic is made without saying one; 0: as many as there are nodes, and three at most.
   std::int32_t replication_factor = 1;
   /// Of topics that say nothing themselves; 0: a majority of that, so that one node may die.
@@ -92,6 +92,15 @@ struct Heartbeat {
   std::int64_t version = 0;  ///< of the image that it has
   bool leaving = false;
   static void fields(auto& io, auto& m) { io(m.node, m.life, m.version, m.leaving); }
+};
+
+struct IsrAsk {
+  NodeId leader = kNobody;
+  std::int64_t life = -1;
+  Uuid topic;
+  std::int32_t partition = 0;
+  IsrProposal proposal;
+  static void fields(auto& io, auto& m) { io(m.leader, m.life, m.topic, m.partition, m.proposal); }
 };
 
 /// What a replica has of a partition that nobody leads.
@@ -179,7 +188,12 @@ class Controller {
   /// INVALID_UPDATE_VERSION, INELIGIBLE_REPLICA, ELIGIBLE_LEADERS_NOT_AVAILABLE: it will not be as
   /// proposed, now or later.
   [[nodiscard]] Decision change_isr(NodeId leader, std::int64_t life, const Uuid& topic,
-                                    std::int32_t partition, const IsrProposal& proposal);
+                                    std::int32_t partition, const IsrProposal& proposal) {
+    return change_isrs({{leader, life, topic, partition, proposal}}).front();
+  }
+  /// One decision for each ask. The first has the change for all of them, because each change
+  /// costs every node a look at all partitions.
+  [[nodiscard]] std::vector<Decision> change_isrs(const std::vector<IsrAsk>& asks);
 
   [[nodiscard]] Decision create_topic(const NewTopic& request);
   [[nodiscard]] Decision delete_topic(const Uuid& id);
@@ -200,6 +214,8 @@ class Controller {
   [[nodiscard]] Decision enable_replica_records(const std::vector<NodeId>& members);
   /// Counts a vote on the log start offset, or carries out a leader's DeleteRecords.
   [[nodiscard]] Decision vote_start(const StartVote& vote);
+  /// Raises the purge offset to what a majority of the replicas finds expired.
+  [[nodiscard]] Decision vote_purge(const StartVote& vote);
   /// Raises the start offsets to what majorities have voted for, all in one change.
   [[nodiscard]] Decision commit_voted_starts();
   /// Moves leadership away from a damaged replica, or lets a reassignment finish.
@@ -208,6 +224,7 @@ class Controller {
  private:
   [[nodiscard]] Image with(Change change) const;
   [[nodiscard]] Decision commit(Change change);
+  [[nodiscard]] Decision add_isr_change(const IsrAsk& ask, Change& change);
   [[nodiscard]] Decision fence(const std::vector<NodeId>& nodes, std::optional<Node> instead,
                                bool kept);
   [[nodiscard]] std::vector<std::vector<NodeId>> place(std::int32_t partitions,
@@ -247,6 +264,7 @@ class Controller {
   };
   std::map<PartitionKey, std::map<NodeId, CastVote>> start_votes_;
   std::map<PartitionKey, Offset> voted_starts_;
+  std::map<PartitionKey, std::map<NodeId, Offset>> purge_votes_;
 };
 
 }  // namespace spool::cluster

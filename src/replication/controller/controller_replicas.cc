@@ -1,6 +1,7 @@
-// The controller's decisions on log start offsets and damaged replicas; see replica_records.h.
+// The controller's decisions for replicas: ISR changes, and what replica_records.h keeps.
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -9,6 +10,40 @@
 #include "replication/controller/controller.h"
 
 namespace spool::cluster {
+
+std::vector<Decision> Controller::change_isrs(const std::vector<IsrAsk>& asks) {
+  std::vector<Decision> out;
+  Change change;
+  std::set<PartitionKey> changed;
+  for (const IsrAsk& ask : asks) {
+    const PartitionKey key{ask.topic, ask.partition};
+    out.push_back(
+        changed.contains(key)
+            ? Decision{kafka::ErrorCode::kInvalidUpdateVersion, "the partition epoch is stale", {}}
+            : add_isr_change(ask, change));
+    if (out.back().error == kafka::ErrorCode::kNone) changed.insert(key);
+  }
+  // Applying copies a topic for each run of its partitions.
+  std::ranges::sort(change.partitions, {}, &Change::Partition::topic);
+  if (!out.empty()) out.front().change = commit(std::move(change)).change;
+  return out;
+}
+
+Decision Controller::vote_purge(const StartVote& vote) {
+  const PartitionState* const state = draft_.partition(vote.partition.topic, vote.partition.number);
+  if (state == nullptr || !all_support(draft_, MetadataVersion::kAgreedDeletion)) return {};
+  auto& votes = purge_votes_[vote.partition];
+  votes[vote.node] = vote.start;
+  std::vector<Offset> offsets;
+  for (const NodeId id : state->replicas)
+    offsets.push_back(votes[id]);
+  std::ranges::sort(offsets, std::greater<>());
+  const Offset agreed = offsets[offsets.size() / 2];
+  if (agreed <= agreed_purge(draft_, vote.partition) ||
+      has_replica_catching_up(draft_, vote.partition))
+    return {};
+  return set_configs({purge_record(vote.partition, agreed)});
+}
 
 Decision Controller::enable_replica_records(const std::vector<NodeId>& members) {
   const auto is_ready = [this](NodeId id) {

@@ -67,9 +67,11 @@ bool LeaderState::fetched(NodeId follower, std::int64_t life, Offset end, std::i
   if (life > f->life) {
     f->life = life;
     f->targets.clear();
+    f->waiting = false;
   }
   // It may have less than before: its disk was emptied, and it left the ISR for that.
   f->end = end;
+  f->notice(end_, now_ms);
   for (const EndAtFetch& target : f->targets)
     if (target.end <= end) f->caught_up_ms = std::max(f->caught_up_ms, target.ms);
   std::erase_if(f->targets, [end](const EndAtFetch& target) { return target.end <= end; });
@@ -85,6 +87,10 @@ bool LeaderState::fetched(NodeId follower, std::int64_t life, Offset end, std::i
 std::optional<IsrProposal> LeaderState::propose(std::int64_t lag_ms, std::int64_t now_ms,
                                                 const std::function<bool(NodeId)>& may_join) {
   if (in_flight_ || now_ms < not_before_ms_) return std::nullopt;
+  for (Follower& f : followers_)
+    f.notice(end_, now_ms);
+  const auto is_settled = [this](const Follower& f) { return f.waiting && contains(isr_, f.id); };
+  if (!unsure_ && std::ranges::all_of(followers_, is_settled)) return std::nullopt;
   IsrProposal out{leader_epoch_, partition_epoch_, {}};
   const auto behind = [&](const Follower& f) {
     return f.end < end_ && now_ms - f.caught_up_ms > lag_ms;

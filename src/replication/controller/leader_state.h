@@ -89,6 +89,13 @@ class LeaderState {
     /// Ascending. A follower that reaches one of these was caught up as of its time, however many
     /// fetches that took.
     std::vector<EndAtFetch> targets;
+    bool waiting = false;  ///< its last fetch was at the log end, and may have been held for long
+
+    /// It lags from when it is first seen to lack records.
+    void notice(Offset log_end, std::int64_t now_ms) {
+      if (waiting) caught_up_ms = now_ms;
+      waiting = end >= log_end;
+    }
   };
   [[nodiscard]] Follower* find(NodeId id);
   bool raise();

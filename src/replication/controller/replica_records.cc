@@ -4,11 +4,15 @@
 
 #include <fmt/format.h>
 
+#include "base/text_file.h"
+
 namespace spool::cluster {
 
 namespace {
 
 constexpr const char* kEnabledRecord = "#enabled";
+constexpr const char* kDeletedPrefix = "#deleted/";
+constexpr std::size_t kDeletionsKept = 1000;
 
 std::string partition_record_name(const PartitionKey& partition) {
   return fmt::format("{}/{}", partition.topic.text(), partition.number);
@@ -49,6 +53,45 @@ std::optional<Offset> agreed_start(const Image& image, const PartitionKey& parti
 
 Change::Config start_record(const PartitionKey& partition, Offset start) {
   return {kReplicaRecordsId, partition_record_name(partition), std::to_string(start.value())};
+}
+
+Offset agreed_purge(const Image& image, const PartitionKey& partition) {
+  const std::string* const text =
+      find_replica_record(image, partition_record_name(partition) + "/purge");
+  std::int64_t offset = 0;
+  return Offset(text != nullptr && spool::number(*text, offset) ? offset : 0);
+}
+
+Change::Config purge_record(const PartitionKey& partition, Offset offset) {
+  return {kReplicaRecordsId, partition_record_name(partition) + "/purge",
+          std::to_string(offset.value())};
+}
+
+bool has_replica_catching_up(const Image& image, const PartitionKey& partition) {
+  const PartitionState* const state = image.partition(partition.topic, partition.number);
+  return state == nullptr || std::ranges::any_of(state->replicas, [&](NodeId id) {
+           return !contains(state->isr, id) && image.node(id) != nullptr && !image.node(id)->fenced;
+         });
+}
+
+bool was_deleted(const Image& image, const Uuid& topic) {
+  return find_replica_record(image, kDeletedPrefix + topic.text()) != nullptr;
+}
+
+std::vector<Change::Config> deletion_records(const Image& image, const Uuid& topic) {
+  std::vector<Change::Config> out{
+      {kReplicaRecordsId, kDeletedPrefix + topic.text(), fmt::format("{:020}", image.version())}};
+  const auto& all = image.configs();
+  const auto first = all.lower_bound({kReplicaRecordsId, kDeletedPrefix});
+  const auto last = std::find_if(first, all.end(), [](const auto& record) {
+    return !record.first.second.starts_with(kDeletedPrefix);
+  });
+  if (std::cmp_greater_equal(std::distance(first, last), kDeletionsKept)) {
+    const auto oldest =
+        std::ranges::min_element(first, last, {}, &Image::Configs::value_type::second);
+    out.push_back({kReplicaRecordsId, oldest->first.second, std::nullopt});
+  }
+  return out;
 }
 
 Health replica_health(const Image& image, const PartitionKey& partition, NodeId node) {

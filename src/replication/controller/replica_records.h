@@ -6,8 +6,13 @@
 ///     #enabled                  1, once every node has supported metadata version 6
 ///     TOPIC-ID/PARTITION        the log start offset; no record: 0; `?`: not known yet
 ///     TOPIC-ID/PARTITION/NODE   `damaged` or `unchecked`; no record: intact
+///     TOPIC-ID/PARTITION/purge  the purge offset; no record: 0
+///     #deleted/TOPIC-ID         the image version that deleted the topic; the newest 1000 are kept
 ///
 /// The start of a partition that is older than `#enabled` is unknown until its ISR has voted.
+///
+/// The last two need metadata version 7. Compaction removes tombstones and transaction markers only
+/// below the purge offset, and a replica whose log ends below it copies the partition again.
 
 #include <optional>
 #include <string>
@@ -58,6 +63,14 @@ struct StartVote {
 
 [[nodiscard]] std::optional<Offset> agreed_start(const Image& image, const PartitionKey& partition);
 [[nodiscard]] Change::Config start_record(const PartitionKey& partition, Offset start);
+
+[[nodiscard]] Offset agreed_purge(const Image& image, const PartitionKey& partition);
+[[nodiscard]] Change::Config purge_record(const PartitionKey& partition, Offset offset);
+/// Whether a replica is running but not in sync. Nothing is purged meanwhile.
+[[nodiscard]] bool has_replica_catching_up(const Image& image, const PartitionKey& partition);
+
+[[nodiscard]] bool was_deleted(const Image& image, const Uuid& topic);
+[[nodiscard]] std::vector<Change::Config> deletion_records(const Image& image, const Uuid& topic);
 
 [[nodiscard]] Health replica_health(const Image& image, const PartitionKey& partition, NodeId node);
 [[nodiscard]] Change::Config health_record(const HealthReport& report);

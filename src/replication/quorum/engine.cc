@@ -58,6 +58,7 @@ Engine::~Engine() {
 Result<void> Engine::start(std::unique_ptr<VoteFile> vote, const std::string& address) {
   vote_ = std::move(vote);
   promise_ = vote_->promise();
+  if (options_.restored) restored_.emplace();
   TRY_ASSIGN(const auto snapshot, quorum::read_snapshot(fs_, options_.dir));
   struct Loaded {
     std::uint64_t term;
@@ -150,6 +151,7 @@ void Engine::step(const std::function<void(consensus*)>& call) {
   if (consensus_ == nullptr) return;
   clock_.turn(steady_ms());
   call(consensus_);
+  if (restored_ && status().leads != 0) end_doubt();
   again_ = true;
   if (stepping_) return;
   stepping_ = true;
@@ -157,6 +159,11 @@ void Engine::step(const std::function<void(consensus*)>& call) {
     handlers_.stepped();
   stepping_ = false;
   arm();
+}
+
+void Engine::end_doubt() {
+  restored_.reset();
+  handlers_.caught_up();
 }
 
 /// The timer is for elections, heartbeats, and a leader that has lost the others: who is alone
@@ -233,7 +240,8 @@ void Engine::yield(const Candidacy& other) {
 
 void Engine::send(MemberId to, const consensus_message& message) {
   const NodeId node = node_of(to);
-  if (node == channel_.self()) return;
+  if (node == channel_.self() || silent()) return;
+  if (restored_ && message.type == CONSENSUS_VOTE) restored_->saw_candidate(self(), message);
   std::string bytes = encode(Envelope{self(), to}, message);
   if (message.type != CONSENSUS_INSTALL)
     return channel_.send(node, peer::Kind::kRaft, std::move(bytes));
@@ -246,13 +254,19 @@ void Engine::send(MemberId to, const consensus_message& message) {
 }
 
 void Engine::receive(NodeId from, std::string bytes) {
-  if (consensus_ == nullptr || stopped_) return;
+  if (consensus_ == nullptr || stopped_ || silent()) return;
   const auto message = decode(bytes);
   if (!message || from == peer::kAnybody || node_of(message->envelope.from) != from) {
     handlers_.notice(fmt::format("node {} sent a malformed quorum message", from));
     return;
   }
   if (message->envelope.to != self()) return;  // meant for a former life of this node
+  if (const consensus_message& m = message->message;
+      restored_ && (m.type == CONSENSUS_VOTE || m.type == CONSENSUS_VOTED)) {
+    const MemberId candidate = m.type == CONSENSUS_VOTE ? message->envelope.from : self();
+    if (m.type == CONSENSUS_VOTE) restored_->saw_candidate(candidate, m);
+    if (!restored_->may_elect(candidate, self(), members())) return;
+  }
   if (const consensus_message& m = message->message; m.type == CONSENSUS_APPENDED && m.other == 0) {
     Progress& follower = progress_[message->envelope.from];
     follower = {m.term, m.index, loop_->now_ms(), follower.caught_up_ms};
@@ -278,6 +292,7 @@ void Engine::receive(NodeId from, std::string bytes) {
     received = consensus_receive(c, message->envelope.from, std::to_string(from).c_str(),
                                  &message->message);
   });
+  if (restored_ && RestoredVoter::has_caught_up(message->message, status())) end_doubt();
   if (received == CONSENSUS_LATER) held_ = {from, std::move(bytes)};
   if (received == CONSENSUS_INVALID)
     handlers_.notice(fmt::format("node {} sent a message that violates the quorum protocol", from));

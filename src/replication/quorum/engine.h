@@ -16,6 +16,7 @@
 #include "replication/quorum/message.h"
 #include "replication/quorum/patient_clock.h"
 #include "replication/quorum/quorum.h"
+#include "replication/quorum/restored_voter.h"
 #include "replication/quorum/vote_file.h"
 
 namespace spool::quorum {
@@ -32,6 +33,7 @@ class Engine {
     /// After each step; may take further ones.
     std::function<void()> stepped;
     std::function<void(const std::string&)> notice;
+    std::function<void()> caught_up;
   };
   /// Answers that come when the engine is gone still find the loop.
   Engine(std::shared_ptr<net::Loop> loop, Fs& fs, const Options& options, peer::Channel& channel,
@@ -82,6 +84,8 @@ class Engine {
   void read_snapshot(void* request);
   /// Runs in this thread when the disk is done.
   void when_done(Disk::Job job, std::function<void(consensus*)> call);
+  [[nodiscard]] bool silent() const { return options_.silent && options_.silent(); }
+  void end_doubt();
   void arm();
   void finish_stop();
 
@@ -97,6 +101,7 @@ class Engine {
   std::unique_ptr<Disk> disk_;
   consensus* consensus_ = nullptr;
   std::map<MemberId, Progress> progress_;
+  std::optional<RestoredVoter> restored_;
   PatientClock clock_;
   std::uint64_t yielded_ = 0;
   std::optional<net::Loop::TimerId> timer_;

@@ -32,7 +32,11 @@ Node::Node(Fs& fs, const Options& options, peer::Channel& channel, StateMachine&
               {.apply = [this](std::uint64_t index,
                                std::string_view command) { apply(index, command); },
                .stepped = [this] { stepped(); },
-               .notice = [this](const std::string& text) { notice(text); }}),
+               .notice = [this](const std::string& text) { notice(text); },
+               .caught_up =
+                   [this] {
+                     if (events_.caught_up) events_.caught_up();
+                   }}),
       changes_(engine_) {}
 
 Result<void> Node::start() {

@@ -98,6 +98,8 @@ struct Events {
   std::function<void(const Error&)> refused{};
   /// Asked on the leader before a node is removed without force. An error refuses that.
   std::function<Result<void>(NodeId)> may_remove{};
+  /// With Options::restored: this node has all that a leader has, and votes as any other again.
+  std::function<void()> caught_up{};
 };
 
 struct Options {
@@ -122,6 +124,10 @@ struct Options {
   /// A snapshot is taken after so many commands, and so many are kept before it for nodes that lag.
   std::uint32_t snapshot_after = 4096;
   std::uint32_t keep_behind = 4096;
+  /// The files may be older than what this node has acknowledged; see restored_voter.h.
+  bool restored = false;
+  /// While it is true, the node neither sends nor takes messages of the consensus. Must not block.
+  std::function<bool()> silent{};
 };
 
 /// Thread-safe; done callbacks are called exactly once, in the quorum's thread or the channel's.

@@ -1,0 +1,98 @@
+#include "broker/monitor.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "broker/broker.h"
+#include "io/disk_watch.h"
+
+namespace spool::broker {
+
+namespace {
+
+constexpr std::int64_t kDiskLookMs = 250;
+/// A disk that completes other syncs is slow, not stalled, until one call takes this many timeouts.
+constexpr std::int64_t kSlowDiskTimeouts = 6;
+/// Each recovery doubles the timeout for an hour, so that a slow disk does not come and go.
+constexpr std::int64_t kDiskPatienceMax = 16;
+constexpr std::int64_t kDiskPatienceMs = 3'600'000;
+/// A scrape does not wait for a disk that has been busy with one call for so long.
+constexpr std::int64_t kScrapeDiskWaitMs = 2000;
+
+}  // namespace
+
+Result<void> Monitor::start() {
+  const BrokerOptions& options = broker_.options();
+  if (options.metrics) {
+    scraper_.emplace(1);
+    const auto handle = [this](const std::string& path, const Answer& answer) {
+      if (path != "/metrics") return answer({404, {}, "the metrics are at /metrics\n"});
+      scrape(answer);
+    };
+    TRY_ASSIGN(auto server, net::HttpServer::open(loop_, *options.metrics, handle));
+    broker_.log("metrics at http://" + net::format_address(server->address()) + "/metrics",
+                LogLevel::kInfo);
+    servers_.push_back(std::move(server));
+  }
+  if (options.health) {
+    const auto handle = [this](const std::string&, const Answer& answer) {
+      answer(broker_.ready() ? net::HttpAnswer{200, {}, "ready\n"}
+                             : net::HttpAnswer{503, {}, broker_.why_not_ready() + '\n'});
+    };
+    TRY_ASSIGN(auto server, net::HttpServer::open(loop_, *options.health, handle));
+    servers_.push_back(std::move(server));
+  }
+  loop_.after(kDiskLookMs, [this] { look_at_disk(); });
+  thread_ = std::thread([this] { loop_.run(); });
+  return {};
+}
+
+void Monitor::stop() {
+  if (thread_.joinable()) {
+    loop_.stop();
+    thread_.join();
+  }
+  servers_.clear();
+  if (scraper_) scraper_->stop();
+}
+
+void Monitor::look_at_disk() {
+  loop_.after(kDiskLookMs, [this] { look_at_disk(); });
+  const DiskWatch::Waits waits = DiskWatch::instance().look();
+  wait_ms_ = waits.oldest_call * kDiskLookMs;
+  if (!stalled_ && loop_.now_ms() - recovered_ms_ > kDiskPatienceMs) patience_ = 1;
+  const std::int64_t timeout_ms = patience_ * broker_.settings().number("log.stall.timeout.ms");
+  const bool stalled =
+      wait_ms_ >= timeout_ms && (stalled_ || waits.since_sync * kDiskLookMs >= timeout_ms ||
+                                 wait_ms_ >= kSlowDiskTimeouts * timeout_ms);
+  if (stalled != stalled_.exchange(stalled)) {
+    if (stalled) {
+      broker_.log(broker_.why_not_ready(), LogLevel::kError);
+    } else {
+      patience_ = std::min(2 * patience_, kDiskPatienceMax);
+      recovered_ms_ = loop_.now_ms();
+      broker_.log(fmt::format("the disk of '{}' answers again", broker_.store().root()));
+    }
+  }
+  for (const auto& scrape : scrapes_)
+    if (!scrape->answered && wait_ms_ >= std::min(kScrapeDiskWaitMs, timeout_ms))
+      scrape->finish(metrics_.read_without_disk());
+  std::erase_if(scrapes_, [](const auto& scrape) { return scrape->answered.load(); });
+}
+
+void Monitor::Scrape::finish(std::string text) {
+  if (!answered.exchange(true))
+    answer({200, "text/plain; version=0.0.4; charset=utf-8", std::move(text)});
+}
+
+void Monitor::scrape(const Answer& answer) {
+  const auto scrape = scrapes_.emplace_back(std::make_shared<Scrape>());
+  scrape->answer = answer;
+  if (stalled_) return;  // the next look answers
+  scraper_->run([this, scrape] {
+    if (!scrape->answered) scrape->finish(metrics_.read());
+  });
+}
+
+}  // namespace spool::broker
