@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(spool VERSION 0.2.0 LANGUAGES C CXX)
+project(spool VERSION 0.3.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -258,7 +258,7 @@ file(GLOB_RECURSE SPOOL_CMD_SOURCES CONFIGURE_DEPENDS cmd/*.cc)
 list(FILTER SPOOL_CMD_SOURCES EXCLUDE REGEX "/main\\.cc$|/cmd/schema/proto/")
 add_subdirectory(cmd/schema/proto)
 # The parsers of records, schemas and offset files are compiled apart, with all sanitizer checks.
-set(parsers "/cmd/(format/|schema/|cli/values|cli/offset_spec|reset_offsets/offsets_text)")
+set(parsers "/cmd/(format/|schema/|cli/(values|offset_spec|escapes|utf8)|reading/format_out|reset_offsets/offsets_text)")
 set(SPOOL_PARSER_SOURCES ${SPOOL_CMD_SOURCES})
 list(FILTER SPOOL_PARSER_SOURCES INCLUDE REGEX ${parsers})
 list(FILTER SPOOL_CMD_SOURCES EXCLUDE REGEX ${parsers})

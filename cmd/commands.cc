@@ -9,12 +9,12 @@
 
 #include "base/long_wait.h"
 #include "cli/child.h"
-#include "cli/complete.h"
 #include "cli/context.h"
-#include "cli/endpoint.h"
 #include "cli/help.h"
 #include "cli/hints.h"
 #include "cli/upkeep_process.h"
+#include "endpoint/complete.h"
+#include "endpoint/endpoint.h"
 #include "exec/job_guard.h"
 #include "version.h"
 

@@ -2,8 +2,8 @@
 #include <exception>
 
 #include "cli/context.h"
-#include "cli/secret_process.h"
 #include "commands.h"
+#include "endpoint/secret_process.h"
 
 int main(int argc, char** argv) {
   // Any thread may be refused memory or another thread. Exiting at once is as safe as a kill, and

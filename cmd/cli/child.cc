@@ -56,10 +56,16 @@ bool for_each_descriptor(const auto& visit) {
     if (given >= 0) ::dup2(given, fd);
     ++fd;
   }
-  if (inherited_descriptors) {
-    unsigned from = 0;
+  constexpr int kExtraFd = STDERR_FILENO + 1;
+  if (options.extra >= 0) ::fcntl(::dup2(options.extra, kExtraFd), F_SETFD, 0);
+  if (options.detached) {
+    ::setsid();
+    close_descriptors(options.extra >= 0 ? kExtraFd + 1 : kExtraFd);
+  } else if (inherited_descriptors) {
+    unsigned from = options.extra >= 0 ? kExtraFd + 1 : 0;
     for (const int fd : *inherited_descriptors) {
       const auto kept = static_cast<unsigned>(fd);
+      if (kept < from) continue;
       if (kept > from) close_descriptors(from, kept - 1);
       from = kept + 1;
     }
@@ -72,13 +78,15 @@ bool for_each_descriptor(const auto& visit) {
   for (int number = 1; number < NSIG; ++number) {
     struct sigaction action{};
     if (::sigaction(number, nullptr, &action) == 0 && action.sa_handler != SIG_DFL &&
-        (action.sa_handler != SIG_IGN || number == SIGPIPE || number == SIGXFSZ))
+        (action.sa_handler != SIG_IGN || options.detached || number == SIGPIPE ||
+         number == SIGXFSZ))
       ::signal(number, SIG_DFL);
   }
   sigset_t none;
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);
-  ::execvpe(argv[0], argv, options.environment != nullptr ? options.environment : environ);
+  ::execvpe(options.path != nullptr ? options.path : argv[0], argv,
+            options.environment != nullptr ? options.environment : environ);
   problem = errno;
   ::_exit(kUnknownStatus);
 }

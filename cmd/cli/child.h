@@ -45,6 +45,10 @@ struct SpawnOptions {
   std::array<int, 3> standard{-1, -1, -1};  ///< its input, output and error output; -1: ours
   bool new_group = false;                   ///< it leads a new process group
   char* const* environment = nullptr;       ///< null: ours
+  int extra = -1;                           ///< becomes its descriptor 3
+  const char* path = nullptr;               ///< of the program, if that is not its first word
+  /// It outlives us: in a session of its own, without what we inherited or ignore.
+  bool detached = false;
 };
 /// Starts a program, looked for along $PATH, with no descriptor that spool has opened. It gets the
 /// signals as a program usually has them, whatever we do with ours. Returns the process id.

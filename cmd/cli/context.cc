@@ -18,10 +18,10 @@
 #include "backend/store_rules.h"
 #include "base/clock.h"
 #include "cli/crew.h"
+#include "cli/output.h"
 #include "cli/progress.h"
 #include "cli/upkeep_process.h"
 #include "cli/values.h"
-#include "format/output.h"
 #include "io/posix_fs.h"
 
 namespace spool {

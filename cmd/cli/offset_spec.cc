@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "cli/context.h"
+#include "cli/escapes.h"
 #include "cli/values.h"
-#include "format/escapes.h"
 
 namespace spool {
 

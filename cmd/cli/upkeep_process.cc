@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <map>
 #include <mutex>
-#include <spawn.h>
 #include <string>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -67,46 +66,23 @@ bool was_killed(const std::string& due_file) {
 
 /// If no process can be started, the next segment that ends tries again.
 void start(const Partition& p, Asked& a) {
-  constexpr int kDueFd = STDERR_FILENO + 1;
   const auto due = log_dir_fs().open(a.due_file, OpenMode::kCreate, a.file_mode);
   const bool marked = due && (*due)->try_lock(LockKind::kShared, 0, 0).value_or(false);
-  posix_spawn_file_actions_t actions;
-  posix_spawnattr_t attributes;
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawnattr_init(&attributes);
-  for (const int fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
-    ::posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
-  if (marked) ::posix_spawn_file_actions_adddup2(&actions, (*due)->descriptor(), kDueFd);
-  for (const int fd : open_descriptors().value_or(std::set<int>()))
-    if (fd >= (marked ? kDueFd + 1 : kDueFd)) ::posix_spawn_file_actions_addclose(&actions, fd);
-  sigset_t usual;
-  sigset_t none;
-  sigemptyset(&usual);
-  for (const int signal : {SIGPIPE, SIGINT, SIGHUP, SIGTERM, SIGQUIT})
-    sigaddset(&usual, signal);
-  sigemptyset(&none);
-  ::posix_spawnattr_setsigdefault(&attributes, &usual);
-  ::posix_spawnattr_setsigmask(&attributes, &none);
-  ::posix_spawnattr_setflags(&attributes,
-                             POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK);
-  std::array<std::string, 11> words{"spool",    "topics", "compact",
-                                    "--if-due", "-q",     "--dir",
-                                    p.root,     "-p",     std::to_string(p.partition),
-                                    "--",       p.topic};
-  std::array<char*, words.size() + 1> argv{};
-  for (std::size_t i = 0; i < words.size(); ++i)
-    argv[i] = words[i].data();
-  pid_t pid = -1;
-  const int problem =
-      ::posix_spawn(&pid, "/proc/self/exe", &actions, &attributes, argv.data(), environ);
-  ::posix_spawnattr_destroy(&attributes);
-  ::posix_spawn_file_actions_destroy(&actions);
-  a.pid = problem == 0 ? pid : -1;
+  const int null = ::open("/dev/null", O_RDWR | O_CLOEXEC);
+  const auto pid = null < 0 ? fail(system_error(errno, "cannot open '/dev/null'"))
+                            : spawn({"spool", "topics", "compact", "--if-due", "-q", "--dir",
+                                     p.root, "-p", std::to_string(p.partition), "--", p.topic},
+                                    {.standard = {null, null, null},
+                                     .extra = marked ? (*due)->descriptor() : -1,
+                                     .path = "/proc/self/exe",
+                                     .detached = true});
+  if (null >= 0) ::close(null);
+  a.pid = pid.value_or(-1);
   a.started_ms = steady_ms();
-  if (problem != 0)
-    a.notice(
-        fmt::format("{0}-{1}: {2}; run 'spool topics compact {0}'", p.topic, p.partition,
-                    system_error(problem, "cannot start the compaction or offload").message()));
+  if (!pid)
+    a.notice(fmt::format(
+        "{0}-{1}: {2}; run 'spool topics compact {0}'", p.topic, p.partition,
+        system_error(pid.error().sys_errno, "cannot start the compaction or offload").message()));
 }
 
 /// Needs the mutex. True while its process runs.

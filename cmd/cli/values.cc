@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <chrono>
 #include <cstddef>
 #include <ctime>
@@ -10,7 +11,8 @@
 #include <date/date.h>
 #include <fmt/format.h>
 
-#include "format/escapes.h"
+#include "cli/escapes.h"
+#include "cli/options.h"
 
 namespace spool {
 namespace {
@@ -452,6 +454,22 @@ Result<HeaderArgument> parse_header(std::string_view text) {
                                           "value",
                                           in_quotes(text)));
   return out;
+}
+
+Result<std::int64_t> read_number(std::string_view option, std::string_view text, std::int64_t min,
+                                 std::int64_t max) {
+  std::int64_t n = 0;
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), n);
+  if (problem != std::errc() || end != text.data() + text.size() || n < min || n > max) {
+    constexpr std::int64_t kAny = std::numeric_limits<std::int64_t>::max();
+    const std::string range = max < kAny     ? fmt::format(" from {} to {}", min, max)
+                              : min <= -kAny ? std::string()
+                                             : fmt::format(" of at least {}", min);
+    return fail(Errc::kUsage,
+                fmt::format("--{} takes a number{}, not {}{}", option, range, in_quotes(text),
+                            text.starts_with('=') ? kNoEqualSign : std::string_view()));
+  }
+  return n;
 }
 
 }  // namespace spool

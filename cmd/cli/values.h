@@ -56,4 +56,8 @@ struct HeaderArgument {
 /// empty value, no separator at all a null one. The name must not be empty.
 [[nodiscard]] Result<HeaderArgument> parse_header(std::string_view text);
 
+/// A whole number within bounds; Errc::kUsage names the option.
+[[nodiscard]] Result<std::int64_t> read_number(std::string_view option, std::string_view text,
+                                               std::int64_t min, std::int64_t max);
+
 }  // namespace spool

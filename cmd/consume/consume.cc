@@ -10,15 +10,15 @@
 
 #include "backend/time_merge.h"
 #include "cli/child.h"
-#include "cli/endpoint.h"
 #include "cli/progress.h"
 #include "commands.h"
-#include "consume/last_per_key.h"
-#include "consume/read_end.h"
-#include "consume/read_range.h"
-#include "consume/sink.h"
+#include "endpoint/endpoint.h"
 #include "exec/command.h"
-#include "format/record_decoder.h"
+#include "reading/last_per_key.h"
+#include "reading/read_end.h"
+#include "reading/read_range.h"
+#include "reading/record_decoder.h"
+#include "reading/sink.h"
 
 namespace spool {
 namespace {

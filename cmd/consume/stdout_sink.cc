@@ -8,8 +8,8 @@
 #include "base/long_wait.h"
 #include "consume/ack_fd.h"
 #include "consume/print_run.h"
-#include "consume/sink.h"
-#include "format/record_output.h"
+#include "reading/record_output.h"
+#include "reading/sink.h"
 
 namespace spool {
 namespace {

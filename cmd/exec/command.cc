@@ -17,7 +17,7 @@
 #include "base/uuid.h"
 #include "cli/child.h"
 #include "cli/context.h"
-#include "format/utf8.h"
+#include "cli/utf8.h"
 #include "io/nameless_file.h"
 
 namespace spool {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "consume/group_options.h"
 #include "exec/job_guard.h"
 #include "exec/process.h"
+#include "reading/group_options.h"
 
 namespace spool {
 

@@ -1,7 +1,7 @@
 /// -g --to without --exec: copies records in the transactions that commit them.
 
-#include "consume/sink.h"
 #include "exec/results.h"
+#include "reading/sink.h"
 
 namespace spool {
 namespace {

@@ -11,8 +11,8 @@
 #include <map>
 #include <set>
 
-#include "consume/sink.h"
 #include "exec/outcome.h"
+#include "reading/sink.h"
 
 namespace spool {
 

@@ -9,13 +9,13 @@
 
 #include <fmt/format.h>
 
-#include "consume/sink.h"
 #include "exec/crash_count.h"
 #include "exec/job_lane.h"
 #include "exec/job_log.h"
 #include "exec/own_offsets.h"
 #include "exec/results.h"
-#include "format/record_output.h"
+#include "reading/record_output.h"
+#include "reading/sink.h"
 
 namespace spool {
 namespace {

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "consume/group_options.h"
 #include "exec/outcome.h"
 #include "exec/record_copy.h"
+#include "reading/group_options.h"
 
 namespace spool {
 

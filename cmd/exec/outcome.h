@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <string>
 
-#include "consume/group_options.h"
 #include "exec/process.h"
+#include "reading/group_options.h"
 
 namespace spool {
 

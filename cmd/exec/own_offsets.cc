@@ -6,8 +6,8 @@
 #include "base/long_wait.h"
 #include "base/text_file.h"
 #include "cli/context.h"
-#include "consume/offsets_file.h"
-#include "format/escapes.h"
+#include "cli/escapes.h"
+#include "reading/offsets_file.h"
 
 namespace spool {
 namespace {

@@ -6,10 +6,10 @@
 
 #include <fmt/format.h>
 
-#include "consume/last_per_key.h"
-#include "format/escapes.h"
+#include "cli/escapes.h"
 #include "format/json_record.h"
 #include "io/nameless_file.h"
+#include "reading/last_per_key.h"
 
 namespace spool {
 namespace {

@@ -17,7 +17,7 @@
 
 #include "backend/producer.h"
 #include "base/long_wait.h"
-#include "consume/sink.h"
+#include "reading/sink.h"
 
 namespace spool {
 

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "format/escapes.h"
+#include "cli/escapes.h"
 
 namespace spool {
 namespace {

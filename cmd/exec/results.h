@@ -9,11 +9,11 @@
 
 #include "backend/producer.h"
 #include "base/long_wait.h"
-#include "consume/sink.h"
 #include "exec/outcome.h"
 #include "exec/program_state.h"
 #include "exec/record_copy.h"
 #include "format/framing.h"
+#include "reading/sink.h"
 
 namespace spool {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "consume/sink.h"
 #include "exec/results.h"
 #include "exec/stream_run.h"
+#include "reading/sink.h"
 
 namespace spool {
 

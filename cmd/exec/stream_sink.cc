@@ -10,7 +10,6 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "consume/sink.h"
 #include "exec/command.h"
 #include "exec/crash_count.h"
 #include "exec/job_log.h"
@@ -19,7 +18,8 @@
 #include "exec/stream_run.h"
 #include "exec/stream_steering.h"
 #include "exec/stream_trials.h"
-#include "format/record_output.h"
+#include "reading/record_output.h"
+#include "reading/sink.h"
 
 namespace spool {
 namespace {

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "format/escapes.h"
+#include "cli/escapes.h"
 
 namespace spool {
 

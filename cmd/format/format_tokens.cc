@@ -7,8 +7,8 @@
 #include <fmt/format.h>
 
 #include "base/bytes.h"
-#include "format/encoding.h"
-#include "format/escapes.h"
+#include "base/encoding.h"
+#include "cli/escapes.h"
 #include "format/json_syntax.h"
 
 namespace spool {

@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <string>
 
+#include "cli/utf8.h"
 #include "cli/values.h"
 #include "format/byte_scan.h"
-#include "format/utf8.h"
 
 namespace spool {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "format/encoding.h"
+#include "base/encoding.h"
+#include "cli/utf8.h"
 #include "format/json_check.h"
 #include "format/json_record.h"
-#include "format/utf8.h"
 
 namespace spool {
 namespace {

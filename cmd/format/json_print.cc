@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/encoding.h"
+#include "cli/utf8.h"
 #include "format/byte_scan.h"
-#include "format/encoding.h"
 #include "format/json_record.h"
-#include "format/utf8.h"
 
 namespace spool {
 namespace {

@@ -11,13 +11,13 @@
 #include <fmt/format.h>
 #include <simdjson.h>
 
+#include "base/encoding.h"
+#include "cli/escapes.h"
+#include "cli/utf8.h"
 #include "cli/values.h"
-#include "format/encoding.h"
-#include "format/escapes.h"
 #include "format/json_check.h"
 #include "format/json_normalize.h"
 #include "format/json_simple.h"
-#include "format/utf8.h"
 
 namespace spool {
 namespace {

@@ -7,8 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "cli/utf8.h"
 #include "format/byte_scan.h"
-#include "format/utf8.h"
 
 namespace spool {
 namespace {

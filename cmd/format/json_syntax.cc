@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "cli/escapes.h"
 #include "cli/values.h"
-#include "format/escapes.h"
 #include "format/json_check.h"
 #include "format/json_value.h"
 

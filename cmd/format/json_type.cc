@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "schema/avro_logical.h"
+#include "format/avro_logical.h"
 
 namespace spool {
 namespace {

@@ -12,9 +12,9 @@
 #include <fmt/format.h>
 
 #include "cli/values.h"
+#include "format/avro_logical.h"
 #include "format/json_check.h"
 #include "format/json_syntax.h"
-#include "schema/avro_logical.h"
 
 namespace spool {
 namespace {

@@ -11,8 +11,8 @@
 
 #include <fmt/format.h>
 
+#include "cli/utf8.h"
 #include "format/byte_scan.h"
-#include "format/utf8.h"
 
 namespace spool {
 

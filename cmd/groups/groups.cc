@@ -11,15 +11,14 @@
 
 #include "base/human_time.h"
 #include "base/printable.h"
-#include "cli/endpoint.h"
 #include "cli/hints.h"
 #include "cli/values.h"
 #include "commands.h"
+#include "endpoint/endpoint.h"
 #include "format/pattern.h"
 #include "format/table.h"
 #include "groups/group_change.h"
 #include "groups/offsets_page.h"
-#include "produce/produce_options.h"
 
 namespace spool {
 

@@ -10,8 +10,8 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "cli/endpoint.h"
 #include "commands.h"
+#include "endpoint/endpoint.h"
 #include "produce/bad_records.h"
 #include "produce/feed_run.h"
 #include "produce/produce_hints.h"

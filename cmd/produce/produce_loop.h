@@ -10,13 +10,13 @@
 #include "base/json_transcoder.h"
 #include "cli/child.h"
 #include "cli/progress.h"
-#include "cli/restarts.h"
+#include "endpoint/restarts.h"
 #include "produce/file_loader.h"
 #include "produce/input.h"
 #include "produce/produce_options.h"
-#include "produce/record_encoder.h"
 #include "produce/record_fields.h"
 #include "produce/reporter.h"
+#include "schema/record_encoder.h"
 #include "stage/program_stage.h"
 
 namespace spool {

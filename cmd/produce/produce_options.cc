@@ -11,10 +11,10 @@
 #include "backend/record_limit.h"
 #include "cli/config_values.h"
 #include "cli/context.h"
+#include "cli/escapes.h"
 #include "cli/offset_spec.h"
-#include "cli/restarts.h"
-#include "format/escapes.h"
-#include "format/utf8.h"
+#include "cli/utf8.h"
+#include "endpoint/restarts.h"
 #include "log/lookup.h"
 #include "store/store.h"
 
@@ -390,22 +390,6 @@ Result<void> read_program(const Args& args, ProduceOptions& out) {
 }
 
 }  // namespace
-
-Result<std::int64_t> read_number(std::string_view option, std::string_view text, std::int64_t min,
-                                 std::int64_t max) {
-  std::int64_t n = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), n);
-  if (problem != std::errc() || end != text.data() + text.size() || n < min || n > max) {
-    constexpr std::int64_t kAny = std::numeric_limits<std::int64_t>::max();
-    const std::string range = max < kAny     ? fmt::format(" from {} to {}", min, max)
-                              : min <= -kAny ? std::string()
-                                             : fmt::format(" of at least {}", min);
-    return fail(Errc::kUsage,
-                fmt::format("--{} takes a number{}, not {}{}", option, range, in_quotes(text),
-                            text.starts_with('=') ? kNoEqualSign : std::string_view()));
-  }
-  return n;
-}
 
 Result<TopicConfig> read_topic_config(const std::vector<std::string>& pairs, bool validate) {
   TopicConfig config;

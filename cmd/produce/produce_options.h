@@ -11,9 +11,9 @@
 #include "base/ids.h"
 #include "cli/options.h"
 #include "cli/values.h"
-#include "consume/group_options.h"
 #include "format/framing.h"
 #include "format/json_query.h"
+#include "reading/group_options.h"
 #include "store/partitioner.h"
 #include "store/topic_config.h"
 
@@ -74,8 +74,5 @@ struct ProduceOptions {
 /// "K=V" into a config.
 [[nodiscard]] Result<TopicConfig> read_topic_config(const std::vector<std::string>& pairs,
                                                     bool validate = true);
-/// A whole number within bounds; Errc::kUsage names the option.
-[[nodiscard]] Result<std::int64_t> read_number(std::string_view option, std::string_view text,
-                                               std::int64_t min, std::int64_t max);
 
 }  // namespace spool

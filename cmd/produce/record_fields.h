@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "produce/produce_options.h"
-#include "produce/record_encoder.h"
+#include "schema/record_encoder.h"
 
 namespace spool {
 

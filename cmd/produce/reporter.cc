@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/context.h"
-#include "format/record_decoder.h"
+#include "reading/record_decoder.h"
 
 namespace spool {
 

@@ -7,7 +7,7 @@
 
 #include "backend/resume_file.h"
 #include "base/clock.h"
-#include "format/escapes.h"
+#include "cli/escapes.h"
 
 namespace spool {
 namespace {

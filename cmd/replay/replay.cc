@@ -8,9 +8,9 @@
 #include "backend/producer.h"
 #include "backend/time_merge.h"
 #include "base/check.h"
-#include "consume/read_end.h"
-#include "consume/read_range.h"
-#include "format/record_output.h"
+#include "reading/read_end.h"
+#include "reading/read_range.h"
+#include "reading/record_output.h"
 #include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/endpoint.h"
+#include "endpoint/endpoint.h"
 #include "format/table.h"
 #include "io/posix_fs.h"
 

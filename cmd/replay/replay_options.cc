@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
-#include "cli/restarts.h"
+#include "endpoint/restarts.h"
 #include "store/store.h"
 
 namespace spool {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "backend/resume_file.h"
-#include "consume/consume_options.h"
+#include "reading/consume_options.h"
 
 namespace spool {
 

@@ -6,11 +6,11 @@
 
 #include <fmt/format.h>
 
-#include "cli/endpoint.h"
 #include "commands.h"
-#include "consume/read_end.h"
-#include "consume/read_range.h"
+#include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
+#include "reading/read_end.h"
+#include "reading/read_range.h"
 #include "replay/replay_backlog.h"
 #include "replay/replayer.h"
 #include "store/internal_topics.h"

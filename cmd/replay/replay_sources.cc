@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "base/human_time.h"
-#include "consume/read_range.h"
+#include "reading/read_range.h"
 #include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
 #include "store/shared_id.h"

@@ -13,8 +13,8 @@
 #include "backend/undo_point.h"
 #include "base/csv.h"
 #include "base/nearest.h"
-#include "cli/endpoint.h"
 #include "commands.h"
+#include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
 #include "reset_offsets/reset_plan.h"
 

@@ -9,7 +9,6 @@
 #include "backend/undo_point.h"
 #include "cli/hints.h"
 #include "cli/values.h"
-#include "produce/produce_options.h"
 
 namespace spool {
 

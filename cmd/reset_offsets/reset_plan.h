@@ -10,10 +10,10 @@
 #include "cli/context.h"
 #include "cli/offset_spec.h"
 #include "cli/options.h"
-#include "consume/offsets_file.h"
 #include "format/table.h"
 #include "group/undo_file.h"
 #include "groups/group_view.h"
+#include "reading/offsets_file.h"
 
 namespace spool {
 

@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "format/encoding.h"
+#include "base/encoding.h"
+#include "format/avro_logical.h"
 #include "format/json_record.h"
 #include "schema/avro_convert.h"
-#include "schema/avro_logical.h"
 
 namespace spool::schema::avro {
 namespace {

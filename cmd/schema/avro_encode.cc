@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/encoding.h"
 #include "base/nearest.h"
-#include "format/encoding.h"
+#include "format/avro_logical.h"
 #include "schema/avro_convert.h"
-#include "schema/avro_logical.h"
 
 namespace spool::schema::avro {
 namespace {

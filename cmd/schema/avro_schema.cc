@@ -6,11 +6,11 @@
 #include <new>
 
 #include "base/printable.h"
+#include "format/avro_logical.h"
 #include "format/json_check.h"
 #include "format/json_record.h"
 #include "format/json_syntax.h"
 #include "schema/avro.h"
-#include "schema/avro_logical.h"
 
 namespace spool::schema::avro {
 namespace {

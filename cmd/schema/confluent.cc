@@ -8,9 +8,9 @@
 #include <fmt/format.h>
 #include <simdjson.h>
 
+#include "base/encoding.h"
 #include "base/printable.h"
 #include "cli/context.h"
-#include "format/encoding.h"
 #include "format/json_check.h"
 #include "schema/avro.h"
 

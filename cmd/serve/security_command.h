@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "backend/security_admin.h"
-#include "cli/endpoint.h"
+#include "endpoint/endpoint.h"
 #include "format/table.h"
 
 namespace spool {

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "consume/sink.h"
 #include "exec/command.h"
-#include "format/record_decoder.h"
+#include "reading/record_decoder.h"
+#include "reading/sink.h"
 #include "stage/stage_commits.h"
 
 namespace spool {

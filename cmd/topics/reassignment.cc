@@ -9,7 +9,6 @@
 #include "base/text_file.h"
 #include "cli/progress.h"
 #include "cli/values.h"
-#include "produce/produce_options.h"
 
 namespace spool::reassign {
 namespace {

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "cli/confirm.h"
-#include "produce/produce_options.h"
+#include "cli/values.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
 

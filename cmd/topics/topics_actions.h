@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "backend/admin.h"
-#include "cli/endpoint.h"
+#include "endpoint/endpoint.h"
 #include "format/table.h"
 
 namespace spool {

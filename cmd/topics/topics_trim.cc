@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "cli/confirm.h"
+#include "cli/escapes.h"
 #include "cli/offset_spec.h"
-#include "format/escapes.h"
 #include "store/internal_topics.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"

@@ -7,10 +7,10 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/encoding.h"
 #include "base/keystore_formats.h"
 #include "base/uuid.h"
 #include "io/posix_fs.h"
-#include "net/base64url.h"
 #include "net/openssl.h"
 
 namespace spool::client {
@@ -99,7 +99,7 @@ std::string encode_jwt_part(const JwtMembers& members) {
   std::string json;
   for (const auto& [name, value] : members)
     json += fmt::format(R"({}"{}":{})", json.empty() ? "{" : ",", name, value);
-  return net::to_base64url(json + '}');
+  return to_base64url(json + '}');
 }
 
 /// OpenSSL writes an ECDSA signature as a DER sequence of two integers. JWS has them at a fixed
@@ -169,7 +169,7 @@ Result<std::string> JwtAssertion::token() const {
   if (unique_id) payload["jti"] = jwt_string(Uuid::random().text());
   const std::string text = fmt::format("{}.{}", encode_jwt_part(header), encode_jwt_part(payload));
   TRY_ASSIGN(const std::string signature, sign_jwt(*this, text));
-  return fmt::format("{}.{}", text, net::to_base64url(signature));
+  return fmt::format("{}.{}", text, to_base64url(signature));
 }
 
 }  // namespace spool::client

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/encoding.h"
 #include "base/text_file.h"
 
 namespace spool::client {
@@ -48,7 +49,7 @@ std::string Scram::first() const {
 
 Result<std::string> Scram::last(std::string_view server_first) {
   const auto nonce = part(server_first, 'r');
-  const auto salt = crypto_.from_base64(part(server_first, 's').value_or(""));
+  const auto salt = from_base64(part(server_first, 's').value_or(""));
   int iterations = 0;
   if (!nonce || !salt || !number(part(server_first, 'i').value_or(""), iterations))
     return fail(Errc::kDenied, "the broker sent a malformed SCRAM message");
@@ -63,13 +64,13 @@ Result<std::string> Scram::last(std::string_view server_first) {
 
   const std::string salted = crypto_.salted_password(password_, *salt, iterations);
   proof_ = crypto_.hmac(crypto_.verifier(salted, *salt, iterations).server_key, all);
-  return fmt::format("{},p={}", bare, crypto_.to_base64(crypto_.proof(salted, all)));
+  return fmt::format("{},p={}", bare, to_base64(crypto_.proof(salted, all)));
 }
 
 Result<void> Scram::check(std::string_view server_last) const {
   if (const auto error = part(server_last, 'e'))
     return fail(Errc::kDenied, fmt::format("the broker rejected the credentials: {}", *error));
-  const auto proof = crypto_.from_base64(part(server_last, 'v').value_or(""));
+  const auto proof = from_base64(part(server_last, 'v').value_or(""));
   if (!proof || !crypto_.equal(*proof, proof_))
     return fail(Errc::kDenied, "the broker's SCRAM signature is invalid");
   return {};

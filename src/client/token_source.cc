@@ -10,10 +10,10 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/encoding.h"
 #include "base/printable.h"
 #include "client/cluster/retry.h"
 #include "io/posix_fs.h"
-#include "net/base64url.h"
 #include "net/http_client.h"
 #include "net/json_members.h"
 
@@ -70,8 +70,7 @@ Result<FetchedToken> read_token(std::string text) {
   if (text.empty()) return fail(Errc::kUnreachable, "gave no token");
   if (!std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; }))
     return fail(Errc::kUnreachable, "gave something other than one token");
-  const std::string payload =
-      net::from_base64url(std::string_view(text).substr(text.find('.') + 1));
+  const std::string payload = from_base64url(std::string_view(text).substr(text.find('.') + 1));
   if (const auto expires = seconds_in(net::json_members(payload)["exp"]); expires && !seconds)
     seconds = *expires - SystemClock().now().value() / 1000 - 1;
   return FetchedToken{std::move(text),

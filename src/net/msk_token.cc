@@ -5,9 +5,9 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/encoding.h"
 #include "base/printable.h"
 #include "net/aws_sigv4.h"
-#include "net/base64url.h"
 #include "net/http_client.h"
 
 namespace spool::net {

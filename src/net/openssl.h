@@ -43,11 +43,9 @@ namespace spool::net {
   X(ERR_get_error)                          \
   X(ERR_peek_error)                         \
   X(ERR_reason_error_string)                \
-  X(EVP_DecodeBlock)                        \
   X(EVP_Digest)                             \
   X(EVP_DigestSign)                         \
   X(EVP_DigestSignInit)                     \
-  X(EVP_EncodeBlock)                        \
   X(EVP_MD_CTX_free)                        \
   X(EVP_MD_CTX_new)                         \
   X(EVP_PKEY_free)                          \

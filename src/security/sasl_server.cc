@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "base/encoding.h"
+
 namespace spool::security {
 
 namespace {
@@ -169,10 +171,10 @@ class ScramServer final : public SaslServer {
 
     verifier_ = verifier_or_decoy(crypto, state, user());
     nonce_ = client_nonce_ + (nonce_.empty() ? crypto.new_nonce() : nonce_);
-    std::string response = fmt::format("r={},s={},i={}", nonce_, crypto.to_base64(verifier_.salt),
-                                       verifier_.iterations);
+    std::string response =
+        fmt::format("r={},s={},i={}", nonce_, to_base64(verifier_.salt), verifier_.iterations);
     const std::size_t header_bytes = fields[0].size() + fields[1].size() + 2;
-    binding_ = crypto.to_base64(token.substr(0, header_bytes));
+    binding_ = to_base64(token.substr(0, header_bytes));
     transcript_ = fmt::format("{},{},", token.substr(header_bytes), response);
     return response;
   }
@@ -181,7 +183,7 @@ class ScramServer final : public SaslServer {
   Result<std::string> check_proof(const ScramCrypto& crypto, std::string_view token) {
     const auto fields = sasl_fields(token, ',');
     if (fields.size() < 3) return malformed();
-    const auto proof = crypto.from_base64(scram_attribute(fields.back(), 'p'));
+    const auto proof = from_base64(scram_attribute(fields.back(), 'p'));
     if (!proof || scram_attribute(fields[0], 'c') != binding_ ||
         !std::all_of(fields.begin() + 2, fields.end() - 1, is_ignorable_extension))
       return malformed();
@@ -191,7 +193,7 @@ class ScramServer final : public SaslServer {
       return fail(Errc::kDenied, "the SCRAM nonce does not match");
     transcript_ += token.substr(0, token.rfind(','));
     TRY(conclude(crypto.verify(verifier_, transcript_, *proof)));
-    return "v=" + crypto.to_base64(crypto.hmac(verifier_.server_key, transcript_));
+    return "v=" + to_base64(crypto.hmac(verifier_.server_key, transcript_));
   }
 
   const ScramMechanism mechanism_;

@@ -1,6 +1,7 @@
 #include "security/scram.h"
 
 #include "base/check.h"
+#include "base/encoding.h"
 #include "net/openssl.h"
 
 namespace spool::security {
@@ -98,23 +99,6 @@ bool ScramCrypto::verify(const ScramVerifier& stored, std::string_view transcrip
   if (client_proof.size() != hash_bytes()) return false;
   const std::string client_key = exclusive_or(hmac(stored.stored_key, transcript), client_proof);
   return equal(hash(client_key), stored.stored_key);
-}
-
-std::string ScramCrypto::to_base64(std::string_view bytes) const {
-  std::string out((bytes.size() + 2) / 3 * 4 + 1, '\0');  // OpenSSL appends a NUL
-  o_->EVP_EncodeBlock(output_of(out), input_of(bytes), length_of(bytes));
-  out.pop_back();
-  return out;
-}
-
-std::optional<std::string> ScramCrypto::from_base64(std::string_view text) const {
-  if (text.empty() || text.size() % 4 != 0) return std::nullopt;
-  std::string out(text.size() / 4 * 3, '\0');
-  if (o_->EVP_DecodeBlock(output_of(out), input_of(text), length_of(text)) < 0) return std::nullopt;
-  for (const char c : text.substr(text.size() - 2))
-    if (c == '=') out.pop_back();
-  if (to_base64(out) != text) return std::nullopt;
-  return out;
 }
 
 std::string escape_scram_name(std::string_view name) {

@@ -48,10 +48,6 @@ class ScramCrypto {
   [[nodiscard]] bool verify(const ScramVerifier& stored, std::string_view transcript,
                             std::string_view client_proof) const;
 
-  [[nodiscard]] std::string to_base64(std::string_view bytes) const;
-  /// Accepts only the canonical, padded encoding of at least one byte.
-  [[nodiscard]] std::optional<std::string> from_base64(std::string_view text) const;
-
  private:
   const net::OpenSsl* o_;
   ScramMechanism mechanism_;

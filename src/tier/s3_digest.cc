@@ -2,8 +2,7 @@
 
 #include <array>
 
-#include <fmt/format.h>
-
+#include "base/encoding.h"
 #include "net/openssl.h"
 
 namespace spool::tier {
@@ -15,11 +14,9 @@ Result<S3Digest> s3_digest(S3Hash hash, std::string_view data) {
   if (ssl->EVP_Digest(data.data(), data.size(), raw.data(), &size,
                       hash == S3Hash::kMd5 ? ssl->EVP_md5() : ssl->EVP_sha256(), nullptr) != 1)
     return fail(Errc::kUnsupported, "S3 needs MD5 and SHA-256, but OpenSSL does not provide both");
-  std::array<unsigned char, 2 * EVP_MAX_MD_SIZE> text{};
-  const int length = ssl->EVP_EncodeBlock(text.data(), raw.data(), static_cast<int>(size));
-  S3Digest digest{{raw.data(), raw.data() + size}, {}, {text.data(), text.data() + length}};
-  for (unsigned i = 0; i < size; ++i)
-    digest.hex += fmt::format("{:02x}", raw[i]);
+  const std::string bytes(raw.data(), raw.data() + size);
+  S3Digest digest{bytes, {}, to_base64(bytes)};
+  append_hex(bytes, digest.hex);
   return digest;
 }
 

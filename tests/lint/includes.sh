@@ -2,7 +2,7 @@
 # Includes point downwards only: cmd -> src -> lib, inside lib and src in the order below. lib
 # knows no network and no command line. Every include in quotes names a file of ours.
 #
-# Commands reach topics only through the interfaces in src/backend. The exceptions: cli/endpoint
+# Commands reach topics only through the interfaces in src/backend. The exceptions: cmd/endpoint
 # opens a backend, serve runs the broker, and what works on segment files may use the directory.
 set -eu
 . tests/lint/common.sh
@@ -55,10 +55,13 @@ BEGIN {
 	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/client src/rdkafka src/net "
 	may["cmd/schema"] = cmd "src/registry "
 	may["cmd/serve"] = cmd quorum "src/net src/security src/broker "
+	# The folders of cmd, from the bottom up. The subcommands stand on top, and include no other one.
+	shared = split("cli format schema endpoint reading exec stage", folder, " ")
+	for (i = 1; i <= shared; i++) rank[folder[i]] = i
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }
 function layer(path) {
-	if (path ~ /^cmd\/(cli\/endpoint|cli\/secret_process|version)\./) return "cmd/endpoint"
+	if (path ~ /^cmd\/(endpoint\/(endpoint|secret_process)|version)\./) return "cmd/endpoint"
 	if (path ~ /^cmd\/schema\//) return "cmd/schema"
 	if (path ~ /^cmd\/serve\//) return "cmd/serve"
 	if (path ~ /^cmd\/(topics\/topics_(compact|repair|tier|verify)|replay\/replay_verbatim)\./) return "cmd/files"
@@ -67,6 +70,11 @@ function layer(path) {
 	if (match(path, /^src\/(backend\/(directory|kafka|security)|replication\/[a-z]+)\//)) return substr(path, 1, RLENGTH - 1)
 	split(path, part, "/")
 	return part[1] "/" part[2]
+}
+function stands_below(target, path, to, from) {
+	if (split(target, to, "/") < 3 || split(path, from, "/") < 3 || to[2] == from[2]) return 1
+	if (path ~ /^cmd\/reset_offsets\// && target == "cmd/groups/group_view.h") return 1
+	return to[2] in rank && (!(from[2] in rank) || rank[to[2]] < rank[from[2]])
 }
 function bad(what) {
 	print what
@@ -108,6 +116,7 @@ function bad(what) {
 		bad(where ": \"" name "\" is no file of lib, src or cmd")
 		next
 	}
+	if (target ~ /^cmd\// && !stands_below(target, path)) bad(where ": " target " does not stand below it")
 	to = layer(target)
 	if (to != from && index(may[from], " " to " ") == 0) bad(where ": " from " must not include " target)
 }

@@ -12,7 +12,7 @@
 #include <tuple>
 #include <vector>
 
-#include "format/encoding.h"
+#include "base/encoding.h"
 #include "support/log_fixture.h"
 
 namespace spool::test {

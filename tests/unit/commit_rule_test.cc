@@ -1,4 +1,4 @@
-#include "consume/commit_rule.h"
+#include "reading/commit_rule.h"
 
 #include <fcntl.h>
 #include <unistd.h>

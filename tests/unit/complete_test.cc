@@ -1,4 +1,4 @@
-#include "cli/complete.h"
+#include "endpoint/complete.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -10,8 +10,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/complete_names.h"
 #include "cli/options.h"
+#include "endpoint/complete_names.h"
 #include "store/catalogue.h"
 #include "store/topic_config.h"
 #include "support/temp_dir.h"

@@ -1,4 +1,4 @@
-#include "format/encoding.h"
+#include "base/encoding.h"
 
 #include <random>
 #include <string>
@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "format/escapes.h"
-#include "format/utf8.h"
+#include "cli/escapes.h"
+#include "cli/utf8.h"
 
 namespace spool {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "format/avro_logical.h"
 #include "format/json_query.h"
 #include "schema/avro.h"
-#include "schema/avro_logical.h"
 
 namespace spool {
 namespace {

@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/encoding.h"
+
 namespace spool::security {
 namespace {
 
@@ -32,7 +34,7 @@ class SaslServerTest : public testing::Test {
     if (!response) return false;
     const std::string proof = crypto_.proof(crypto_.salted_password("pencil", salt_, 4096),
                                             first + "," + *response + "," + last);
-    (void)server->evaluate(last + ",p=" + crypto_.to_base64(proof), state_);
+    (void)server->evaluate(last + ",p=" + to_base64(proof), state_);
     return server->complete();
   }
 
@@ -43,7 +45,7 @@ class SaslServerTest : public testing::Test {
   }
 
   const ScramCrypto crypto_ = ScramCrypto::load(ScramMechanism::kSha256).value();
-  const std::string salt_ = crypto_.from_base64("W22ZaJ0SNY7soEsUEjb6gQ==").value_or("");
+  const std::string salt_ = from_base64("W22ZaJ0SNY7soEsUEjb6gQ==").value_or("");
   State state_;
 };
 
@@ -81,7 +83,7 @@ TEST_F(SaslServerTest, ScramRefusesBadMessagesDespiteTheRightPassword) {
   for (const char* const last : {"c=biws", "c=biws,r=C", "c=biws,r=XCS", "c=eSws,r=CS"})
     EXPECT_FALSE(logs_in("n,,", "n=user,r=C", last)) << last;
   for (const char* const header : {"n,a=admin,", "n,user,", "p=tls-unique,,"})
-    EXPECT_FALSE(logs_in(header, "n=user,r=C", "c=" + crypto_.to_base64(header) + ",r=CS"));
+    EXPECT_FALSE(logs_in(header, "n=user,r=C", "c=" + to_base64(header) + ",r=CS"));
 }
 
 TEST_F(SaslServerTest, UnknownUsersLookLikeRealOnes) {
@@ -96,7 +98,7 @@ TEST_F(SaslServerTest, UnknownUsersLookLikeRealOnes) {
   store("user", "1hx0c5o7rjp2m9zq4kd8w3vb6e", 8192);  // as from kafka-configs.sh
   const std::string java = challenge("nobody").substr("r=CS,s="sv.size());
   EXPECT_TRUE(java.ends_with(",i=8192"));
-  const std::string salt = crypto_.from_base64(java.substr(0, java.find(','))).value_or("");
+  const std::string salt = from_base64(java.substr(0, java.find(','))).value_or("");
   EXPECT_TRUE(salt.size() == 25 || salt.size() == 26) << salt;
   EXPECT_EQ(salt.find_first_not_of("0123456789abcdefghijklmnopqrstuvwxyz"), std::string::npos);
 }

@@ -11,9 +11,9 @@
 
 #include "base/buffer.h"
 #include "base/csv.h"
-#include "format/escapes.h"
+#include "cli/escapes.h"
+#include "cli/utf8.h"
 #include "format/json_record.h"
-#include "format/utf8.h"
 
 namespace spool {
 namespace {

@@ -7,11 +7,11 @@
 #include <fmt/format.h>
 
 #include "base/buffer.h"
+#include "cli/escapes.h"
+#include "cli/utf8.h"
 #include "cli/values.h"
 #include "format/byte_scan.h"
-#include "format/escapes.h"
 #include "format/json_check.h"
-#include "format/utf8.h"
 
 namespace spool {
 namespace {

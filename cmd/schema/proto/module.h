@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "format/encoding.h"
+#include "base/encoding.h"
 #include "format/json_type.h"
 #include "schema/protobuf.h"
 

@@ -17,7 +17,6 @@ namespace spool::client {
 namespace {
 
 constexpr std::int64_t kPatienceMs = 30'000;
-constexpr std::int64_t kPauseMaxMs = 20;
 
 }  // namespace
 
@@ -49,8 +48,7 @@ Result<void> Turns::next(const Error& why) {
     return fail(Errc::kConflict,
                 fmt::format("'{}' is owned by a spool server that does not answer: {}", dir_,
                             why.message()));
-  pause_ms_ = std::min(2 * pause_ms_ + 1, kPauseMaxMs);
-  std::this_thread::sleep_for(std::chrono::milliseconds(pause_ms_));
+  std::this_thread::sleep_for(std::chrono::milliseconds(pauses_.next_ms()));
   return {};
 }
 

@@ -13,6 +13,7 @@
 #include <mutex>
 #include <string>
 
+#include "base/backoff.h"
 #include "base/result.h"
 #include "client/connection.h"
 #include "log/place.h"
@@ -54,7 +55,7 @@ class Turns {
   const std::string& dir_;
   const std::function<bool()>& give_up_;
   std::int64_t since_ms_ = -1;
-  std::int64_t pause_ms_ = 0;
+  Backoff pauses_{1, 20};
 };
 
 /// What a command that appends shares among its partitions.

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "backend/directory/server_options.h"
+#include "base/backoff.h"
 #include "log/appender.h"
 #include "tier/offload.h"
 #include "tier/owner.h"
@@ -23,13 +24,13 @@ Result<JobStatus> TierAdmin::run(const tier::BrokerRequest& request,
     TRY_ASSIGN(const JobStatus status, here());
     return tier::format_status(status);
   };
-  for (int pause_ms = 2;; pause_ms = std::min(2 * pause_ms, 100)) {
+  for (Backoff pauses(2, 100);;) {
     TRY_ASSIGN(const std::string text, changes_.tier(locally, tier::format_request(request)));
     TRY_ASSIGN(const JobStatus status, tier::parse_status(text));
     if (progress) progress(status.done, status.total);
     if (status.state != JobStatus::State::kRunning) return status;
     TRY(store_.env().go_on());
-    std::this_thread::sleep_for(std::chrono::milliseconds(pause_ms));
+    std::this_thread::sleep_for(std::chrono::milliseconds(pauses.next_ms()));
   }
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "client/config/client_options.h"
 
@@ -27,12 +28,12 @@ template <class Request>
 [[nodiscard]] auto with_retries(const ClientOptions& options, const Request& request)
     -> decltype(request()) {
   const std::int64_t begin = steady_ms();
-  for (std::int64_t ms = 20;; ms = std::min<std::int64_t>(2 * ms, 500)) {
+  for (Backoff pauses(20, 500);;) {
     auto result = request();
     if (result || steady_ms() - begin > options.reach_ms) return result;
     const Errc code = result.error().code;
     if (code != Errc::kUnreachable && code != Errc::kTimeout) return result;
-    TRY(back_off(ms, options.give_up));
+    TRY(back_off(pauses.next_ms(), options.give_up));
   }
 }
 

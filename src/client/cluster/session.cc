@@ -18,8 +18,6 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr std::int64_t kPauseFirstMs = 20;
-constexpr std::int64_t kPauseMaxMs = 500;
 /// A broker that has just started may not know all topics yet.
 constexpr std::int64_t kGoneAfterMs = 3000;
 constexpr std::int64_t kWitnessMs = 2000;
@@ -289,12 +287,12 @@ Result<void> Session::recover(const Error& why) {
   const std::int64_t now = steady_ms();
   if (trouble_since_ms_ < 0) {
     trouble_since_ms_ = now;
-    pause_ms_ = kPauseFirstMs;
+    pauses_.reset();
   }
   if (now - trouble_since_ms_ > patience_ms_) return fail(why);
   if (now - trouble_since_ms_ > kTellAfterMs && !std::exchange(told_, true))
     options_.tell_outage(why.message() + ", trying again");
-  return back_off(std::exchange(pause_ms_, std::min(2 * pause_ms_, kPauseMaxMs)), options_.give_up);
+  return back_off(pauses_.next_ms(), options_.give_up);
 }
 
 }  // namespace spool::remote

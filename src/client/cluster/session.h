@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/uuid.h"
 #include "client/cluster/denial.h"
 #include "client/config/client_options.h"
@@ -124,7 +125,7 @@ class Session {
   std::map<std::int32_t, Broker> brokers_;
   std::map<std::string, Topic> topics_;
   std::int64_t trouble_since_ms_ = -1;
-  std::int64_t pause_ms_ = 0;
+  Backoff pauses_{20, 500};
   bool told_ = false;
   const std::unique_ptr<FetchGroup> fetches_;
 };

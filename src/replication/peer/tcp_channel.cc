@@ -15,6 +15,7 @@
 
 #include <fmt/format.h>
 
+#include "base/backoff.h"
 #include "net/loop.h"
 #include "net/workers.h"
 #include "replication/peer/channel.h"
@@ -78,7 +79,7 @@ class Tcp final : public TcpChannel {
     std::shared_ptr<Link> link;
     Outbox waiting;     ///< until it is up
     bool lost = false;  ///< was connected; whether the process is dead is not known yet
-    std::int64_t retry_ms = kRetryMsMin;
+    Backoff retries{kRetryMsMin, kRetryMsMax};
     std::optional<net::Loop::TimerId> timer;  ///< of the retry, or the end of the attempt
     std::string problem;                      ///< that was told last
   };
@@ -435,7 +436,7 @@ void Tcp::meet_answer(Peer& peer, const Hello& hello) {
 void Tcp::up(Peer& peer) {
   loop_->cancel(*std::exchange(peer.timer, std::nullopt));
   peer.state = Peer::State::kUp;
-  peer.retry_ms = kRetryMsMin;
+  peer.retries.reset();
   peer.lost = false;
   peer.problem.clear();
   if (const auto configured = options_.peers.find(peer.id);
@@ -457,8 +458,7 @@ void Tcp::down(Peer& peer, const Error& why, std::int64_t retry_ms) {
   if (was_up) peer.lost = true;
   // What waits goes out with the next attempt, unless this one says that nobody is there.
   if (!was_up) peer.waiting.clear();
-  const std::int64_t wait = was_up ? retry_ms : std::max(retry_ms, peer.retry_ms);
-  if (!was_up) peer.retry_ms = std::min(peer.retry_ms * 2, kRetryMsMax);
+  const std::int64_t wait = was_up ? retry_ms : std::max(retry_ms, peer.retries.next_ms());
   peer.timer = loop_->after(wait, [this, id = peer.id] {
     const auto found = peers_.find(id);
     if (found == peers_.end()) return;
@@ -592,7 +592,7 @@ void Tcp::greet(std::uint64_t key, Incoming& incoming, const Frame& frame) {
   if (const auto address = net::parse_address(said->address); address && peer != peers_.end())
     peer->second.announced = *address;
   if (peer != peers_.end() && peer->second.state == Peer::State::kDown) {
-    peer->second.retry_ms = kRetryMsMin;
+    peer->second.retries.reset();
     connect(peer->second);
   }
 }

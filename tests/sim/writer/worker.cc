@@ -4,8 +4,8 @@
 
 #include <fmt/ranges.h>
 
-#include "cli/endpoint.h"
 #include "commands.h"
+#include "endpoint/endpoint.h"
 
 namespace spool::sim {
 namespace {

@@ -1,0 +1,332 @@
+#include "endpoint/endpoint.h"
+
+#include <algorithm>
+#include <unistd.h>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "backend/directory/directory_backend.h"
+#include "backend/kafka/kafka_backend.h"
+#include "cli/values.h"
+#include "client/config/java_config.h"
+#include "client/config/secrets.h"
+#include "schema/protobuf.h"
+
+namespace spool {
+namespace {
+
+std::optional<std::string> default_settings_file() {
+  if (const auto file = environment("SPOOL_CONFIG")) return file;
+  if (const auto config = environment("XDG_CONFIG_HOME")) return *config + "/spool/config";
+  if (const auto home = environment("HOME")) return *home + "/.config/spool/config";
+  return std::nullopt;
+}
+
+/// Beside the default log directory, because a Kafka broker rejects other folders inside one.
+std::string cluster_undo_dir() {
+  if (const auto state = environment("XDG_STATE_HOME")) return *state + "/spool-undo";
+  if (const auto home = environment("HOME")) return *home + "/.local/state/spool-undo";
+  return {};
+}
+
+Result<void> read_settings_file(const std::optional<std::string>& given,
+                                const std::optional<std::string>& profile, remote::Settings& out) {
+  const auto path = given ? given : default_settings_file();
+  if (!path) {
+    if (!profile) return {};
+    return fail(Errc::kUsage,
+                "a profile needs a config file: give --command-config, or set SPOOL_CONFIG");
+  }
+  const auto text = remote::read_config_once(*path);
+  const bool may_lack = !given && !profile && !environment("SPOOL_CONFIG");
+  if (!text && text.error().code == Errc::kNotFound && may_lack) return {};
+  if (!text) return fail(Errc::kUsage, text.error().message());
+  return remote::read_settings(*text, *path, profile, out);
+}
+
+bool names_schema(const Args& args) {
+  return args.has("key-schema") || args.has("value-schema") || args.has("to-value-schema");
+}
+
+Result<NativeClient> read_native_client() {
+  const std::string value = environment("SPOOL_NATIVE_CLIENT").value_or("auto");
+  if (value == "auto") return NativeClient::kAuto;
+  if (value == "minimal") return NativeClient::kMinimal;
+  if (value == "off") return NativeClient::kOff;
+  return fail(Errc::kUsage,
+              fmt::format("SPOOL_NATIVE_CLIENT must be auto, minimal or off, not '{}'", value));
+}
+
+/// Adds -X and --connect-to, and expands placeholders.
+Result<remote::Settings> complete_settings(const Args& args, remote::Settings settings,
+                                           const std::vector<std::string>& properties,
+                                           std::string_view servers_option) {
+  for (const std::string& text : properties) {
+    TRY_ASSIGN(auto property, remote::parse_property(text));
+    settings.set(std::move(property.first), std::move(property.second));
+  }
+  // The first route that matches counts, so those of the command line go in front.
+  if (auto routes = args.list("connect-to"); !routes.empty()) {
+    if (const std::string* const more = settings.find("connect.to")) routes.push_back(*more);
+    settings.set("connect.to", fmt::format("{}", fmt::join(routes, ",")));
+  }
+  TRY(remote::expand_placeholders(settings, [&](std::string_view name) {
+    if (name == "bootstrap.servers") return !args.has(servers_option);
+    if (schema::is_registry_property(name)) return names_schema(args);
+    return !name.starts_with("confluent.");  // skipped as Java-only
+  }));
+  return settings;
+}
+
+/// The config file, then the environment, then -X.
+Result<remote::Settings> read_client_settings(const Args& args) {
+  remote::Settings settings;
+  const bool overridden = args.has("profile") || args.has("dir") || args.has("bootstrap-server");
+  const auto profile = overridden ? args.value("profile") : environment("SPOOL_PROFILE");
+  auto read = read_settings_file(args.value("command-config"), profile, settings);
+  if (!read && profile && !overridden) read.error().context += " (SPOOL_PROFILE is set)";
+  TRY(read);
+  // The environment beats the default config file, but not one that the command line names.
+  const bool named =
+      args.has("profile") || (args.has("command-config") && !settings.servers.empty());
+  if (const auto set = environment("SPOOL_BOOTSTRAP_SERVER"); set && !named)
+    settings.servers = *set;
+  return complete_settings(args, std::move(settings), args.list("property"), "bootstrap-server");
+}
+
+Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
+                               const std::optional<std::string>& servers) {
+  Endpoint out;
+  remote::Settings& settings = out.cluster.emplace(std::move(given));
+  out.common.quiet = args.has("quiet");
+  out.common.verbose = args.has("verbose");
+  if (const auto text = args.value("timeout")) {
+    TRY_ASSIGN(out.common.timeout_ms, parse_duration_ms(*text));
+  }
+  TRY_ASSIGN(out.read_committed,
+             remote::resolve_read_committed(settings, args.value("isolation-level")));
+  if (servers) settings.servers = *servers;
+  if (settings.servers.empty())
+    return fail(
+        Errc::kUsage,
+        "no broker address: give -b HOST:PORT, or set bootstrap.servers in the config file");
+  TRY(remote::resolve_servers(settings));
+  if (!out.common.quiet && ::isatty(STDERR_FILENO) == 1)
+    out.common.on_created = [servers = settings.servers](const std::string& topic) {
+      say(fmt::format("created topic '{}' on the cluster at {}", topic, servers));
+    };
+  auto translated = remote::translate_java_config(settings);
+  if (!translated) return fail(settings.locate(translated.error()));
+  translated->settings.origins = settings.origins;
+  settings = std::move(translated->settings);
+  if (out.common.verbose && !translated->skipped.empty())
+    say("skipping Java-only properties: " + translated->skipped);
+  for (const std::string& warning : translated->warnings)
+    if (!out.common.quiet) say(warning);
+  out.partitioner = remote::configured_partitioner(settings).value_or(out.partitioner);
+  // Java's `none` is librdkafka's `error`.
+  if (const std::string* const reset = settings.find("auto.offset.reset")) {
+    const std::string policy = remote::lower(*reset);
+    if (policy == "smallest" || policy == "beginning" || policy == "earliest")
+      settings.set("auto.offset.reset", "earliest");
+    else if (policy == "largest" || policy == "end" || policy == "latest")
+      settings.set("auto.offset.reset", "latest");
+    else if (policy == "none" || policy == "error")
+      settings.set("auto.offset.reset", "error");
+    else
+      return fail(Errc::kUsage, fmt::format("property auto.offset.reset must be earliest, latest "
+                                            "or none, not '{}'; to start at a time, use -o",
+                                            *reset));
+  }
+  return out;
+}
+
+/// Returns how many there were.
+std::size_t erase_registry_properties(remote::Settings& settings) {
+  return std::erase_if(settings.properties,
+                       [](const auto& p) { return schema::is_registry_property(p.first); });
+}
+
+Result<Endpoint> directory_endpoint(const Args& args) {
+  TRY_ASSIGN(Common common, read_common(args));
+  if (!common.quiet && !args.has("dir"))
+    common.on_created = [dir = common.dir](const std::string& topic) {
+      remote::Settings unused;
+      const bool brokers = read_settings_file({}, {}, unused) && !unused.servers.empty();
+      if (brokers || ::isatty(STDERR_FILENO) == 1)
+        say(fmt::format(
+            "created topic '{}' in the directory '{}'{}", topic, dir,
+            brokers ? fmt::format("; for the config file's cluster, give -b {}", unused.servers)
+                    : ""));
+    };
+  return Endpoint{common, std::nullopt, args.value("isolation-level") != "read_uncommitted"};
+}
+
+/// With a schema, the client properties also configure the registry, even for a directory.
+Result<Endpoint> schema_endpoint(const Args& args, bool on_cluster, bool writing) {
+  TRY_ASSIGN(remote::Settings settings, read_client_settings(args));
+  schema::SerdeOptions schemas{.key_schema = args.value("key-schema"),
+                               .value_schema = args.value("value-schema"),
+                               .registry_url = args.value("schema-registry"),
+                               .properties = settings.properties,
+                               .writing = writing,
+                               .register_schemas = args.has("register"),
+                               .subject = args.value("subject")};
+  if (schemas.subject == "") return fail(Errc::kUsage, "--subject needs a name, not ''");
+  TRY(exclusive(args, {"schema-id", "register"}));
+  if (const auto id = args.value("schema-id")) {
+    TRY_ASSIGN(const std::int64_t n, read_number("schema-id", *id, 0, INT32_MAX));
+    schemas.schema_id = static_cast<std::uint32_t>(n);
+  }
+  const std::size_t used = erase_registry_properties(settings);
+  const auto servers = args.value("bootstrap-server");
+  const bool only_registry =
+      used > 0 && settings.properties.empty() && settings.servers.empty() && !servers;
+  TRY_ASSIGN(Endpoint out, on_cluster && !only_registry
+                               ? endpoint_from(args, std::move(settings), servers)
+                               : directory_endpoint(args));
+  out.schemas = schemas;
+  schemas.key_schema.reset();
+  schemas.value_schema = args.value("to-value-schema");
+  schemas.value_option = "--to-value-schema";
+  schemas.writing = true;
+  out.result_schemas = std::move(schemas);
+  return out;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
+  if (cluster) {
+    TRY_ASSIGN(const NativeClient native, read_native_client());
+    remote::Client::Options client;
+    client.settings = *cluster;
+    client.tell = [quiet = common.quiet](const std::string& text) {
+      if (!quiet) say(text);
+    };
+    if (tell) client.tell = tell;
+    client.on_outage = on_outage;
+    client.log = common.verbose;
+    client.transport = common.transport;
+    client.give_up = [] { return pending_signal() != 0; };
+    if (common.timeout_ms) client.reach_ms = *common.timeout_ms;
+    if (on_outage) client.write_patience_ms = client.reach_ms;
+    return std::make_unique<KafkaBackend>(std::move(client), native,
+                                          environment("TMPDIR").value_or("/tmp"),
+                                          cluster_undo_dir(), common.timeout_ms);
+  }
+  const Store::Options options = store_options(common);
+  auto store = mode == Intent::kRead
+                   ? Store::open(options, common.dir)
+                   : Store::open_for_writing(options, common.dir, mode == Intent::kCreate);
+  if (!store) return fail(explain_open_error(store.error(), common.dir));
+  return std::make_unique<DirectoryBackend>(std::move(*store), options, common.verbose);
+}
+
+Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
+  std::string_view by;
+  for (const std::string_view name : {"profile", "command-config", "bootstrap-server"})
+    if (args.has(name)) by = name;
+  if (command == "serve") {
+    if (by.empty() && !args.has("property")) return false;
+    return fail(Errc::kUsage,
+                fmt::format("--{} is a client option; configure serve with -c or --properties",
+                            by.empty() ? "property" : by));
+  }
+  const bool cluster_property =
+      !std::ranges::all_of(args.list("property"), [](std::string_view text) {
+        return schema::is_registry_property(text.substr(0, text.find('=')));
+      });
+  const auto directory = [&]() -> Result<bool> {
+    if (!args.has("property") || names_schema(args) || names_target_cluster(args)) return false;
+    return fail(Errc::kUsage, "schema registry properties require --value-schema or --key-schema");
+  };
+  if (args.has("dir")) {
+    // How the target is reached, then.
+    if (names_target_cluster(args) && by != "bootstrap-server") return false;
+    if (names_schema(args) && by != "bootstrap-server") by = {};
+    if (by.empty() && cluster_property) by = "property";
+    if (by.empty()) return directory();
+    return fail(
+        Errc::kUsage,
+        fmt::format("--dir selects a directory and --{} is for a cluster: give only one", by));
+  }
+  if (!by.empty()) return true;
+  std::vector<std::string_view> set;
+  for (const char* const name : {"SPOOL_DIR", "SPOOL_BOOTSTRAP_SERVER", "SPOOL_PROFILE"})
+    if (environment(name)) set.emplace_back(name);
+  if (set.size() > 1)
+    return fail(Errc::kUsage,
+                fmt::format("{} and {} are both set: give -d or -b, or unset one", set[0], set[1]));
+  if (!set.empty() && set[0] != "SPOOL_DIR") return true;
+  if (cluster_property && !names_target_cluster(args))
+    return fail(Errc::kUsage, "--property applies only to a cluster: give -b HOST:PORT");
+  return directory();
+}
+
+Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
+  TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
+  TRY(schema::configure_protobuf(args));
+  if (args.has("connect-to") && !on_cluster && !names_target_cluster(args))
+    return fail(Errc::kUsage, "--connect-to applies only to a cluster: give -b HOST:PORT");
+  for (const std::string_view name : {"subject", "schema-id"})
+    if (args.has(name) && !args.has("value-schema"))
+      return fail(
+          Errc::kUsage,
+          fmt::format("--{} requires a schema: use --value-schema registry or a file", name));
+  for (const std::string_view name : {"schema-registry", "register", "skip-undecodable"})
+    if (args.has(name) && !args.has("key-schema") && !args.has("value-schema") &&
+        !(name == "schema-registry" && args.has("to-value-schema")))
+      return fail(Errc::kUsage, fmt::format("--{} requires --value-schema or --key-schema", name));
+  if (names_schema(args)) return schema_endpoint(args, on_cluster, command == "produce");
+  if (on_cluster) return cluster_endpoint(args, args.value("bootstrap-server"));
+  return directory_endpoint(args);
+}
+
+Result<Endpoint> cluster_endpoint(const Args& args, const std::optional<std::string>& servers) {
+  TRY_ASSIGN(remote::Settings settings, read_client_settings(args));
+  if (names_schema(args)) erase_registry_properties(settings);
+  return endpoint_from(args, std::move(settings), servers);
+}
+
+bool names_target_cluster(const Args& args) {
+  return args.has("to-bootstrap-server") || args.has("to-profile") || args.has("to-command-config");
+}
+
+Result<Endpoint> target_cluster_endpoint(const Args& args, const Endpoint& source) {
+  const auto servers = args.value("to-bootstrap-server");
+  auto file = args.value("to-command-config");
+  if (!file && !args.has("to-profile")) return cluster_endpoint(args, servers);
+  if (!source.cluster && !names_schema(args))
+    for (const std::string_view name : {"profile", "command-config"})
+      if (args.has(name) && (file || name == "profile"))
+        return fail(Errc::kUsage, fmt::format("--{} is not used, because the source is a directory "
+                                              "and the target has its own properties",
+                                              name));
+  remote::Settings own;
+  TRY(read_settings_file(file ? file : args.value("command-config"), args.value("to-profile"),
+                         own));
+  // -X belongs to the source, if that is a cluster.
+  const auto properties = source.cluster ? std::vector<std::string>() : args.list("property");
+  TRY_ASSIGN(own, complete_settings(args, std::move(own), properties, "to-bootstrap-server"));
+  erase_registry_properties(own);
+  if (!servers && own.servers.empty())
+    return fail(Errc::kUsage,
+                "the target's properties have no bootstrap.servers: add that, or give "
+                "--to-bootstrap-server HOST:PORT");
+  return endpoint_from(args, std::move(own), servers);
+}
+
+int print_properties() {
+  const auto text = remote::describe_properties();
+  if (!text) return report_error(text.error());
+  return print_out(*text);
+}
+
+int report_failure(std::string_view command, const Error& error) {
+  if (error.code == Errc::kCancelled && pending_signal() != 0) die_of(pending_signal());
+  return error.code == Errc::kUsage ? usage_error(command, error) : report_error(error);
+}
+
+}  // namespace spool

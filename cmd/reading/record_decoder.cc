@@ -1,0 +1,80 @@
+#include "reading/record_decoder.h"
+
+#include <fmt/format.h>
+
+#include "format/json_type.h"
+
+namespace spool {
+
+Result<void> decode_in_place(schema::Serde* serde, std::string_view topic, const RecordView& record,
+                             std::optional<std::string_view>& data, std::string& json) {
+  if (serde == nullptr || !data) return {};
+  json.clear();
+  set_json_type(json, nullptr);  // a codec that has types sets them
+  TRY(serde->decode(topic, *record.headers, *data, json));
+  data = json;
+  return {};
+}
+
+Result<void> RecordDecoder::drop(const PartitionReader& reader, Printer::Verdict verdict,
+                                 Offset& counted) {
+  using Verdict = Printer::Verdict;
+  const Offset offset = reader.record().offset;
+  if (offset < counted) return {};
+  account_.take();
+  const auto skip = [&](Account::Cause cause, std::string_view why) {
+    return account_.skip(
+        cause, {Errc::kInvalid, 0,
+                fmt::format("{} offset {}: {}{}", reader.name(), offset.value(), why,
+                            serdes_.value ? "" : schema_hint(shown_->value.value_or("")))});
+  };
+  switch (verdict) {
+    case Verdict::kNotJson:
+      TRY(skip(Account::Cause::kNotJson, shown_->value ? "--where: the value is not JSON"
+                                                       : "--where: the value is null, not JSON"));
+      break;
+    case Verdict::kWrongType:
+      TRY(skip(Account::Cause::kWrongType, "--where: " + JsonQuery::last_problem()));
+      break;
+    case Verdict::kNoObject:
+      TRY(skip(Account::Cause::kNoObject, "--csv '*': the value is not a JSON object"));
+      break;
+    case Verdict::kUndecodable:
+      TRY(account_.skip(Account::Cause::kUndecodable, undecodable_));
+      break;
+    default:
+      account_.filter();
+  }
+  counted = offset + 1;
+  return {};
+}
+
+Result<Printer::Verdict> RecordDecoder::decode(const PartitionReader& reader) {
+  using Verdict = Printer::Verdict;
+  const auto failed = [&](std::string_view part, Error error) -> Result<Verdict> {
+    error.context = fmt::format("topic '{}', partition {}, offset {}: cannot decode the {}: {}",
+                                reader.at().topic, reader.at().partition.value(),
+                                record_.offset.value(), part, error.context);
+    if (error.code != Errc::kInvalid) return fail(std::move(error));
+    undecodable_ = error;
+    stopped_at_undecodable_ = !skip_;
+    if (!skip_) return fail(error.code, error.context + " (--skip-undecodable skips such records)");
+    return Verdict::kUndecodable;
+  };
+  shown_ = &record_;
+  // Filtering first lets a header or key pick one record type from a topic that has several.
+  record_ = reader.record();
+  if (!printer_.wants_headers(record_)) return Verdict::kFiltered;
+  if (const auto done =
+          decode_in_place(serdes_.key.get(), reader.at().topic, record_, record_.key, key_);
+      !done)
+    return failed("key", done.error());
+  if (!printer_.wants_key(record_)) return Verdict::kFiltered;
+  if (const auto done =
+          decode_in_place(serdes_.value.get(), reader.at().topic, record_, record_.value, value_);
+      !done)
+    return failed("value", done.error());
+  return printer_.judge_value(record_);
+}
+
+}  // namespace spool

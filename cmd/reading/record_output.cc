@@ -1,0 +1,37 @@
+#include "reading/record_output.h"
+
+namespace spool {
+
+RecordContext record_context(const PartitionReader& reader, const RecordView& record,
+                             std::int64_t number) {
+  const BatchHeader& batch = reader.batch();
+  RecordContext context;
+  context.topic = reader.at().topic;
+  context.partition = reader.at().partition.value();
+  context.record = &record;
+  context.stored = &reader.record();
+  context.leader_epoch = batch.leader_epoch.value();
+  context.producer_id = batch.producer_id;
+  context.producer_epoch = batch.producer_epoch;
+  context.attributes = static_cast<std::int16_t>(batch.attributes);
+  context.log_start = reader.fetcher->log_start.value();
+  context.last_stable = reader.fetcher->last_stable.value();
+  context.high_watermark = reader.fetcher->high_watermark.value();
+  context.number = number;
+  return context;
+}
+
+bool print_record(const RecordContext& context, const Printer& printer, Output& output) {
+  const RecordView& record = *context.record;
+  if (record.value && record.value->size() > kLargeValue && printer.value_as_it_stands() &&
+      !output.escapes()) {
+    printer.print_before_value(context, output.text());
+    if (!output.write_through(*record.value)) return false;
+    printer.print_after_value(output.text());
+  } else {
+    printer.print(context, output.text());
+  }
+  return true;
+}
+
+}  // namespace spool

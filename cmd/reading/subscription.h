@@ -1,0 +1,175 @@
+#pragma once
+/// The topics and partitions of one `consume`: which exist, which are assigned to this process,
+/// where each starts, and where their offsets are committed.
+
+#include <atomic>
+#include <list>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backend/partition_reader.h"
+#include "base/long_wait.h"
+#include "reading/commit_rule.h"
+#include "reading/consume_options.h"
+#include "reading/offsets_file.h"
+#include "reading/start_undo.h"
+#include "reading/topic_finder.h"
+
+namespace spool {
+
+/// A selected partition, whether or not the group has assigned it to this process.
+struct ConsumedPartition : PartitionReader {
+  using PartitionReader::PartitionReader;
+
+  enum class State : std::uint8_t {
+    kUnassigned,
+    kAssigned,  ///< its start offset is not known yet
+    kReading,
+    kRevoking,  ///< released once all that was delivered is committed
+  };
+  State state = State::kUnassigned;
+  [[nodiscard]] bool owned() const { return state >= State::kReading; }
+  /// Whether --exec or --ack-fd have yet to confirm a record.
+  [[nodiscard]] bool in_flight() const { return processed < delivered; }
+  /// Whether a record is waiting to be delivered.
+  [[nodiscard]] bool has_records() const {
+    return state == State::kReading && (rewound || (!finished && (!caught_up || fetcher->ready)));
+  }
+
+  std::size_t topic_partitions = 0;  ///< all of its topic, when it was assigned
+  int id = -1;                       ///< for the Committer; each assignment gets a new one
+  Offset delivered;  ///< after the last record that was printed or queued for a command
+  Offset processed;  ///< after the last record that --exec or --ack-fd confirmed
+  Offset counted;    ///< after the last record that any assignment filtered or skipped
+
+  bool resolved = false;        ///< its range is known
+  bool deferred = false;        ///< it had no leader when the command began
+  bool original = false;        ///< it existed when the command began
+  bool appeared = false;        ///< --include found it after the command began
+  bool explicit_start = false;  ///< the options give its start, and that has not been used yet
+  Offset start_counted_from = kNoLimit;  ///< for -o end and -o -N: the end at that time
+  bool rewound = false;                  ///< it is closed, and opens again at `delivered`
+  std::optional<Offset> uncommitted;     ///< where it was released under --commit never
+};
+
+/// For one thread, except for commit().
+class Subscription {
+ public:
+  /// Borrows everything.
+  Subscription(Consumer& consumer, const ConsumeOptions& options, Committer& committer);
+
+  /// Set if commits move a group, before any partition is started.
+  std::optional<StartUndo> undo;
+  /// --offsets-from: positions that win over the committed ones; nullopt to be asked again later.
+  std::function<Result<std::optional<PartitionOffsets>>()> own_offsets;
+
+  [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
+  [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);
+  /// The topics that exist, in the order of reading.
+  [[nodiscard]] std::vector<std::string> topic_names() const;
+  /// Whether the command continues if the topic is deleted.
+  [[nodiscard]] bool survives_deletion(const std::string& topic) const {
+    return finder_.survives_deletion(topic);
+  }
+  /// Null unless the partition is owned.
+  [[nodiscard]] ConsumedPartition* find(const TopicPartition& at);
+  [[nodiscard]] ConsumedPartition* find(int id);
+  /// After the last record that an earlier assignment of the partition delivered.
+  [[nodiscard]] Offset delivered_before(const TopicPartition& at) { return delivered_before_[at]; }
+
+  [[nodiscard]] bool has_records() const;
+  [[nodiscard]] bool all_finished() const;
+  [[nodiscard]] bool has_deleted() { return !consumer_.deleted_topics(false).empty(); }
+  [[nodiscard]] Result<std::vector<TopicInfo>> topics_with_configs();
+  [[nodiscard]] Result<std::string> committed_metadata(const ConsumedPartition& p) {
+    return consumer_.committed_metadata(p.at());
+  }
+  /// Whether this is an outage of a broker, and the command follows and so waits for its end. Says
+  /// so once. `in_transaction`: the transaction may also have timed out meanwhile. Any thread.
+  [[nodiscard]] bool outlasts(const Error& error, bool in_transaction = false);
+
+  /// Delivers an assignment's records again from `offset`, after the next poll().
+  void rewind(int id, Offset offset);
+  /// Ends an assignment but keeps the partition, which starts again at the group's offset.
+  void reassign(int id);
+
+  /// Looks for the topics, and for partitions that they have gained.
+  [[nodiscard]] Result<void> discover() { return finder_.discover(); }
+  /// Applies the backend's news: new data, added and deleted topics, rebalances.
+  [[nodiscard]] Result<void> poll();
+  [[nodiscard]] Result<void> poll_group();
+  /// Whether start_assigned() has work to do.
+  [[nodiscard]] bool has_assigned() const;
+  /// Begins to read newly assigned partitions, after `prepare` has succeeded.
+  [[nodiscard]] Result<void> start_assigned(const std::function<Result<void>()>& prepare);
+  /// Releases revoked partitions that are committed and not `busy`.
+  [[nodiscard]] Result<void> release_revoked(const std::function<bool(int id)>& busy);
+  /// Returns the error, unless the command survives_deletion().
+  [[nodiscard]] Result<void> on_deleted(std::string topic, const Error& error);
+  /// Ends each partition where its log ends now.
+  [[nodiscard]] Result<void> stop_following();
+  /// Whether all records up to the ends were consumed, by this process or by other members.
+  [[nodiscard]] Result<bool> exhausted();
+  void prepare_wait(WaitSet& wait);
+
+  /// Counts markers and filtered records up to the reader's position as consumed.
+  void consume_skipped(ConsumedPartition& partition);
+  /// Leaves out deleted topics; a transaction that has one fails with Errc::kDeleted.
+  [[nodiscard]] Result<void> commit(const std::vector<LaneCommit>& commits,
+                                    Producer* transaction = nullptr,
+                                    const std::string& metadata = {});
+
+ private:
+  using State = ConsumedPartition::State;
+
+  [[nodiscard]] Result<void> add_partitions(const TopicInfo& topic,
+                                            const std::vector<PartitionId>& chosen);
+  [[nodiscard]] Result<void> resolve(const std::vector<ConsumedPartition*>& partitions);
+  [[nodiscard]] Result<void> check_deleted();
+  [[nodiscard]] Result<PartitionOffsets> committed(const std::vector<ConsumedPartition*>& wanted,
+                                                   bool stable);
+  [[nodiscard]] Result<Start::Reason> choose_start(ConsumedPartition& partition,
+                                                   std::optional<Offset> committed,
+                                                   const PartitionOffsets& at_reset_time);
+  using Starts = std::vector<std::pair<ConsumedPartition*, Start::Reason>>;
+  void report_move(const Starts& starts, const PartitionOffsets& committed) const;
+  [[nodiscard]] Result<void> record_undo(const Starts& starts, const PartitionOffsets& committed);
+  [[nodiscard]] Result<bool> others_finished(const std::vector<ConsumedPartition*>& others);
+  [[nodiscard]] std::vector<ConsumedPartition*> in_state(State state);
+  [[nodiscard]] bool may_defer() const;
+  void note_unavailable(ConsumedPartition& partition);
+  void drop_lost(const std::vector<TopicPartition>& lost);
+  void unassign(ConsumedPartition& partition);
+  [[nodiscard]] Result<void> open(ConsumedPartition& partition, Offset from);
+  [[nodiscard]] Result<void> try_start_assigned();
+  void report_own_offsets(const PartitionOffsets& own, const PartitionOffsets& committed);
+  void note_waiting();
+
+  Consumer& consumer_;
+  const ConsumeOptions& options_;
+  const GroupOptions& group_;
+  Committer& committer_;
+  const TimestampMs began_;
+  TopicFinder finder_;
+  std::list<ConsumedPartition> partitions_;  ///< in the order of reading
+  std::map<TopicPartition, ConsumedPartition*> index_;
+  PartitionOffsets delivered_before_;
+  bool draining_ = false;  ///< after stop_following()
+  bool urgent_ = false;    ///< as in the last rebalance
+  std::int64_t revoking_progress_ms_ = 0;
+  std::int64_t revoking_left_ = 0;
+  std::int64_t next_start_ms_ = 0;
+  std::int64_t next_others_ms_ = 0;
+  std::optional<LongWait> waiting_;
+  const char* waiting_for_ = nullptr;
+  std::atomic<bool> in_outage_{false};
+
+  std::mutex mutex_;  ///< guards changes of the members below, which commit() reads
+  std::vector<TopicPartition> by_id_;
+  TopicIds topic_ids_;
+};
+
+}  // namespace spool
