@@ -478,7 +478,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
     if (program_ != nullptr) say_program_counts(*program_, rest, closing_failed);
     if (program_ == nullptr)
       say_counts(producer_, taken_ + rest + account_.totals().dead_lettered, closing_failed);
-  } else if (program_ != nullptr && program_->program_failed()) {
+  } else if (program_ != nullptr && (run_.failure || program_->program_failed())) {
     say("the results so far are stored; once the cause is fixed, a rerun goes on from there");
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
     say("run the same command again to store the rest");
@@ -566,6 +566,7 @@ int ProduceLoop::run() {
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
   };
   if (check(start())) {
+    if (run_.failure) program_->leave_unfinished();
     Result<void> pumped = pump();
     if (run_.failure) pumped = fail(*run_.failure);
     options_.producer.transactional ? finish_transaction(pumped) : finish(pumped);

@@ -55,13 +55,15 @@ class ProgramStage final : public Producer {
     const InputQueue::Run& run = all_->run_of(offset);
     return {*run.file, run.line + (offset - run.first)};
   }
-  /// Records that were sent, and whose results are not stored.
   [[nodiscard]] bool program_failed() const { return !program_status_ && target_status_; }
+  /// This run only catches up with a failure, so the next one needs a program too.
+  void leave_unfinished() { commits_->unfinished = true; }
+  /// Records that were sent, and whose results are not stored.
   [[nodiscard]] std::int64_t unprocessed() const { return queue_.records() + turned_away_; }
   [[nodiscard]] Producer& target() { return *target_; }
   /// Whether the program has failed, after records of a file that no checkpoint has passed.
   [[nodiscard]] bool stopped_within_file() const {
-    return !program_status_ && target_status_ && commits_->is_ahead();
+    return program_failed() && commits_->is_ahead();
   }
 
   Result<TopicInfo> find_topic(const std::string& name) override {

@@ -264,7 +264,8 @@ Result<void> StageCommits::save(Producer::Save save) {
   next.program = program_;
   if (is_replay()) next.program->processed.clear();
   const bool last = save == Producer::Save::kLast;
-  const bool settled = last && !is_ahead() && program_.marks.empty() && queue_.records() == 0;
+  const bool settled =
+      last && !is_ahead() && program_.marks.empty() && queue_.records() == 0 && !unfinished;
   if (settled) next.program.reset();
   const bool ended = std::exchange(file_->ended, file_->ended && last && deferred_.empty());
   std::swap(next.sources, saved_.sources);

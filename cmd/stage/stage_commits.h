@@ -32,6 +32,7 @@ class StageCommits {
   std::vector<TopicProducer*> topics;
   /// Another producer that gets the dead letters, at least once.
   Producer* aside = nullptr;
+  bool unfinished = false;  ///< records are left for a program, although none is queued
   /// The lane of each assignment that a result may name as its origin.
   std::function<const InputQueue::Lane&(int)> lane_of;
 

@@ -258,10 +258,15 @@ Result<TopicInfo> Store::adopt_topic(const std::string& name, const Uuid& id,
   TRY_ASSIGN(const auto before, current_catalogue(env_));
   Catalogue catalogue = *before;
   const auto problem = finish_leaving(catalogue, name);
-  TRY(check_new_name(name, catalogue));
+  // A node whose catalogue was lost takes back the folders that have this id.
+  const auto is_new = check_new_name(name, catalogue);
+  if (!is_new && (is_new.error().code != Errc::kExists || !is_cluster_node(env_) ||
+                  find_entry(catalogue, name).found))
+    return fail(is_new.error());
   // What is left of an earlier topic of this name must not become part of the new one.
   if (problem) return fail(*problem);
   TRY(check_no_folder(env_, name, id, 0, partitions));
+  if (!is_new) env_.note_rebuilt(join_path(env_.root, "spool.topics"));
   CatalogueEntry entry;
   entry.name = name;
   entry.id = id;

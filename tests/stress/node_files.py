@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """Impairs one of three nodes in each round, under a load of aborted transactions, tombstones and tiering.
 
-    node_files.py [ROUNDS [SEED]]
+    node_files.py [ROUNDS [SEED [KIND...]]]
 
 A round deletes, empties, flips a bit of or restores an older copy of one file, restores the whole
 directory, keeps the node away or stalls its disk. The invariant: writes continue, and whichever replica
 leads gives read_committed consumers exactly what was committed. A node may refuse to start only with a
-message that names the file to delete. A kind of file that KINDS lacks fails the test."""
+message that names a remedy. A kind of file that KINDS lacks fails the test."""
 
 import contextlib
 import os
@@ -40,7 +40,7 @@ KINDS = {
     ".lock", "cleaner-offset-checkpoint", "log-start-offset-checkpoint", "meta.properties",
     "replication-offset-checkpoint", "spool.locks", "spool.node", "spool.offsets", "spool.quorum", "spool.quorum-log",
     "spool.quorum-snapshot", "spool.reserve", "spool.server", "spool.stamp", "spool.tier", "spool.topics",
-    "spool.watermarks", "spool.members",
+    "spool.watermarks", "spool.bad-spool.topics-N",
     "N.index", "N.log", "N.snapshot", "N.timeindex", "N.txnindex", "leader-epoch-checkpoint", "partition.metadata",
     "spool.aborted", "spool.cut-N", "spool.remote", "spool.remote-synced", "spool.segments", "spool.stable",
     "spool.state", "spool.synced", "spool.times",
@@ -122,7 +122,7 @@ class Search:
 
     def harm_a_file(self, node, older):
         by_kind = self.files(node)
-        paths = by_kind[self.random.choice(sorted(by_kind))]
+        paths = by_kind[self.random.choice(sys.argv[3:] or sorted(by_kind))]
         path = self.random.choice(paths if self.random.random() < 0.5 else sorted(paths, key=os.path.getmtime)[-5:])
         data, before = path.read_bytes(), older / path.relative_to(self.cluster.directory(node))
         how = self.random.choice(("delete", "empty", "flip", "restore"))
@@ -143,6 +143,9 @@ class Search:
             if self.cluster.servers[node].process.poll() is not None:
                 last = self.cluster.log(node).splitlines()[-1]
                 print(" ", last, flush=True)
+                if "run 'spool topics repair'" in last:
+                    self.cluster.spool(node, "topics", "repair", "--yes")
+                    return self.cluster.start(node)
                 advice = re.search(r"(?:delete|remove) (?:all )?(spool\.quorum\*)|'([^']*)' is [^;]*; delete it", last)
                 assert advice, "the message names no remedy"
                 for path in Path(self.cluster.directory(node)).glob(advice[1]) if advice[1] else [Path(advice[2])]:

@@ -344,7 +344,7 @@ TEST_F(ServedPartitionThreads, ALogThatLostItsEndSaysSo) {
   append("a");
   begin_again();
   partition->replicate(1, {[] {}, {}, {}});
-  partition->know_high(Offset(5));
+  partition->know_high({Offset(5)});
   cluster::PartitionState state;
   state.replicas = {1, 2};
   state.leader = cluster::kNobody;
@@ -430,7 +430,7 @@ TEST_F(ServedPartitionThreads, ARecordThatWasReplacedIsNotAcknowledged) {
 /// Its followers may have more by now, under that epoch.
 TEST_F(ServedPartitionThreads, WhoLostRecordsLeadsNotOnInTheSameEpoch) {
   std::promise<void> lost;
-  partition->replicate(1, [&] { lost.set_value(); });
+  partition->replicate(1, {[&] { lost.set_value(); }, {}, {}});
   cluster::PartitionState state;
   state.replicas = state.isr = {1, 2};
   state.leader = 1;
@@ -451,7 +451,7 @@ TEST_F(ServedPartitionThreads, WhoLostRecordsLeadsNotOnInTheSameEpoch) {
 /// this leader was elected.
 TEST_F(ServedPartitionThreads, ALeaderThatLacksWhatWasAcknowledgedLeavesItToOneThatHasIt) {
   std::promise<void> lost;
-  partition->replicate(1, [&] { lost.set_value(); });
+  partition->replicate(1, {[&] { lost.set_value(); }, {}, {}});
   cluster::PartitionState state;
   state.replicas = {1, 2, 3};
   state.isr = {1};
