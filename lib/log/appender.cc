@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <numeric>
 
 #include <fmt/format.h>
 
@@ -334,7 +335,14 @@ Result<void> Appender::check_id() {
     return create_folder(true);
   }
   if (!place_.topic_id || *id == *place_.topic_id) return {};
-  return fail(other_topic_id(place_, *id));
+  // Two random ids are never so alike. One character of the text covers two bytes at most.
+  const auto differences =
+      std::transform_reduce(id->bytes().begin(), id->bytes().end(),
+                            place_.topic_id->bytes().begin(), 0, std::plus(), std::not_equal_to());
+  if (!place_.replicated || !place_.ours || differences > 2)
+    return fail(other_topic_id(place_, *id));
+  env_.note_rebuilt(join_path(place_.dir, kMetadataFile));
+  return create_folder(true);
 }
 
 /// Makes what is missing of a partition folder of ours; durable on return, parent folder included.

@@ -336,7 +336,7 @@ def test_many_segments(root):
             aborted.append((p.producer, base))
         equal(p.end_new(turn % 3 != 0), 0)
     files = os.listdir(os.path.join(log, "t-0"))
-    assert sum(name.endswith(".snapshot") for name in files) > 3, files
+    assert sum(name.endswith(".snapshot") for name in files) == 2, files
     for how in (signal.SIGTERM, signal.SIGKILL):
         equal(aborted_from(p, 0), aborted)
         equal(aborted_from(p, 20), [a for a in aborted if a[1] >= 19])

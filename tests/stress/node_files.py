@@ -36,6 +36,7 @@ TOPICS = {
     "keyed": ("cleanup.policy=compact", "delete.retention.ms=1", "min.cleanable.dirty.ratio=0"),
     "tiered": ("remote.storage.enable=true",),
 }
+LED = (*TOPICS, "__transaction_state", "__consumer_offsets")
 KINDS = {
     ".lock", "cleaner-offset-checkpoint", "log-start-offset-checkpoint", "meta.properties",
     "replication-offset-checkpoint", "spool.locks", "spool.node", "spool.offsets", "spool.quorum", "spool.quorum-log",
@@ -184,7 +185,7 @@ class Search:
                 older.rename(cluster.directory(node))
             self.start(node)
         self.away = None
-        for topic in (*TOPICS, "__transaction_state"):
+        for topic in LED:
             cluster.lead(topic, node)
         self.load()
         for topic in TOPICS:
@@ -195,7 +196,7 @@ class Search:
         self.cluster.stop(node)
         between()
         self.start(node)
-        for topic in (*TOPICS, "__transaction_state"):
+        for topic in LED:
             self.cluster.all_in_sync(topic)
 
 

@@ -107,7 +107,7 @@ TEST(Complete, OptionsThatGoWithTheAction) {
 }
 
 TEST(Complete, OptionsThatWereGivenAreNotOfferedAgainUnlessTheyRepeat) {
-  EXPECT_EQ(offers({"consume", "--ra"}), "--rate --raw");
+  EXPECT_EQ(offers({"consume", "--ra"}), "--raw --rate");
   EXPECT_EQ(offers({"consume", "--raw", "--ra"}), "--rate");
   EXPECT_EQ(offers({"-qf", "consume", "--fo"}), "--format");
   EXPECT_EQ(offers({"consume", "--header", "a=b", "--hea"}), "--header");

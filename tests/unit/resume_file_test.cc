@@ -100,7 +100,7 @@ TEST(ResumeFile, ReadsVersion3OfReplayAndVersion2OfProduce) {
 TEST(ResumeFile, ReadsTheLinesOfAProgram) {
   const std::string text = with_checksum(
       "spool produce 2\nsource @results - 1 0 20 19 77\nprogram\nprocessed 0 7 66\nmark t 1 m\n"
-      "count 20\n");
+      "count 20\nnext-producer 2\n");
   const ResumeState state = must(parse(text, ResumeKind::kProduce));
   EXPECT_EQ(state.done.program->processed.at(0), (Witness{Offset(7), 66}));
   EXPECT_EQ(state.done.program->marks.at({"t", PartitionId(1)}), "m");

@@ -8,6 +8,7 @@
 #include "base/text_file.h"
 #include "io/atomic_file.h"
 #include "log/cursor.h"
+#include "log/old_format.h"
 #include "log/remove_segments.h"
 #include "log/segment.h"
 #include "log/state_file.h"
@@ -28,6 +29,23 @@ constexpr std::size_t kSnapshotsKept = 2;
 Offset open_since(const ProducerReplay& replay, std::int64_t producer_id) {
   const auto at = replay.producers().find(producer_id);
   return at == replay.producers().end() ? Offset(-1) : at->second.first_offset;
+}
+
+/// By segment. nullopt unless the file speaks of all segments below `upto`.
+std::optional<std::map<Offset, std::uint32_t>> read_aborted_sums(const LogEnv& env,
+                                                                 const PartitionPlace& place,
+                                                                 Offset upto) {
+  const std::string path = join_path(place.dir, kAbortedSumsFile);
+  const auto text = read_file(env.fs, path);
+  if (!text) return std::nullopt;
+  auto body = version_1_body(*text, "aborted", path);
+  if (!body) env.note_rebuilt(path);
+  std::int64_t base = 0;
+  if (!body || !number(next_line(*body), base) || Offset(base) < upto) return std::nullopt;
+  std::map<Offset, std::uint32_t> sums;
+  for (std::uint32_t crc = 0; number(take_field(*body), base) && number(next_line(*body), crc);)
+    sums[Offset(base)] = crc;
+  return sums;
 }
 
 }  // namespace
@@ -110,23 +128,19 @@ std::vector<Offset> ProducerState::intact_snapshots(const PartitionFiles& files)
 
 /// From the indexes of the segments below `upto`. False if nothing vouches for them.
 bool ProducerState::load_aborted(const PartitionFiles& files, Offset upto) {
-  const std::string sums_path = join_path(place_.dir, kAbortedSumsFile);
-  const auto text = read_file(env_.fs, sums_path);
-  if (!text) return false;
-  auto body = version_1_body(*text, "aborted", sums_path);
-  if (!body) env_.note_rebuilt(sums_path);
-  std::int64_t base = 0;
-  if (!body || !number(next_line(*body), base) || Offset(base) < upto) return false;
-  std::map<Offset, std::uint32_t> sums;
-  for (std::uint32_t crc = 0; number(take_field(*body), base) && number(next_line(*body), crc);)
-    sums[Offset(base)] = crc;
+  // A log that begins before transactions existed cannot be replayed: Kafka's indexes have to do.
+  const auto first = open_segment_log(env_.fs, place_.dir, files.segments.front());
+  const bool trusted = !place_.ours && first && !refuse_old_format(**first, 0);
+  auto sums = trusted ? std::nullopt : read_aborted_sums(env_, place_, upto);
+  if (!sums && !trusted) return false;
   for (const Offset segment : files.segments) {
     if (segment >= upto) break;
     const std::string path = segment_path(place_.dir, segment, kTxnIndexSuffix);
     const std::string index = read_file(env_.fs, path).value_or("");
     const auto entries = decode_aborted(index, path);
-    if (!entries || crc32c(as_bytes(index)) != sums[segment]) {  // that of nothing is 0
-      if (place_.dense_now()) env_.note_rebuilt(path);           // compaction removes them
+    if (!entries ||
+        (sums && crc32c(as_bytes(index)) != (*sums)[segment])) {  // that of nothing is 0
+      if (place_.dense_now()) env_.note_rebuilt(path);            // compaction removes them
       return false;
     }
     std::ranges::copy_if(*entries, std::back_inserter(aborted_),

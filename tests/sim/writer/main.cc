@@ -11,6 +11,7 @@
 #include <csignal>
 #include <cstring>
 #include <filesystem>
+#include <random>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -24,6 +25,11 @@ namespace {
 
 /// So many seeds apart, a schedule is run twice to check that it repeats.
 constexpr std::uint64_t kRepeatEvery = 50;
+
+std::mt19937_64& entropy() {
+  static std::mt19937_64 generator;  // NOLINT(cert-msc32-c,cert-msc51-cpp): seeded for each run
+  return generator;
+}
 constexpr int kFailuresMax = 20;
 
 std::string crash_line;
@@ -47,6 +53,12 @@ std::uint64_t number(const char* text) {
 extern "C" int socket(int /*domain*/, int /*type*/, int /*protocol*/) noexcept {
   std::fputs("the command opened a real socket\n", stderr);
   std::abort();
+}
+
+/// Results without keys go to random partitions, which must follow the seed too.
+// NOLINTNEXTLINE(cert-dcl58-cpp,bugprone-reserved-identifier): replaces the library's
+std::random_device::result_type std::random_device::_M_getval() {
+  return static_cast<result_type>(entropy()());
 }
 
 int main(int argc, char** argv) {
@@ -76,7 +88,9 @@ int main(int argc, char** argv) {
   const auto began = std::chrono::steady_clock::now();
   for (; seed < first + count && broken < kFailuresMax; ++seed) {
     crash_line = fmt::format("seed {}: crashed\n", seed);
+    entropy().seed(seed);
     Outcome outcome = run(seed, trace, folder);
+    entropy().seed(seed);
     if (!trace && seed % kRepeatEvery == 0 && run(seed, false, folder).digest != outcome.digest)
       outcome.broken = "the schedule does not repeat";
     ++endings[{outcome.job, outcome.ending}];
