@@ -81,7 +81,8 @@ inline RecordView read_queued(const std::byte* at, std::vector<HeaderView>& head
   };
   const RecordView out{Offset(head.offset), TimestampMs(head.timestamp), take(head.key_bytes),
                        take(head.value_bytes), &headers};
-  for (headers.clear(); at < end;)
+  headers.clear();
+  while (at < end)
     headers.push_back({take_counted().value_or(""), take_counted()});
   return out;
 }

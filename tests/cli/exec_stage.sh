@@ -56,7 +56,7 @@ check() {
 	seq 3000 >c.log
 	spool produce buffered c.log --resume c.state --settle 0s --after delete --stream --exec 'sed s/^/n/'
 	expect_eq 'n2999 n3000 3000' "$(got buffered -n 2) $(spool consume buffered | wc -l)"
-	[ ! -e c.log ] && [ ! -e c.state.results ] || fail 'a file is left'
+	if [ -e c.log ] || [ -e c.state.results ]; then fail 'a file is left'; fi
 
 	# A replay keeps partitions, unless the key changes, and sets records aside at the source.
 	spool topics create in -p 3

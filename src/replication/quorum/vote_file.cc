@@ -70,6 +70,13 @@ Result<std::optional<Decoded>> newest_slot(File& file) {
   return out;
 }
 
+tl::unexpected<Error> damaged_vote(const std::string& path) {
+  return fail(Errc::kCorrupt,
+              "'" + path +
+                  "' is damaged, so this node's vote is unknown; remove all spool.quorum* files "
+                  "there and restart it to rejoin the cluster");
+}
+
 }  // namespace
 
 std::uint32_t new_life() {
@@ -83,11 +90,7 @@ Result<std::unique_ptr<VoteFile>> VoteFile::open(Fs& fs, const std::string& dir)
   if (!file) return fail(std::move(file).error());
   std::unique_ptr<VoteFile> out(new VoteFile(std::move(*file)));
   TRY_ASSIGN(auto slot, newest_slot(*out->file_));
-  if (!slot)
-    return fail(Errc::kCorrupt,
-                "'" + path +
-                    "' is damaged, so this node's vote is unknown; remove all spool.quorum* files "
-                    "there and restart it to rejoin the cluster");
+  if (!slot) return damaged_vote(path);
   out->promise_ = std::move(slot->promise);
   out->number_ = slot->number;
   // A killed process may have left it in the page cache only.
@@ -101,7 +104,7 @@ Result<std::optional<Promise>> read_promise(Fs& fs, const std::string& dir) {
   if (!file && file.error().code == Errc::kNotFound) return std::nullopt;
   if (!file) return fail(file.error());
   TRY_ASSIGN(auto slot, newest_slot(**file));
-  if (!slot) return fail(Errc::kCorrupt, "'" + path + "' is damaged");
+  if (!slot) return damaged_vote(path);
   return std::move(slot->promise);
 }
 

@@ -26,7 +26,7 @@ namespace {
 /// So many seeds apart, a schedule is run twice to check that it repeats.
 constexpr std::uint64_t kRepeatEvery = 50;
 
-std::mt19937_64& entropy() {
+std::mt19937_64& randomness() {
   static std::mt19937_64 generator;  // NOLINT(cert-msc32-c,cert-msc51-cpp): seeded for each run
   return generator;
 }
@@ -58,7 +58,7 @@ extern "C" int socket(int /*domain*/, int /*type*/, int /*protocol*/) noexcept {
 /// Results without keys go to random partitions, which must follow the seed too.
 // NOLINTNEXTLINE(cert-dcl58-cpp,bugprone-reserved-identifier): replaces the library's
 std::random_device::result_type std::random_device::_M_getval() {
-  return static_cast<result_type>(entropy()());
+  return static_cast<result_type>(randomness()());
 }
 
 int main(int argc, char** argv) {
@@ -88,9 +88,9 @@ int main(int argc, char** argv) {
   const auto began = std::chrono::steady_clock::now();
   for (; seed < first + count && broken < kFailuresMax; ++seed) {
     crash_line = fmt::format("seed {}: crashed\n", seed);
-    entropy().seed(seed);
+    randomness().seed(seed);
     Outcome outcome = run(seed, trace, folder);
-    entropy().seed(seed);
+    randomness().seed(seed);
     if (!trace && seed % kRepeatEvery == 0 && run(seed, false, folder).digest != outcome.digest)
       outcome.broken = "the schedule does not repeat";
     ++endings[{outcome.job, outcome.ending}];
