@@ -98,6 +98,8 @@ tl::unexpected<Error> unknown_broker_config(const std::string& name) {
     nearest.offer(def.name);
   for (const security::ConfigDef& def : security::config_defs())
     nearest.offer(def.name);
+  for (const char* const of_a_node : {"broker.session.timeout.ms", "replica.lag.time.max.ms"})
+    nearest.offer(of_a_node);
   return fail(Errc::kUsage,
               fmt::format("broker config '{}' is unknown or not supported{}; see spool-serve(8)",
                           name, nearest.question()));

@@ -60,7 +60,7 @@ Result<bool> repair_list(Store& store, bool apply, const Common& common, std::ve
                      true}});
   if (!apply) return false;
   TRY_ASSIGN(const auto kept, rebuild_catalogue(store));
-  if (kept && !common.quiet)
+  if (kept && !common.quiet && !is_cluster_node(store.env()))  // a node gets them from the others
     say(
         fmt::format("the topic configs were lost: all records are retained until you set them with "
                     "'spool topics alter'; the old values may still be readable in '{}'",

@@ -9,6 +9,7 @@
 #include "base/nearest.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
+#include "log/cluster_member.h"
 #include "log/retention.h"
 #include "store/gaps.h"
 #include "store/log_dir.h"
@@ -153,7 +154,7 @@ Result<std::unique_ptr<Store>> Store::open(const Options& options, const std::st
   store->shared_host_fs_ = kind.shared_host;
   const std::string starts = join_path(root, kLogStartCheckpoint);
   if (const auto read = read_checkpoint(options.fs, starts);
-      read && read->damaged && store->env_.notice)
+      read && read->damaged && store->env_.notice && !is_cluster_node(store->env_))
     store->env_.notice(fmt::format(
         "'{}' is damaged: trimmed records may reappear; run 'spool topics repair'", starts));
   return store;

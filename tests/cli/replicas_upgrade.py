@@ -7,6 +7,7 @@ Skipped unless SPOOL_OLD names a spool binary of an earlier release.
 import concurrent.futures
 import itertools
 import os
+import pathlib
 import struct
 import subprocess
 import sys
@@ -114,6 +115,8 @@ def upgrade(cluster, pool, stop_producer, stop_group):
                                               text=True, check=True).stdout
     run("produce", "trimmed", "-b", cluster.brokers, stdin="x\n" * 10)
     make_progress()
+    log = pathlib.Path(cluster.directory(1), "spool.quorum-log")
+    old_has_version_6 = b"#enabled" in log.read_bytes()
     for node in NODES:
         cluster.start(node, SPOOL)
         make_progress()
@@ -122,8 +125,11 @@ def upgrade(cluster, pool, stop_producer, stop_group):
         run("topics", "trim", "trimmed", "-o", str(node), "-y", "-b", cluster.brokers)
         for other in NODES:
             equal(run("-d", cluster.directory(other), "consume", "trimmed").stdout, "x\n" * (10 - node))
-        with open(os.path.join(cluster.directory(1), "spool.quorum-log"), "rb") as log:
-            equal(b"#enabled" in log.read(), node == NODES[-1])
+        run("produce", "gone", "-b", cluster.brokers, stdin="x\n")
+        run("topics", "delete", "gone", "-y", "-b", cluster.brokers)
+        equal(b"#enabled" in log.read_bytes(), old_has_version_6 or node == NODES[-1])
+        equal(b"#deleted/" in log.read_bytes(), node == NODES[-1])
+        equal(list(pathlib.Path(cluster.root).glob("*/spool.orphans")), [])
     stop_producer.set()
     expected = list(range(1, produced.result() + 1))
     eventually("the group to read every record", lambda: seen == set(expected))

@@ -78,6 +78,9 @@ void ClusterNode::load_watermarks() {
     damaged = damaged || (ours != verified.end() && e.offset > ours->second);
   }
   if (damaged) env.note_rebuilt(path);
+  // The agreed start offsets restore this one.
+  const std::string starts = join_path(env.root, kLogStartCheckpoint);
+  if (read_checkpoint(env.fs, starts).value_or(Checkpoint()).damaged) env.note_rebuilt(starts);
 }
 
 void ClusterNode::write_watermarks() {

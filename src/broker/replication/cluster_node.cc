@@ -181,8 +181,9 @@ Result<void> ClusterNode::start(const net::Address& address) {
     if (life >= 0) fetcher_->set_life(life);
     act_soon();
   };
-  hooks.sure = [this](bool sure) {
+  hooks.sure = [this, lost = false](bool sure) mutable {
     sure_ = sure;
+    if (std::exchange(lost, !sure) && sure) broker_.log("in contact with the controller again");
     if (!sure)
       broker_.log(
           "lost contact with the controller; this node stops serving its partitions until it "
@@ -644,9 +645,15 @@ void ClusterNode::look_at_all_isr() {
   control_->loop().post([this] {
     control_->loop().after(options_.lag_ms / 4, [this] {
       replicas_.run([this] {
-        for (const TopicPtr& topic : broker_.topics().all())
-          for (const auto& p : topic->partitions)
-            if (p) look_at_isr(p);
+        const ImagePtr now = image();
+        for (const auto& [name, topic] : now->topics()) {
+          const TopicPtr here = broker_.topics().find(topic->id);
+          const std::size_t count =
+              here ? std::min(here->partitions.size(), topic->partitions.size()) : 0;
+          for (std::size_t p = 0; p < count; ++p)
+            if (topic->partitions[p].leader == me_ && here->partitions[p])
+              look_at_isr(here->partitions[p]);
+        }
         look_at_all_isr();
       });
     });
