@@ -123,7 +123,7 @@ target_include_directories(libspool PUBLIC lib)
 target_link_libraries(libspool
   PUBLIC tl::expected
   PRIVATE spool_flags fmt::fmt Snappy::snappy ZLIB::ZLIB PkgConfig::ZSTD PkgConfig::LZ4
-          PkgConfig::XXHASH PkgConfig::ISAL Threads::Threads)
+          PkgConfig::XXHASH PkgConfig::ISAL Threads::Threads ${CMAKE_DL_LIBS})
 spool_precompile(libspool <algorithm> <functional> <map> <optional> <string> <vector> <fmt/format.h>
   <tl/expected.hpp>)
 
@@ -273,7 +273,7 @@ set_source_files_properties(cmd/version.cc PROPERTIES
 target_link_libraries(spool_cmd PUBLIC libspool spool_broker spool_backend spool_registry
   PRIVATE spool_flags fmt::fmt CLI11::CLI11 simdjson::simdjson date::date Threads::Threads
           ZLIB::ZLIB PkgConfig::ZSTD PkgConfig::XXHASH)
-target_link_libraries(spool_cmd PRIVATE spool_protobuf_image ${CMAKE_DL_LIBS})
+target_link_libraries(spool_cmd PRIVATE spool_protobuf_image)
 spool_precompile(spool_cmd <algorithm> <functional> <map> <optional> <string> <vector>
   <fmt/format.h> <tl/expected.hpp>)
 add_executable(spool cmd/main.cc)

@@ -15,7 +15,7 @@ aarch64) platform=linux-aarch64 ;;
 *) platform=linux-$arch ;;
 esac
 glibc=2.28
-tool_packages="gxx_impl_$platform=12 sysroot_$platform=$glibc cmake=3 ninja=1 pkg-config"
+tool_packages="gxx_impl_$platform=12 sysroot_$platform=$glibc cmake=3 ninja=1 patchelf pkg-config"
 # Later versions of libcurl need ICU, and later versions of RE2 need Abseil. librdkafka is the
 # version of Debian 13; 2.14 drops the bootstrap connection and waits 50 ms before it opens another.
 # CRC32C is slower in ISA-L 2.32.
@@ -83,6 +83,41 @@ build_debian_sources() (
 		>"$libs/lib/pkgconfig/raft.pc"
 )
 
+# The name of a bundled library; lib/base/shared_library.cc has the same rule. The libraries of glibc
+# are the host's, and glibc loads libgcc_s by its name.
+private_name() {
+	case $1 in
+	ld-linux* | libc.so.* | libdl.so.* | libm.so.* | libpthread.so.* | libresolv.so.* | librt.so.*) ;;
+	libgcc_s.so.* | libspool-*) echo "$1" ;;
+	*) echo "libspool-${1#lib}" ;;
+	esac
+}
+
+needed() {
+	"$bin-objdump" -p "$1" | awk '$1 == "NEEDED" { print $2 }'
+}
+
+# A process loads one library for each soname, so a program that uses libspool would get our OpenSSL
+# instead of the host's, or the reverse. A symbol is taken from the first library that has it in the
+# right version, so OpenSSL's versions get private names too.
+make_libraries_private() {
+	find "$libs/lib" "$libs/lib/sasl2" -maxdepth 1 -type f -name 'lib*.so.*' ! -name '*.py' \
+		! -name 'libgcc_s.*' >"$work/libraries"
+	while read -r file; do
+		soname=$(patchelf --print-soname "$file")
+		set -- --set-soname "$(private_name "$soname")"
+		for other in $(needed "$file"); do
+			[ -z "$(private_name "$other")" ] || set -- "$@" --replace-needed "$other" "$(private_name "$other")"
+		done
+		# A new file, because the old one is a hard link into the package cache.
+		"$bin-strip" --strip-unneeded -o "$work/library" "$file"
+		LC_ALL=C sed -i 's/OPENSSL\(_3\.[0-9]*\.[0-9]*\x00\)/PRIVATE\1/g' "$work/library"
+		patchelf "$@" "$work/library"
+		mv "$work/library" "$file"
+		ln -s "$file" "${file%/*}/$2"
+	done <"$work/libraries"
+}
+
 bin=$tools/bin/$arch-conda-linux-gnu
 unset CFLAGS CXXFLAGS CPPFLAGS PKG_CONFIG_PATH
 export PATH="$tools/bin:$PATH" CC="$bin-gcc" CXX="$bin-g++" PKG_CONFIG_LIBDIR="$libs/lib/pkgconfig"
@@ -95,6 +130,7 @@ if [ "$(cat "$work/packages" 2>/dev/null)" != "$tool_packages $library_packages"
 	rm -rf "$tools" "$libs" "$work/debian" "$work/build"
 	install_packages
 	build_debian_sources
+	make_libraries_private
 	echo "$tool_packages $library_packages" >"$work/packages"
 fi
 
@@ -105,7 +141,7 @@ fi
 cmake -S "$source" --preset release -B "$work/build" --log-level=WARNING -DBUILD_TESTING=OFF \
 	-DSPOOL_WERROR=OFF -DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib \
 	-DCMAKE_IGNORE_PREFIX_PATH="/;/usr;/usr/local;$tools" \
-	-DCMAKE_CXX_FLAGS="-isystem $libs/include -fmacro-prefix-map=$libs/=" \
+	-DCMAKE_CXX_FLAGS="-DSPOOL_BUNDLED -isystem $libs/include -fmacro-prefix-map=$libs/=" \
 	-DCMAKE_C_FLAGS="-isystem $libs/include" \
 	-DCMAKE_BUILD_WITH_INSTALL_RPATH=ON -DCMAKE_INSTALL_RPATH='$ORIGIN/../lib/spool' \
 	-DCMAKE_EXE_LINKER_FLAGS="$LDFLAGS -Wl,--disable-new-dtags" \
@@ -144,16 +180,18 @@ package_notices() {
 # bundle FILE: copies $libs/lib/FILE, with its licence and the libraries that it needs.
 bundle() (
 	[ ! -e "$bundled/$1" ] || exit 0
-	"$bin-strip" --strip-unneeded -o "$bundled/$1" "$libs/lib/$1"
-	[ "$1" = libavro.so.24 ] || package_notices "lib/$1"
+	cp -L "$libs/lib/$1" "$bundled/$1"
+	[ "$1" != libgcc_s.so.1 ] || "$bin-strip" --strip-unneeded "$bundled/$1"
+	[ "$1" = libspool-avro.so.24 ] || package_notices "$(realpath --relative-to "$libs" "$libs/lib/$1")"
 	bundle_needed "$bundled/$1"
 )
 
 bundle_needed() {
-	for needed in $("$bin-objdump" -p "$1" | awk '$1 == "NEEDED" { print $2 }'); do
-		case $needed in
-		ld-linux* | libc.so.* | libdl.so.* | libm.so.* | libpthread.so.* | libresolv.so.* | librt.so.*) ;;
-		*) bundle "$needed" ;;
+	for other in $(needed "$1"); do
+		case $(private_name "$other") in
+		'') ;;
+		"$other") bundle "$other" ;;
+		*) die "$1 needs $other, which is not the archive's" ;;
 		esac
 	done
 }
@@ -161,11 +199,12 @@ bundle_needed() {
 bundle_needed "$top/bin/spool"
 bundle_needed "$top/lib/libspool.so"
 bundle_needed "$work/build/cmd/schema/proto/libspool_protobuf.so"
-for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libavro.so.24 libpcre2-8.so.0 \
-	sasl2/libgssapiv2.so; do
-	bundle "$library"
+for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libavro.so.24 libpcre2-8.so.0; do
+	bundle "$(private_name "$library")"
 done
-for header in CLI/CLI.hpp date/date.h tl/expected.hpp; do
+bundle sasl2/libgssapiv2.so
+# What is compiled in or linked statically.
+for header in CLI/CLI.hpp date/date.h tl/expected.hpp xxhash.h zlib.h zstd.h; do
 	package_notices "include/$header"
 done
 notices avro-c "$work"/debian/avro-c/LICENSE "$work"/debian/avro-c/NOTICE

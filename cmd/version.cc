@@ -1,11 +1,11 @@
 #include "version.h"
 
 #include <array>
-#include <dlfcn.h>
 #include <string_view>
 
 #include <fmt/format.h>
 
+#include "base/shared_library.h"
 #include "rdkafka/rdkafka.h"
 #include "schema/protobuf.h"
 
@@ -18,8 +18,9 @@ constexpr const char* kMissingLibrary = "missing";
 /// Null if the library cannot be loaded.
 template <class Signature>
 Signature* library_function(const char* soname, const char* name) {
-  void* const library = ::dlopen(soname, RTLD_NOW | RTLD_LOCAL);
-  return library == nullptr ? nullptr : reinterpret_cast<Signature*>(::dlsym(library, name));
+  Signature* function = nullptr;
+  if (auto library = SharedLibrary::open(soname, "", "")) library->find(name, function);
+  return function;
 }
 
 std::string first_word(std::string_view text) {
@@ -49,7 +50,7 @@ std::string libcurl_version() {
 /// libavro does not tell its release.
 std::string libavro_version() {
   for (const int abi : {24, 23})
-    if (::dlopen(fmt::format("libavro.so.{}", abi).c_str(), RTLD_NOW | RTLD_LOCAL) != nullptr)
+    if (SharedLibrary::open(fmt::format("libavro.so.{}", abi), "", ""))
       return fmt::format("{} (soname)", abi);
   return kMissingLibrary;
 }

@@ -2,12 +2,10 @@
 
 #include <array>
 #include <avro.h>
-#include <dlfcn.h>
-
-#include <fmt/format.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/shared_library.h"
 
 namespace spool::schema::avro {
 namespace {
@@ -34,18 +32,15 @@ struct LibAvro {
 };
 
 Result<LibAvro> load_libavro() {
-  void* library = ::dlopen("libavro.so.24", RTLD_NOW | RTLD_LOCAL);
-  if (library == nullptr) library = ::dlopen("libavro.so.23", RTLD_NOW | RTLD_LOCAL);
-  if (library == nullptr)
-    return fail(
-        Errc::kUnsupported,
-        fmt::format("cannot load libavro; install it (libavro23 on Debian 12): {}", ::dlerror()));
+  auto library = SharedLibrary::open("libavro.so.24", "libavro", "libavro24 or libavro23");
+  if (!library)
+    if (auto older = SharedLibrary::open("libavro.so.23", "", "")) library = std::move(older);
+  if (!library) return fail(library.error());
   LibAvro out;
-#define SPOOL_AVRO_FIND(name)                                               \
-  out.name = reinterpret_cast<decltype(out.name)>(::dlsym(library, #name)); \
-  if (out.name == nullptr) return fail(Errc::kUnsupported, "libavro lacks the symbol " #name);
+#define SPOOL_AVRO_FIND(name) library->find(#name, out.name);
   SPOOL_AVRO_FUNCTIONS(SPOOL_AVRO_FIND)
 #undef SPOOL_AVRO_FIND
+  TRY(library->found_all());
   return out;
 }
 

@@ -1,7 +1,6 @@
 #include "schema/protobuf.h"
 
 #include <cerrno>
-#include <dlfcn.h>
 #include <filesystem>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -9,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/decode_text.h"
+#include "base/shared_library.h"
 #include "cli/context.h"
 #include "format/json_check.h"
 #include "format/json_record.h"
@@ -33,13 +33,13 @@ Result<const proto::Module*> load_proto_module() {
   const std::string path = fmt::format("/proc/self/fd/{}", fd);
   if (::access(path.c_str(), R_OK) != 0)
     return fail(Errc::kUnsupported, "Protobuf schemas need /proc to be mounted");
-  if (void* const library = ::dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL))
-    if (const void* const entry = ::dlsym(library, "spool_protobuf_module"))
-      return static_cast<const proto::Module*>(entry);
-  return fail(Errc::kUnsupported,
-              fmt::format("cannot load libprotobuf, which is needed for Protobuf schemas (on "
-                          "Debian, install libprotobuf32): {}",
-                          ::dlerror()));  // NOLINT(concurrency-mt-unsafe): glibc's is per thread
+  TRY_ASSIGN(auto library,
+             SharedLibrary::open(path, "libprotobuf, which is needed for Protobuf schemas",
+                                 "libprotobuf32"));
+  proto::Module* module = nullptr;
+  library.find("spool_protobuf_module", module);
+  TRY(library.found_all());
+  return module;
 }
 
 Result<const proto::Module*> proto_module() {

@@ -1,31 +1,29 @@
 #include "base/perl_regex.h"
 
 #include <array>
-#include <dlfcn.h>
 #include <new>
 
 #include <fmt/format.h>
 
+#include "base/shared_library.h"
+
 namespace spool {
 
-const std::optional<Pcre2>& pcre2() {
-  static const auto loaded = []() -> std::optional<Pcre2> {
-    void* const library = ::dlopen("libpcre2-8.so.0", RTLD_NOW | RTLD_LOCAL);
-    const auto find = [&](auto& function, const char* name) {
-      function =
-          reinterpret_cast<std::remove_reference_t<decltype(function)>>(::dlsym(library, name));
-      return function != nullptr;
-    };
+const Result<Pcre2>& pcre2() {
+  static const auto loaded = []() -> Result<Pcre2> {
+    TRY_ASSIGN(auto library, SharedLibrary::open("libpcre2-8.so.0", "PCRE2", "libpcre2-8-0"));
     Pcre2 p{};
-    if (library != nullptr && find(p.compile, "pcre2_compile_8") &&
-        find(p.code_free, "pcre2_code_free_8") && find(p.pattern_info, "pcre2_pattern_info_8") &&
-        find(p.group_number, "pcre2_substring_number_from_name_8") &&
-        find(p.substitute, "pcre2_substitute_8") &&
-        find(p.error_message, "pcre2_get_error_message_8") &&
-        find(p.match_data_create, "pcre2_match_data_create_8") &&
-        find(p.match_data_free, "pcre2_match_data_free_8") && find(p.match, "pcre2_match_8"))
-      return p;
-    return std::nullopt;
+    library.find("pcre2_compile_8", p.compile);
+    library.find("pcre2_code_free_8", p.code_free);
+    library.find("pcre2_pattern_info_8", p.pattern_info);
+    library.find("pcre2_substring_number_from_name_8", p.group_number);
+    library.find("pcre2_substitute_8", p.substitute);
+    library.find("pcre2_get_error_message_8", p.error_message);
+    library.find("pcre2_match_data_create_8", p.match_data_create);
+    library.find("pcre2_match_data_free_8", p.match_data_free);
+    library.find("pcre2_match_8", p.match);
+    TRY(library.found_all());
+    return p;
   }();
   return loaded;
 }
@@ -37,8 +35,7 @@ std::string pcre2_problem(int error) {
 }
 
 Result<PerlRegex> PerlRegex::compile(std::string_view pattern, std::string_view modes) {
-  if (!pcre2())
-    return fail(Errc::kUnsupported, "cannot load PCRE2; install it (libpcre2-8-0 on Debian)");
+  if (!pcre2()) return fail(pcre2().error());
   const std::string limited = fmt::format("(*LIMIT_HEAP=16384)(?{}){}", modes, pattern);
   int error = 0;
   std::size_t at = 0;

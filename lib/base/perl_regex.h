@@ -35,8 +35,8 @@ struct Pcre2 {
                std::uint32_t options, void* match, void* context);
 };
 
-/// nullopt if it is not installed.
-[[nodiscard]] const std::optional<Pcre2>& pcre2();
+/// Errc::kUnsupported if it is not installed.
+[[nodiscard]] const Result<Pcre2>& pcre2();
 [[nodiscard]] std::string pcre2_problem(int error);
 
 /// Thread-safe.

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstdlib>
 #include <curl/curl.h>
-#include <dlfcn.h>
 #include <linux/sockios.h>
 #include <set>
 #include <sys/ioctl.h>
@@ -17,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/shared_library.h"
 #include "net/bundled.h"
 
 namespace spool::net {
@@ -53,21 +53,14 @@ struct Curl {
 };
 
 Result<Curl> load_curl() {
-  const auto unavailable = [] {
-    const char* const why = ::dlerror();  // NOLINT(concurrency-mt-unsafe): glibc's is per thread
-    return fail(Errc::kUnsupported,
-                fmt::format("cannot load libcurl; install it (libcurl4 on Debian): {}",
-                            why == nullptr ? "initialization failed" : why));
-  };
-  void* const library = ::dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-  if (library == nullptr) return unavailable();
+  TRY_ASSIGN(auto library, SharedLibrary::open("libcurl.so.4", "libcurl", "libcurl4"));
   Curl out;
-#define SPOOL_CURL_FIND(name)                                                       \
-  out.name = reinterpret_cast<decltype(out.name)>(::dlsym(library, "curl_" #name)); \
-  if (out.name == nullptr) return unavailable();
+#define SPOOL_CURL_FIND(name) library.find("curl_" #name, out.name);
   SPOOL_CURL_FUNCTIONS(SPOOL_CURL_FIND)
 #undef SPOOL_CURL_FIND
-  if (out.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) return unavailable();
+  TRY(library.found_all());
+  if (out.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
+    return fail(Errc::kUnsupported, "cannot initialize libcurl");
   return out;
 }
 

@@ -1,41 +1,22 @@
 #include "net/openssl.h"
 
 #include <ctime>
-#include <dlfcn.h>
 
-#include <fmt/format.h>
+#include "base/shared_library.h"
 
 namespace spool::net {
 
 namespace {
 
-/// It brings libcrypto with it, where its functions are looked for too.
-constexpr const char* kLibrary = "libssl.so.3";
-
-template <class Function>
-bool find(void* library, const char* name, Function& out) {
-  out = reinterpret_cast<Function>(::dlsym(library, name));
-  return out != nullptr;
-}
-
 Result<OpenSsl> load() {
-  void* const library = ::dlopen(kLibrary, RTLD_NOW | RTLD_LOCAL);
-  if (library == nullptr) {
-    const char* const why = ::dlerror();  // NOLINT(concurrency-mt-unsafe): glibc's is per thread
-    return fail(
-        Errc::kUnsupported,
-        fmt::format(
-            "cannot load OpenSSL, which TLS and SASL need; install it (libssl3 on Debian): {}",
-            why == nullptr ? kLibrary : why));
-  }
+  // It brings libcrypto with it, where its functions are looked for too.
+  TRY_ASSIGN(auto library,
+             SharedLibrary::open("libssl.so.3", "OpenSSL, which TLS and SASL need", "libssl3"));
   OpenSsl out;
-  const char* missing = nullptr;
-#define SPOOL_OPENSSL_FIND(name) \
-  if (!find(library, #name, out.name)) missing = #name;
+#define SPOOL_OPENSSL_FIND(name) library.find(#name, out.name);
   SPOOL_OPENSSL_FUNCTIONS(SPOOL_OPENSSL_FIND)
 #undef SPOOL_OPENSSL_FIND
-  if (missing != nullptr)
-    return fail(Errc::kUnsupported, fmt::format("{} lacks the symbol {}", kLibrary, missing));
+  TRY(library.found_all());
   return out;
 }
 

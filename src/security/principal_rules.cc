@@ -38,9 +38,7 @@ Result<std::string_view> take_rule_part(std::string_view& text) {
 }
 
 Result<std::shared_ptr<void>> compile_rule(std::string_view pattern) {
-  if (!pcre2())
-    return fail(Errc::kUnsupported,
-                "cannot load PCRE2, which mapping rules need; install it (libpcre2-8-0 on Debian)");
+  if (!pcre2()) return fail(pcre2().error());
   // Java's unions and intersections of classes would compile, but mean something else.
   bool in_class = false;
   for (std::size_t i = 0; i < pattern.size(); i += pattern[i] == '\\' ? 2U : 1U) {

@@ -85,7 +85,8 @@ def check_contents(archive, work):
     for name in (*pages, "share/bash-completion/completions/spool", "share/zsh/site-functions/_spool",
                  "share/fish/vendor_completions.d/spool.fish", "share/doc/spool/copyright"):
         assert (top / name).is_file(), name
-    for name in "avro-c", "libcurl", "libprotobuf", "librdkafka", "libstdcxx", "openssl", "pcre2", "raft":
+    for name in ("avro-c", "libcurl", "libprotobuf", "librdkafka", "libstdcxx", "openssl", "pcre2", "raft", "xxhash",
+                 "zlib", "zstd"):
         assert any(top.glob(f"share/doc/spool/licenses/{name}*/*")), f"no licence of {name}"
     for file in filter(Path.is_file, top.rglob("*")):
         content = file.read_bytes()
@@ -96,6 +97,9 @@ def check_contents(archive, work):
                 assert tuple(map(int, version)) <= OLDEST_GLIBC, (file, version)
             for paths in re.findall(r"R(?:UN)?PATH +(.*)", headers):
                 assert all(path.startswith("$ORIGIN") for path in paths.split(":")), (file, paths)
+    public = [file.name for file in top.glob("lib/spool/*.so*")
+              if not re.search(r"SONAME +libspool-", host(f"objdump -p {file}"))]
+    assert public == ["libgcc_s.so.1"], public
     assert re.search(r"SONAME +libspool\.so\.0\n", host(f"objdump -p {top}/lib/libspool.so"))
     return top
 
@@ -107,7 +111,7 @@ def check_local_commands(root, version):
     root.expect("seq 12 | spool -d log produce numbers -z zstd; spool -d log consume numbers -n 2", "11\n12\n")
     root.expect("spool -d log consume numbers --grep '^1[01]$'", "10\n11\n")
     loaded = root.run("LD_DEBUG=files spool -d log consume numbers").stderr
-    assert "libsnappy" in loaded and not re.search("rdkafka|libssl|libcrypto|curl|avro|protobuf|pcre", loaded), loaded
+    assert "snappy" in loaded and not re.search("rdkafka|ssl|crypto|curl|avro|protobuf|pcre", loaded), loaded
 
     (root.home / "u.avsc").write_text('{"type":"record","name":"U","fields":[{"name":"id","type":"long"}]}')
     (root.home / "u.proto").write_text('syntax = "proto3"; message U { int32 id = 1; }')
@@ -180,6 +184,21 @@ def check_library(root, top, compiler):
                 "".join(f"{n} {n + 1}\n" for n in range(12)))
 
 
+def check_beside_host_libraries(work, top, s3, https):
+    """On this machine, which has other versions of the libraries; `work` is an ordinary directory."""
+    environment = os.environ | s3.env | {"AWS_ENDPOINT_URL": https, "AWS_CA_BUNDLE": f"{work}/cert.pem",
+                                         "SPOOL_DIR": f"{work}/own/home/tiered"}
+    flags = host(f"PKG_CONFIG_PATH={top}/lib/pkgconfig pkg-config --cflags --libs spool").strip()
+    host(f"cc {SOURCE}/tests/api/consume.c {flags} -Wl,-rpath,{top}/lib -o {work}/consume")
+    consume = f"{work}/consume consume t -p 0 -g library --reset earliest -F '%o %v\\n'"
+    got = host(f"LD_PRELOAD='libssl.so.3 libcurl.so.4 libstdc++.so.6' {consume}", env=environment)
+    assert got == "".join(f"{n} {n + 1}\n" for n in range(1000)), got
+
+    (top / "lib/spool/libspool-curl.so.4").unlink()
+    refused = subprocess.run([top / "bin/spool", "consume", "t"], env=environment, capture_output=True, text=True)
+    assert refused.returncode != 0 and "unpack spool's archive again" in refused.stderr, refused
+
+
 def main():
     if os.geteuid() != 0:
         sys.exit("archive.py needs root, to enter the roots")
@@ -228,6 +247,8 @@ def main():
             check_offload(root, trusted, s3, proxy.endpoint.replace("http:", "https:"))
             check_library(root, top, compiler)
             print(f"the archive works with {banner}", flush=True)
+        check_beside_host_libraries(work, top, s3, proxy.endpoint.replace("http:", "https:"))
+        print("the archive works beside this machine's libraries")
 
 
 if __name__ == "__main__":
