@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
-#include <map>
-#include <mutex>
 #include <optional>
 
 #include <fmt/format.h>
@@ -14,6 +12,7 @@
 #include "base/printable.h"
 #include "client/cluster/retry.h"
 #include "io/posix_fs.h"
+#include "net/credential_cache.h"
 #include "net/http_client.h"
 #include "net/json_members.h"
 
@@ -25,33 +24,13 @@ constexpr std::int64_t kOpaqueTokenMs = 60'000;
 constexpr std::int64_t kTokenLifeMaxS = 86'400;
 constexpr std::size_t kTokenBytesMax = std::size_t{1} << 20;
 constexpr std::size_t kIssuerMessageMax = 300;
-constexpr std::int64_t kTokenLockPollMs = 5;
 
 struct FetchedToken {
   std::string value;
   std::int64_t lifetime_ms = 0;
 };
 
-/// By the system clock, which unlike the steady one runs on while a laptop sleeps.
-struct CachedToken {
-  std::string value;
-  std::int64_t fetched_ms = 0;
-  std::int64_t lifetime_ms = 0;
-  std::int64_t renew_ms = 0;
-  /// By the steady clock. All connections share it, so that their retries do not add up.
-  std::optional<std::int64_t> retries_end_ms = {};
-};
-
-struct TokenCache {
-  std::mutex mutex;  ///< also held while a token is fetched, so that connections share it
-  std::map<TokenSource, CachedToken> tokens;
-};
-
-TokenCache& token_cache() {
-  // Never destroyed: a thread of librdkafka may log in while the process exits.
-  static TokenCache* const cache = std::make_unique<TokenCache>().release();
-  return *cache;
-}
+using TokenCache = net::CredentialCache<TokenSource, std::string>;
 
 std::optional<std::int64_t> seconds_in(const std::string& field) {
   std::int64_t n = 0;
@@ -195,36 +174,22 @@ Result<FetchedToken> fetch_token(const TokenSource& source, std::int64_t retries
 
 Result<std::string> TokenSource::token(const std::function<bool()>& give_up,
                                        std::int64_t* age_ms) const {
-  std::unique_lock lock(token_cache().mutex, std::defer_lock);
-  while (!lock.try_lock())
-    TRY(remote::back_off(kTokenLockPollMs, give_up));
-  CachedToken& cached = token_cache().tokens[*this];
   const std::int64_t now = SystemClock().now().value();
-  const auto current = [&] {
-    if (age_ms != nullptr) *age_ms = now - cached.fetched_ms;
-    return cached.value;
-  };
-  if (now >= cached.fetched_ms && now < cached.renew_ms) return current();
-  // A login does not wait for retries while the old token is still valid.
-  if (!cached.retries_end_ms && now >= cached.fetched_ms + cached.lifetime_ms)
-    cached.retries_end_ms = steady_ms() + retry_ms;
-  auto fetched = fetch_token(*this, cached.retries_end_ms.value_or(0), give_up);
-  if (fetched) {
+  const auto renew = [&](std::optional<std::int64_t> since) -> Result<net::Lease<std::string>> {
+    const std::int64_t begin = SystemClock().now().value();
+    // A login does not wait for retries while the old token is still valid.
+    TRY_ASSIGN(auto token, fetch_token(*this, since ? *since + retry_ms : 0, give_up));
     // A login then has at least a third of the lifetime left.
-    cached = {std::move(fetched->value), now, fetched->lifetime_ms,
-              now + fetched->lifetime_ms * 2 / 3};
-  } else {
-    const std::int64_t failed = SystemClock().now().value();
-    const std::int64_t left = cached.fetched_ms + cached.lifetime_ms - failed;
-    if (left <= 0) return fail(fetched.error());
-    cached.renew_ms = failed + left / 2;
-  }
-  return current();
+    return net::Lease<std::string>{std::move(token.value), begin, begin + token.lifetime_ms * 2 / 3,
+                                   begin + token.lifetime_ms};
+  };
+  TRY_ASSIGN(auto lease, TokenCache::shared().get(*this, give_up, renew));
+  if (age_ms != nullptr) *age_ms = now - lease.fetched_ms;
+  return std::move(lease.secret);
 }
 
 void TokenSource::forget(const std::string& refused) const {
-  const std::lock_guard guard(token_cache().mutex);
-  if (CachedToken& cached = token_cache().tokens[*this]; cached.value == refused) cached = {};
+  TokenCache::shared().forget(*this, refused);
 }
 
 }  // namespace spool::client

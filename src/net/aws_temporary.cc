@@ -1,11 +1,8 @@
 #include "net/aws_temporary.h"
 
 #include <algorithm>
-#include <chrono>
-#include <condition_variable>
 #include <cstring>
 #include <ctime>
-#include <mutex>
 
 #include <fmt/format.h>
 
@@ -13,6 +10,7 @@
 #include "base/printable.h"
 #include "io/posix_fs.h"
 #include "net/aws_sigv4.h"
+#include "net/credential_cache.h"
 #include "net/http_client.h"
 #include "net/json_members.h"
 #include "net/secret_command.h"
@@ -23,7 +21,6 @@ namespace {
 
 constexpr std::int64_t kAwsProcessTimeoutMs = 60'000;
 constexpr std::int64_t kAwsRenewAheadMs = 900'000;
-constexpr std::int64_t kAwsRenewRetryMs = 10'000;
 constexpr int kAwsAttempts = 3;
 constexpr int kAwsEndpointTimeoutMs = 5'000;
 
@@ -55,67 +52,24 @@ Result<AwsCredentials> aws_returned_keys(const std::function<std::string(const c
   return keys;
 }
 
-/// One thread at a time fetches. The others use the current credentials if they are still valid,
-/// and otherwise wait for its result.
-class AwsCredentialCache {
- public:
-  /// The errors of `fetch` continue a sentence that starts with `source`.
-  Result<AwsCredentials> get(const std::string& key, const std::string& source,
-                             const std::function<bool()>& give_up,
-                             const std::function<Result<AwsCredentials>()>& fetch) {
-    std::unique_lock lock(mutex_);
-    Entry& entry = entries_[key];
-    for (const std::int64_t failures = entry.failures;;) {
-      const std::int64_t now = SystemClock().now().value();
-      if (now < (entry.fetching ? entry.keys.expires_ms : entry.renew_ms)) return entry.keys;
-      if (entry.failures != failures) return fail(Errc::kUnreachable, entry.failure);
-      lock.unlock();
-      if (give_up && give_up()) return fail(Errc::kCancelled, "interrupted");
-      lock.lock();
-      if (entry.fetching)
-        fetched_.wait_for(lock, std::chrono::milliseconds(20));
-      else if (now >= entry.renew_ms && entry.failures == failures)
-        break;
-    }
-    entry.fetching = true;
-    lock.unlock();
-    Result<AwsCredentials> keys = fetch();
-    lock.lock();
-    entry.fetching = false;
-    fetched_.notify_all();
-    if (!keys && keys.error().code == Errc::kCancelled) return keys;
-
-    if (keys) entry.keys = *keys;
+/// The errors of `fetch` continue a sentence that starts with `source`.
+Result<AwsCredentials> aws_cached(const std::string& key, const std::string& source,
+                                  const std::function<bool()>& give_up,
+                                  const std::function<Result<AwsCredentials>()>& fetch) {
+  const auto renew = [&](auto /*needed_since_ms*/) -> Result<Lease<AwsCredentials>> {
+    const Result<AwsCredentials> keys = fetch();
+    if (!keys && keys.error().code == Errc::kCancelled) return fail(keys.error());
+    if (!keys)
+      return fail(Errc::kUnreachable,
+                  fmt::format("cannot get AWS credentials: {} {}", source, keys.error().message()));
     const std::int64_t now = SystemClock().now().value();
-    if (const std::int64_t left = entry.keys.expires_ms - now; keys || left > 0) {
-      entry.renew_ms = now + (keys ? std::max(left / 2, left - kAwsRenewAheadMs)
-                                   : std::min(left / 2, kAwsRenewRetryMs));
-      return entry.keys;
-    }
-    ++entry.failures;
-    entry.failure =
-        fmt::format("cannot get AWS credentials: {} {}", source, keys.error().message());
-    return fail(Errc::kUnreachable, entry.failure);
-  }
-
- private:
-  struct Entry {
-    AwsCredentials keys{"", "", "", 0};
-    std::int64_t renew_ms = 0;
-    bool fetching = false;
-    std::int64_t failures = 0;
-    std::string failure;
+    const std::int64_t left = keys->expires_ms - now;
+    return Lease<AwsCredentials>{*keys, now, now + std::max(left / 2, left - kAwsRenewAheadMs),
+                                 keys->expires_ms};
   };
-
-  std::mutex mutex_;
-  std::condition_variable fetched_;
-  std::map<std::string, Entry> entries_;
-};
-
-AwsCredentialCache& aws_credential_cache() {
-  // Never destroyed, because other threads may use it while the process exits.
-  static auto* const cache = new AwsCredentialCache;
-  return *cache;
+  auto& cache = CredentialCache<std::string, AwsCredentials>::shared();
+  TRY_ASSIGN(auto lease, cache.get(key, give_up, renew));
+  return std::move(lease.secret);
 }
 
 Result<AwsCredentials> aws_run_process(const std::string& command,
@@ -271,15 +225,15 @@ Result<AwsCredentials> sts_assume_role(const AwsAssumeRole& call, const AwsCrede
 
 Result<AwsCredentials> aws_process_credentials(const std::string& command,
                                                const std::function<bool()>& give_up) {
-  return aws_credential_cache().get("process\n" + command, "credential_process", give_up,
-                                    [&] { return aws_run_process(command, give_up); });
+  return aws_cached("process\n" + command, "credential_process", give_up,
+                    [&] { return aws_run_process(command, give_up); });
 }
 
 Result<AwsCredentials> aws_endpoint_credentials(const AwsCredentialsEndpoint& endpoint,
                                                 const std::function<bool()>& give_up) {
   // A container's URL can be a secret.
   const bool container = endpoint.kind == AwsCredentialsEndpoint::Kind::kContainer;
-  return aws_credential_cache().get(
+  return aws_cached(
       "endpoint\n" + endpoint.url,
       container ? "the container credentials endpoint" : "the instance metadata service", give_up,
       [&]() -> Result<AwsCredentials> {
@@ -292,25 +246,24 @@ Result<AwsCredentials> aws_endpoint_credentials(const AwsCredentialsEndpoint& en
 
 Result<AwsCredentials> aws_web_identity_credentials(const AwsWebIdentity& identity,
                                                     const std::function<bool()>& give_up) {
-  return aws_credential_cache().get(
-      fmt::format("{}\n{}\n{}\n{}", identity.endpoint, identity.role_arn, identity.session_name,
-                  identity.token_file),
-      "STS at " + identity.endpoint, give_up, [&] { return sts_web_identity(identity, give_up); });
+  return aws_cached(fmt::format("{}\n{}\n{}\n{}", identity.endpoint, identity.role_arn,
+                                identity.session_name, identity.token_file),
+                    "STS at " + identity.endpoint, give_up,
+                    [&] { return sts_web_identity(identity, give_up); });
 }
 
 Result<AwsCredentials> aws_role_credentials(const AwsAssumeRole& call,
                                             const std::function<Result<AwsCredentials>()>& caller,
                                             const std::function<bool()>& give_up) {
   const AwsRole& role = call.role;
-  return aws_credential_cache().get(
-      fmt::format("role\n{}\n{}\n{}\n{}\n{}", call.endpoint, role.arn, role.session_name,
-                  role.external_id, role.keys.access_key_id),
-      "STS at " + call.endpoint, give_up, [&] {
-        Result<AwsCredentials> keys = caller();
-        if (keys) return sts_assume_role(call, *keys, give_up);
-        keys.error().context.insert(0, "needs credentials to assume the role: ");
-        return keys;
-      });
+  return aws_cached(fmt::format("role\n{}\n{}\n{}\n{}\n{}", call.endpoint, role.arn,
+                                role.session_name, role.external_id, role.keys.access_key_id),
+                    "STS at " + call.endpoint, give_up, [&] {
+                      Result<AwsCredentials> keys = caller();
+                      if (keys) return sts_assume_role(call, *keys, give_up);
+                      keys.error().context.insert(0, "needs credentials to assume the role: ");
+                      return keys;
+                    });
 }
 
 }  // namespace spool::net
