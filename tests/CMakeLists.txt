@@ -184,8 +184,8 @@ endif()
 
 # The program as a user calls it: one script, one behaviour. A line `# ctest: WORD..` in a script
 # adds labels to its test; the label `long` starts it early.
-file(GLOB cli_scripts CONFIGURE_DEPENDS cli/*.sh cli/*.py)
-list(FILTER cli_scripts EXCLUDE REGEX "/(common|examples)\\.sh$")
+file(GLOB cli_scripts CONFIGURE_DEPENDS cli/*/*.sh cli/*/*.py)
+list(FILTER cli_scripts EXCLUDE REGEX "/(examples\\.sh|search_path\\.py)$")
 foreach(script IN LISTS cli_scripts)
   get_filename_component(name ${script} NAME_WE)
   file(STRINGS ${script} first_line LIMIT_COUNT 1)

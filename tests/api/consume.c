@@ -1,5 +1,5 @@
 /* `spool consume TOPIC -p N -g GROUP --reset RESET -F '%o %v\n'` through libspool, for
- * cli/differential.py. It takes exactly those arguments, and the directory from SPOOL_DIR. */
+ * cli/client/differential.py. It takes exactly those arguments, and the directory from SPOOL_DIR. */
 
 #include <inttypes.h>
 #include <spool/spool.h>

@@ -39,7 +39,7 @@ RATIO_MAX = 3.0
 
 def tools():
     """The small client of the tests; $SPOOL must be set."""
-    sys.path.insert(0, os.path.join(HERE, "..", "cli"))
+    sys.path.insert(0, os.path.join(HERE, "..", "cli", "serve"))
     import serve
     import serve_abuse
     return serve, serve_abuse

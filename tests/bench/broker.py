@@ -117,7 +117,7 @@ def kcat_costs(bench, brokers, topic, runs):
 
 def latencies(broker, topic, count):
     """Seconds from sending a record, with acks=all, until another client has it, ascending."""
-    sys.path.insert(0, os.path.join(HERE, "..", "cli"))
+    sys.path.insert(0, os.path.join(HERE, "..", "cli", "serve"))
     import serve  # the small client of the tests
 
     writer, reader = serve.Client(broker), serve.Client(broker)

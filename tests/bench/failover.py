@@ -22,7 +22,7 @@ import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, "cli"))
+sys.path.insert(0, os.path.join(HERE, os.pardir, "cli", "replicas"))
 
 
 ANSWER_S = 0.25  # a client that waits longer for a frozen server would measure its own patience

@@ -67,7 +67,7 @@ def main():
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
     os.environ["SPOOL"] = os.path.abspath(args.spool)
-    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cli"))
+    sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "cli/replicas"))
     few, many = (measure(count // 10, 1) if args.quick else measure(count, 30) for count in (1000, 10000))
     with tempfile.TemporaryDirectory(prefix="spool-bench.") as root:
         bench = run.Bench(os.environ["SPOOL"], args.quick, root)

@@ -2,10 +2,10 @@
 """Three servers beside a real Apache Kafka of three nodes, in one run: how long two million lines take
 until all replicas have them, and what the nodes of each cluster cost meanwhile, all together.
 
-    replicated.py [--spool PROGRAM] [--before PROGRAM] [--quick] [--json]
+    replicated.py [--spool PROGRAM] [--before PROGRAM] [--scrub] [--quick] [--json]
 
 Prints lines as run.py does; without a Kafka the columns beside stay empty. With --before, the other cluster
-is an earlier spool instead, and this one scrubs its logs all the time.
+is an earlier spool instead. With --scrub, this one scrubs its logs all the time.
 
   $BENCH_BOOTSTRAP    HOST:PORT,.. of a warm Apache Kafka of three nodes that topics may be made on
   $BENCH_KAFKA_PIDS   its processes, whose time on the processor and memory are read
@@ -59,11 +59,11 @@ def start_cluster(bench, program, name, *options):
     return Side(",".join(f"127.0.0.1:{s.port}" for s in servers), [s.process.pid for s in servers])
 
 
-def cases(bench, spool, other, before, turns):
-    sys.path.insert(0, os.path.join(HERE, "..", "cli"))
+def cases(bench, spool, other, before, scrub, turns):
+    sys.path[:0] = [os.path.join(HERE, "..", "cli", subject) for subject in ("replicas", "serve")]
     import serve
     try:
-        ours = start_cluster(bench, spool, "replicated", *(("-c", "log.scrub.interval.ms=1") if before else ()))
+        ours = start_cluster(bench, spool, "replicated", *(("-c", "log.scrub.interval.ms=1") if scrub else ()))
         if before:
             other = start_cluster(bench, os.path.abspath(before), "before")
         for turn in range(turns + 1):  # the first one is for warming up
@@ -87,6 +87,7 @@ def main():
     parser = argparse.ArgumentParser(usage="replicated.py [OPTIONS]; see the head of the file")
     parser.add_argument("--spool", default=os.environ.get("SPOOL", "build/release/spool"))
     parser.add_argument("--before")
+    parser.add_argument("--scrub", action="store_true")
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--json", action="store_true")
     args = parser.parse_args()
@@ -97,7 +98,8 @@ def main():
     kafka = Side(address, pids) if address and pids else None
     with tempfile.TemporaryDirectory(prefix="spool-bench.") as root:
         bench = run.Bench(spool, args.quick, root)
-        for row in cases(bench, spool, kafka, args.before, 1 if args.quick else 9 if args.before else 3):
+        turns = 1 if args.quick else 9 if args.before else 3
+        for row in cases(bench, spool, kafka, args.before, args.scrub, turns):
             print(json.dumps(row), flush=True) if args.json else run.show(row)
     return 0
 

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Runs ../cli/differential.py with Apache Kafka as the cluster. SPOOL_SEEDS=A-B selects the seeds.
+# Runs ../cli/client/differential.py with Apache Kafka as the cluster. SPOOL_SEEDS=A-B selects the seeds.
 . "$(dirname "$0")/common.sh"
 
 need_broker
 
 # shellcheck disable=SC2119  # from nothing
 kafka_start
-python3 "$(dirname "$script")/../cli/differential.py" --kafka "$broker" --jobs 8 --keep-going \
+python3 "$(dirname "$script")/../cli/client/differential.py" --kafka "$broker" --jobs 8 --keep-going \
 	--seeds "${SPOOL_SEEDS:-1-100}"

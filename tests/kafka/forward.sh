@@ -37,4 +37,4 @@ unread_records >got
 cmp want got || fail "the group reads $(wc -l <got) records instead of $(wc -l <want)"
 kafka_stop
 
-HOME=$kafka_home SPOOL_KAFKA_TOOLS=$tools python3 "${script%/*}/../cli/replay_outages.py"
+HOME=$kafka_home SPOOL_KAFKA_TOOLS=$tools python3 "${script%/*}/../cli/replay/replay_outages.py"

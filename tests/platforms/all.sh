@@ -26,5 +26,5 @@ sh "$root" trixie "$dir/trixie" sh -euc '
 	apt-get install -y --no-install-recommends clang-19
 	CC=clang-19 CXX=clang++-19 cmake --preset release -B build/clang -DBUILD_TESTING=OFF
 	cmake --build build/clang -j 2
-	SPOOL=build/clang/spool sh tests/cli/produce_backends.sh'
+	SPOOL=build/clang/spool sh tests/cli/produce/produce_backends.sh'
 sh "$root" trixie "$dir/arm64" sh tests/platforms/arm64.sh

@@ -1,4 +1,4 @@
-"""Seeded sequences of spool commands for cli/differential.py.
+"""Seeded sequences of spool commands for cli/client/differential.py.
 
 A step is a line of shell. It names topics $A, $B and $OUT and groups $G and $H, which all start with $P.
 Every step has one correct result, whatever the scheduling and batching:

@@ -1,0 +1,170 @@
+#!/usr/bin/env python3
+"""A rolling upgrade under load loses nothing, and new metadata waits for the last node.
+
+Skipped unless SPOOL_OLD names a spool binary of an earlier release.
+"""
+
+import concurrent.futures
+import itertools
+import os
+import pathlib
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import types
+
+import search_path  # noqa: F401
+from replicas import NODES, PATIENCE, Cluster, clean_up, eventually, free_ports
+from replicas_admin_restart import healthy
+from replicas_reassign import run
+from serve import SPOOL, Client, Server, equal, string
+
+# isort: split
+import venv_packages  # noqa: F401
+
+# isort: split
+from confluent_kafka import Consumer, Producer
+
+SECURITY_CHANGES = ("users create alice",
+                    "acls create --allow-principal alice --operation read -t t",
+                    "quotas alter --user alice -c consumer_byte_rate=1M")
+
+
+class MixedCluster(Cluster):
+    def __init__(self, root):
+        super().__init__(root)
+        self.addresses = {n: f"127.0.0.1:{port}" for n, port in zip(NODES, free_ports(3), strict=True)}
+        self.brokers = ",".join(self.addresses.values())
+        self.config = {"bootstrap.servers": self.brokers, "log_level": 0,
+                       "reconnect.backoff.max.ms": 500}
+
+    def start(self, node, binary):
+        if node in self.servers:
+            self.servers[node].terminate()
+            equal(self.servers[node].wait(PATIENCE), 0)
+        peers = ",".join(f"{n}@127.0.0.1:{self.ports[n]}" for n in NODES)
+        self.servers[node] = subprocess.Popen(
+            [binary, "serve", "-d", self.directory(node), "--node-id", str(node), "--peers", peers,
+             "--listen", self.addresses[node], "--print-address"], stdout=subprocess.PIPE)
+        Server.running.append(self.servers[node])
+        assert self.servers[node].stdout.readline()
+
+    def consumer(self, group, protocol):
+        consumer = Consumer({**self.config, "group.id": group, "group.protocol": protocol,
+                             "auto.offset.reset": "earliest", "auto.commit.interval.ms": 100})
+        consumer.subscribe(["t"])
+        return consumer
+
+
+def produce(cluster, stop):
+    """Returns the number of records, all of which were acknowledged."""
+    producer = Producer({**cluster.config, "enable.idempotence": True})
+    errors = []
+    for count in itertools.count(1):
+        producer.produce("t", str(count), str(count), on_delivery=lambda e, _: errors.append(e))
+        producer.poll(0)
+        if stop.wait(0.003):
+            equal((producer.flush(PATIENCE), errors), (0, [None] * count))
+            return count
+
+
+def consume(cluster, stop, seen):
+    consumer = cluster.consumer("classic", "classic")
+    while not stop.is_set():
+        seen.update(int(m.value()) for m in consumer.consume(500, 0.1) if not m.error())
+    consumer.close()
+
+
+def check_new_metadata(cluster, node, accepted):
+    """Asks the upgraded `node`, which is made the group coordinator first."""
+    order = sorted(NODES, key=lambda n: n != node)
+    run("topics", "reassign", "-b", cluster.brokers, "--from-file", "-", "--execute",
+        stdin='{"partitions":[{"topic":"__consumer_offsets","partition":0,"replicas":%s}]}' % order)
+    for change in SECURITY_CHANGES:
+        done = run("-d", cluster.directory(node), "serve", *change.split(), stdin="secret\n",
+                   status=None)
+        assert (done.returncode == 0) == accepted and (accepted or "upgrade" in done.stderr), done
+    equal(set_group_config(cluster, node) == 0, accepted)
+    consumer = cluster.consumer("modern", "consumer")
+    first = eventually("a record or a refusal", lambda: consumer.consume(1, 0.1))[0]
+    consumer.close()
+    assert (first.error() is None) == accepted, first.error()
+
+
+def set_group_config(cluster, node):
+    """IncrementalAlterConfigs version 0: the error code."""
+    group_resource = 32
+    server = types.SimpleNamespace(port=int(cluster.addresses[node].split(":")[1]))
+    body = (struct.pack(">ib", 1, group_resource) + string("modern") + struct.pack(">i", 1) +
+            string("consumer.session.timeout.ms") + b"\0" + string("50000") + b"\0")
+    return struct.unpack_from(">h", Client(server).ask(44, 0, body), 8)[0]
+
+
+def upgrade(cluster, pool, stop_producer, stop_group):
+    seen = set()
+    produced = pool.submit(produce, cluster, stop_producer)
+    members = [pool.submit(consume, cluster, stop_group, seen) for _ in range(2)]
+
+    def make_progress():
+        wanted = len(seen) + 500
+        eventually("more records", lambda: len(seen) >= wanted)
+        healthy(cluster)
+
+    old_has_users = "users" in subprocess.run([os.environ["SPOOL_OLD"], "serve", "--help"], capture_output=True,
+                                              text=True, check=True).stdout
+    run("produce", "trimmed", "-b", cluster.brokers, stdin="x\n" * 10)
+    make_progress()
+    log = pathlib.Path(cluster.directory(1), "spool.quorum-log")
+    old_has_version_6 = b"#enabled" in log.read_bytes()
+    for node in NODES:
+        cluster.start(node, SPOOL)
+        make_progress()
+        if not old_has_users:
+            check_new_metadata(cluster, node, accepted=node == NODES[-1])
+        run("topics", "trim", "trimmed", "-o", str(node), "-y", "-b", cluster.brokers)
+        for other in NODES:
+            equal(run("-d", cluster.directory(other), "consume", "trimmed").stdout, "x\n" * (10 - node))
+        run("produce", "gone", "-b", cluster.brokers, stdin="x\n")
+        run("topics", "delete", "gone", "-y", "-b", cluster.brokers)
+        equal(b"#enabled" in log.read_bytes(), old_has_version_6 or node == NODES[-1])
+        equal(b"#deleted/" in log.read_bytes(), node == NODES[-1])
+        equal(list(pathlib.Path(cluster.root).glob("*/spool.orphans")), [])
+    stop_producer.set()
+    expected = list(range(1, produced.result() + 1))
+    eventually("the group to read every record", lambda: seen == set(expected))
+    run("groups", "describe", "classic", "--until-caught-up", "-b", cluster.brokers)
+    stop_group.set()
+    for member in members:
+        member.result()
+    equal(sorted(map(int, run("consume", "t", "-b", cluster.brokers).stdout.split())), expected)
+    for node in NODES:
+        run("-d", cluster.directory(node), "topics", "verify")
+    print(f"{len(expected)} records, each stored once and consumed")
+
+
+def main():
+    if not os.environ.get("SPOOL_OLD"):
+        print("skipped: SPOOL_OLD is not set")
+        return 77
+    root = tempfile.mkdtemp()
+    stops = threading.Event(), threading.Event()
+    pool = concurrent.futures.ThreadPoolExecutor(3)
+    try:
+        cluster = MixedCluster(root)
+        for node in NODES:
+            cluster.start(node, os.environ["SPOOL_OLD"])
+        healthy(cluster)
+        run("topics", "create", "t", "-p", "6", "-r", "3", "-b", cluster.brokers)
+        upgrade(cluster, pool, *stops)
+    finally:
+        for stop in stops:
+            stop.set()
+        pool.shutdown()
+        clean_up(root)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

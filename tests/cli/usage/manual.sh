@@ -1,0 +1,20 @@
+#!/bin/sh
+# ctest: long
+# The examples of the manual pages print what the pages show.
+. "$(dirname "$0")/../common.sh"
+# shellcheck source=examples.sh
+. "$(dirname "$script")/examples.sh"
+need jq openssl
+
+for page in "$(dirname "$script")"/../../../man/*.[1-8]; do
+	examples=0
+	run_examples "$page" 1
+	case $page in
+	*.1 | */spool-security.7 | */spool-cluster.7 | */spool-log.5)
+		[ "$examples" -gt 0 ] || fail "no example in $page was run"
+		;;
+	*/spool-tutorial.7 | */spool-pipelines.7)
+		[ "$examples" -ge 25 ] || fail "only $examples examples in $page were run"
+		;;
+	esac
+done

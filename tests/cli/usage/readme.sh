@@ -1,0 +1,32 @@
+#!/bin/sh
+# The README's examples print what it shows, and it links to every manual page.
+. "$(dirname "$0")/../common.sh"
+# shellcheck source=examples.sh
+. "$(dirname "$script")/examples.sh"
+need jq
+need_librdkafka
+
+readme=$(dirname "$script")/../../../README.md
+examples=0
+run_examples "$readme" 0
+[ "$examples" -ge 15 ] || fail "only $examples examples were found"
+
+# The two commands to paste.
+# shellcheck disable=SC2016  # the fences of Markdown
+sed -n '/^```sh$/,/^```$/p' "$readme" | sed -e '/^```/d' -e 's/ *#.*//' >commands
+expect_eq 2 "$(wc -l <commands)" 'commands to paste'
+expect_eq 'sh tests/ci.sh' "$(tail -n 1 commands)" 'the second command'
+expect_eq 'sh tests/quickstart.sh' "$(head -n 1 commands)" 'the first command'
+
+# Run the part of the first command that follows the build.
+sed -e '1,/^cmake --build/d' -e 's|build/release/spool|spool|g' \
+	"${readme%/*}/tests/quickstart.sh" >job
+run sh -eu job
+expect_ok
+grep -v spool out >consumed
+expect_file consumed '1\n2\n3\n'
+
+[ "$(wc -l <"$readme")" -lt 150 ] || fail 'the README has 150 lines or more'
+for page in "${readme%/*}"/man/*.[1-8]; do
+	grep -qF "(man/${page##*/})" "$readme" || fail "the README does not link to ${page##*/}"
+done

@@ -1,0 +1,33 @@
+#!/bin/sh
+# --version -v lists the libraries that are loaded on demand.
+# shellcheck source=common.sh
+. "$(dirname "$0")/../common.sh"
+need_librdkafka
+
+run spool --version
+expect_ok
+first=$(cat out)
+expect_eq "spool $(sed -n '1s/.*(\(.*\)).*/\1/p' "${script%/*}/../../../.packaging/changelog")" "$first"
+
+run spool --version -v
+expect_ok
+cp out all
+sed -E '1!s/ [0-9]+(\.[0-9]+)*( \(soname\))?$//' all >names
+expect_file names "$first\nlibrdkafka\nOpenSSL\nlibcurl\nlibavro\nlibprotobuf\nPCRE2\n"
+for library in librdkafka:rdkafka OpenSSL:libssl libcurl:libcurl libprotobuf:protobuf; do
+	want="${library%:*} $(pkg-config --modversion "${library#*:}")"
+	grep -qxF "$want" all || fail "no line '$want' in: $(cat all)"
+done
+for words in -Vv 'consume --verbose --version'; do
+	# shellcheck disable=SC2086  # several words
+	spool $words | cmp - all
+done
+
+# An empty file hides the library of its name.
+mkdir hidden
+for name in rdkafka.so.1 ssl.so.3 curl.so.4 avro.so.23 avro.so.24 protobuf.so.32 pcre2-8.so.0; do
+	: >"hidden/lib$name"
+done
+run env LD_LIBRARY_PATH="$T/hidden" spool --version -v
+expect_ok
+expect_out "$(sed '1!s/$/ missing/' names)\n"
