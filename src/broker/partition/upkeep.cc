@@ -238,6 +238,10 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   const auto plan = plan_compaction(env, upkeep_place(broker_.store(), before, number), rules);
   if (!plan && plan.error().code == Errc::kNotFound) return {};
   if (!plan) return fail(plan.error());
+  // Also while purging is on hold, because a repair of another replica may wait for it.
+  if (node != nullptr &&
+      plan->dirty_from < cluster::agreed_purge(*node->image(), {*topic.info.id, number.value()}))
+    rules.min_dirty_ratio = 0;
   if (!plan->due(rules)) return {};
   TRY_ASSIGN(const TopicInfo info, allow_gaps(broker_.store(), topic.info));
   const TopicInfo kept = broker_.topics().effective(info);

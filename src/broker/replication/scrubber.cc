@@ -10,6 +10,7 @@
 #include "broker/partition/upkeep.h"
 #include "broker/replication/cluster_node.h"
 #include "io/atomic_file.h"
+#include "log/checkpoint.h"
 #include "log/inventory.h"
 #include "log/remove_segments.h"
 
@@ -334,15 +335,38 @@ Result<std::string> Scrubber::ask_replicas(const Key& key, Offset offset) {
   }
   if (silent)
     return fail(Errc::kUnreachable,
-                fmt::format("node {} may have an intact copy, but is not available", *silent));
+                fmt::format("node {} may have an intact copy, but is not available or has yet to "
+                            "compact it",
+                            *silent));
   return fail(Errc::kCorrupt, "no replica has an intact copy");
 }
+
+namespace {
+
+/// Whether this replica may still have records from `offset` on whose tombstones or abort markers
+/// the others have removed. They would come back there for good.
+bool has_purged_records(Broker& broker, const cluster::Image& image, const RepairRequest& request,
+                        Partition& partition) {
+  const Offset purged = cluster::agreed_purge(image, request.partition);
+  const TopicPtr topic = broker.topics().find(request.partition.topic);
+  if (request.offset >= purged || !topic ||
+      !broker.topics().effective(topic->info).config.compacts())
+    return false;
+  const auto cleaned =
+      checkpoint_offset(broker.store().env(), kCleanerCheckpoint, partition.place());
+  partition.look_again();
+  return !cleaned || *cleaned < purged;
+}
+
+}  // namespace
 
 std::string Scrubber::answer(const std::string& text) {
   RepairResponse out;
   const auto request = cluster::unpack<RepairRequest>(text);
   const auto partition = request && node_.up_to_date() ? replica(request->partition) : nullptr;
-  if (!partition || !partition->open_if_written()) return cluster::pack(out);
+  if (!partition || !partition->open_if_written() ||
+      has_purged_records(broker_, *node_.image(), *request, *partition))
+    return cluster::pack(out);
   const auto intact = partition->read_verified(request->offset, partition->agreed(), out.records);
   if (!intact && is_damage(intact.error()))
     (void)report(request->partition, request->offset, intact.error().message());

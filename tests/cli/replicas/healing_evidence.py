@@ -10,7 +10,7 @@ from replicas import NODES, eventually
 from serve import equal
 
 # isort: split
-from nodes import nodes, numbered, run_tests
+from nodes import flip_value, nodes, numbered, run_tests
 
 ALL = numbered(0, 400)
 
@@ -60,6 +60,30 @@ def test_a_replica_that_missed_a_tombstone_copies_again():
         assert "t-0: copying the partition again" in cluster.log(3)
         equal(set(cluster.remote("consume", "t", "-F", "%k\n").stdout.split()),
               {"churn", *map(str, range(400))} - {"7"})
+
+
+def test_a_repair_brings_no_deleted_key_back():
+    options = ("-c", "log.cleaner.backoff.ms=100", "-c", "log.scrub.interval.ms=100")
+    with nodes(*options) as cluster:
+        cluster.restart(3, "-c", "log.cleaner.enable=false")
+        cluster.fill("t", [1, 2, 3], "cleanup.policy=compact", "delete.retention.ms=1",
+                     "min.cleanable.dirty.ratio=0", produce=("-K:",))
+        cluster.remote("produce", "t", "-k", "7", "-Z")
+
+        def keys():
+            return cluster.remote("consume", "t", "-F", "%k\n").stdout.split()
+        eventually("the removal of the tombstone",
+                   lambda: cluster.remote("produce", "t", "-k", "churn", stdin="x\n") and "7" not in keys())
+        cluster.stop(2)
+        cluster.stop(1)
+        flip_value(cluster.segments(1, "t")[0])
+        cluster.start(1)
+        eventually("a verdict", lambda: any(text in cluster.log(1) for text in ("cannot repair", "repaired the")))
+        cluster.restart(3)
+        cluster.wait_log("repaired the", 1)
+        cluster.start(2)
+        cluster.lead("t", 1)
+        equal(set(keys()), {"churn", *map(str, range(400))} - {"7"})
 
 
 def lose_the_majority_of_a_topic(cluster):
