@@ -12,6 +12,7 @@
 ///
 /// At least once, a checkpoint only waits for the acknowledgements and is saved as done.
 
+#include <cstdlib>
 #include <deque>
 
 #include <fmt/format.h>
@@ -86,9 +87,15 @@ Result<void> ResumingProducer::open() {
   if (!options.at_least_once) config_.transactional_id = resume_->state.transactional_id;
   config_.client.write_patience_ms =
       backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
-  // The native client's transaction timeout is taken: it counts the commits.
-  native_only_ =
-      may_send_natively() && config_.client.settings.find("transaction.timeout.ms") == nullptr;
+  // The native client's transaction timeout counts the commits, so it cannot be a shorter one.
+  const std::string* const timeout = config_.client.settings.find("transaction.timeout.ms");
+  const std::int64_t timeout_ms = timeout == nullptr || options.at_least_once
+                                      ? remote::kTransactionTimeoutMs
+                                      : std::strtoll(timeout->c_str(), nullptr, 10);
+  native_only_ = may_send_natively() && timeout_ms >= remote::kTransactionTimeoutMs;
+  if (native_only_ && timeout_ms > remote::kTransactionTimeoutMs && options_.notice)
+    options_.notice(fmt::format("warning: --resume lowers transaction.timeout.ms to at most {}",
+                                remote::kTransactionTimeoutMs));
   if (!native_only_ && options.traces_refusal) {
     native_only_ = true;
     if (const auto names = remote::librdkafka_only_properties(config_.client.settings);

@@ -34,6 +34,9 @@ def test_precedence(root):
     equal(remote("transactional.id=app", *produce)[:2], (0, b"0 2\n"))
     equal(remote("acks=0", "produce", "u", "--value", "x", "--transaction")[0], 0)
     equal(remote("enable.partition.eof=false", "consume", "u")[:2], (0, b"x\n" * 4))
+    status, _, err = remote("transaction.timeout.ms=300000", "replay", "t", "--speed", "max", "--to-topic", "copy",
+                            "--resume", root + "/state")
+    equal((status, err.count(b"lowers transaction.timeout.ms"), remote("", "consume", "copy")[1]), (0, 1, lines(3)))
 
     producer = Producer(server)
     equal(producer.init(), 0)
