@@ -1,7 +1,7 @@
 #!/bin/sh
 # ctest: long
 # --last-per-key, --exact-times, --pretty, --csv, --embed-json, repeated filters and list --long.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 need script jq
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # ctest: threads long
 # -j, what a job is given, copies with --to, and jobs that misbehave or are killed.
-# shellcheck source=common.sh disable=SC2016  # the commands expand their own variables
+# shellcheck source=../common.sh disable=SC2016  # the commands expand their own variables
 . "$(dirname "$0")/../common.sh"
 
 seq 0 39 | awk '{ print "k" $1 % 4 ":" $1 }' | spool produce in -K: -H h=1 --timestamp "@$(now_ms)"

@@ -1,7 +1,7 @@
 #!/bin/sh
 # ctest: threads long
 # --exec --stream, on a directory and with -b.
-# shellcheck source=common.sh disable=SC2016  # the commands expand their own variables
+# shellcheck source=../common.sh disable=SC2016  # the commands expand their own variables
 . "$(dirname "$0")/../common.sh"
 need jq
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # ctest: threads
 # produce -f follows files that appear, grow, rotate and shrink.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 
 has() {

@@ -1,7 +1,7 @@
 #!/bin/sh
 # ctest: threads long
 # produce --resume stores each record of each file once, whatever happens to the files between runs.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 need gzip zstd
 

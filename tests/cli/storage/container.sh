@@ -1,6 +1,6 @@
 #!/bin/sh
 # A container ends all its processes with the first one, and may hide /proc/sys.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 need unshare
 ! sanitized || skip "the leak check needs the usual /proc"

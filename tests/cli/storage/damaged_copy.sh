@@ -1,6 +1,6 @@
 #!/bin/sh
 # In a copy, damage that intact batches follow is an error, even among records that were never synced.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 
 seq 5000 | spool produce t --fsync never --batch-bytes 1k

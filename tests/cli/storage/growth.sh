@@ -1,7 +1,7 @@
 #!/bin/sh
 # ctest: long
 # The system calls that bench/growth.py counts stay within their limits.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 ! sanitized || skip "a sanitizer makes system calls of its own"
 need strace

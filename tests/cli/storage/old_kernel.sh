@@ -1,7 +1,7 @@
 #!/bin/sh
 # On a kernel without close_range and pidfd_open, a command still inherits no descriptor of spool or
 # of librdkafka, and keeps those that spool was given.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 need strace
 need_librdkafka

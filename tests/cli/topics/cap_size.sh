@@ -1,6 +1,6 @@
 #!/bin/sh
 # Lowering retention.bytes frees the space at once, also within a large segment and on a full disk.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 own_mounts "a small file system"
 mkdir small

@@ -1,6 +1,6 @@
 #!/bin/sh
 # --version -v lists the libraries that are loaded on demand.
-# shellcheck source=common.sh
+# shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 need_librdkafka
 
