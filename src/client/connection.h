@@ -107,8 +107,6 @@ class Connection {
   /// Whether receive() would find the start of a reply, or an error.
   [[nodiscard]] bool readable() const;
   void set_superseded(Superseded superseded) { options_.superseded = std::move(superseded); }
-  /// For a produce request with acks=0.
-  void expect_no_reply() { waiting_.pop_back(); }
 
   /// Gives on what comes from here to the socket `other`, and the other way round, until one of
   /// them ends; for who speaks the protocol himself. Instead of all else, once no reply is due.

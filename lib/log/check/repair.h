@@ -67,7 +67,6 @@ class PartitionRepair {
   [[nodiscard]] Result<void> repair_metadata(const PartitionCheck& check);
   [[nodiscard]] Result<void> repair_state(const PartitionCheck& check);
   [[nodiscard]] Result<void> replace_log(const RepairPlan& plan, bool last);
-  [[nodiscard]] Result<void> cut_tail(const RepairPlan& plan);
   /// Copies; the file under its own name is replaced afterwards.
   [[nodiscard]] Result<void> put_aside(const std::string& name);
   [[nodiscard]] Result<void> rename_aside(const std::string& name);

@@ -84,7 +84,6 @@ class Batcher {
   /// Whether the last add filled a batch: time for another sticky partition. Resets.
   [[nodiscard]] bool take_batch_done() { return std::exchange(batch_done_, false); }
 
-  [[nodiscard]] bool has_open_records() const { return open_records_ > 0; }
   /// Sends what is open on its way if the appender has nothing else to do; false when it is busy:
   /// wake_fd() becomes readable when it is not.
   [[nodiscard]] bool flush_if_idle();

@@ -59,17 +59,6 @@ void Outbox::fill(Buffer& out, std::size_t upto) {
   }
 }
 
-void Outbox::drop_messages() {
-  const auto drop = [this](const Frame& frame) {
-    if (frame.type != Type::kMessage) return false;
-    bytes_ -= frame.body.size() + kHeadBytes;
-    return true;
-  };
-  std::erase_if(short_, drop);
-  std::erase_if(long_, drop);
-  sent_of_long_ = 0;
-}
-
 void Outbox::clear() {
   *this = Outbox();
 }

@@ -48,8 +48,6 @@ class Outbox {
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   /// Appends chunks to `out` until it has `upto` bytes or more, or nothing is left.
   void fill(Buffer& out, std::size_t upto);
-  /// Drops what wants no answer; calls stay.
-  void drop_messages();
   void clear();
 
  private:
