@@ -8,6 +8,7 @@ from pathlib import Path
 import search_path  # noqa: F401
 from replicas import NODES, eventually
 from serve import equal
+from side_files import version_1
 
 # isort: split
 from nodes import flip_value, nodes, numbered, run_tests
@@ -22,13 +23,18 @@ def test_a_wrong_watermark_keeps_no_partition_offline():
             for node in NODES:
                 cluster.stop(node)
             Path(cluster.directory(2), "replication-offset-checkpoint").write_text("0\n1\nt 0 900\n")
-            if not verified:
-                Path(cluster.directory(2), "spool.watermarks").unlink()
+            watermarks = Path(cluster.directory(2), "spool.watermarks")
+            if verified:
+                topic_id = Path(cluster.directory(2), "t-0", "partition.metadata").read_text().split()[-1]
+                watermarks.write_text(version_1("watermarks", f"{topic_id} 0 400"))
+            else:
+                watermarks.unlink()
             for node in (2, 1, 3):
                 cluster.start(node)
             cluster.all_in_sync("t")
             equal(cluster.remote("consume", "t").stdout, ALL)
             equal(cluster.metric(2, "spool_rebuilt_files_total"), verified)
+            assert "spool.watermarks" not in cluster.log(2)
 
 
 def test_the_scrub_rebuilds_indexes_and_epochs():
@@ -67,7 +73,9 @@ def test_a_repair_brings_no_deleted_key_back():
     with nodes(*options) as cluster:
         cluster.restart(3, "-c", "log.cleaner.enable=false")
         cluster.fill("t", [1, 2, 3], "cleanup.policy=compact", "delete.retention.ms=1",
-                     "min.cleanable.dirty.ratio=0", produce=("-K:",))
+                     "min.cleanable.dirty.ratio=0", "segment.bytes=1048576", produce=("-K:",))
+        for key in ("wide", "wider"):  # so that compaction does not join the value's segment and the tombstone's
+            cluster.remote("produce", "t", "-z", "none", "-k", key, stdin="w" * 600000)
         cluster.remote("produce", "t", "-k", "7", "-Z")
 
         def keys():
@@ -83,7 +91,7 @@ def test_a_repair_brings_no_deleted_key_back():
         cluster.wait_log("repaired the", 1)
         cluster.start(2)
         cluster.lead("t", 1)
-        equal(set(keys()), {"churn", *map(str, range(400))} - {"7"})
+        equal(set(keys()), {"churn", "wide", "wider", *map(str, range(400))} - {"7"})
 
 
 def lose_the_majority_of_a_topic(cluster):

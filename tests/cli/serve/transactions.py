@@ -10,8 +10,11 @@ import signal
 import struct
 import sys
 import time
+from pathlib import Path
 
-from serve import Client, Server, SLOW, batch, equal, spool, string, values, main
+import search_path  # noqa: F401
+from serve import Client, Server, SLOW, batch, crc32c, equal, spool, string, values, main
+from side_files import version_1
 
 TRANSACTIONAL = 16
 
@@ -337,6 +340,11 @@ def test_many_segments(root):
         equal(p.end_new(turn % 3 != 0), 0)
     files = os.listdir(os.path.join(log, "t-0"))
     assert sum(name.endswith(".snapshot") for name in files) == 2, files
+    active = max(Path(log, "t-0").glob("*.log")).stem
+    sums = [f"{int(index.stem)} {crc32c(index.read_bytes())}"
+            for index in sorted(Path(log, "t-0").glob("*.txnindex")) if index.stem < active]
+    assert sums, files
+    equal(Path(log, "t-0", "spool.aborted").read_text(), version_1("aborted", int(active), *sums))
     for how in (signal.SIGTERM, signal.SIGKILL):
         equal(aborted_from(p, 0), aborted)
         equal(aborted_from(p, 20), [a for a in aborted if a[1] >= 19])
