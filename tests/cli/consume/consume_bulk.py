@@ -8,6 +8,7 @@ $SPOOL names the program."""
 import json
 import os
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -31,7 +32,9 @@ def main(directory):
     def spool(*args, stdin=b""):
         done = subprocess.run([os.environ["SPOOL"], "-d", directory, *args], input=stdin,
                               capture_output=True, check=True, timeout=120)
-        return done.stdout, done.stderr
+        # A slow run reports its count at intervals; keep the last.
+        lines = [line.partition(b" so far;")[0] for line in done.stderr.splitlines()]
+        return done.stdout, b"\n".join({re.sub(rb"skipped \d+", b"", line): line for line in lines}.values())
 
     text = "\n".join(records()).encode()
     for codec in ("none", "zstd"):

@@ -16,7 +16,7 @@ import time
 
 import search_path  # noqa: F401
 import serve
-from replicas import free_ports
+from replicas import eventually, free_ports
 from serve import SLOW, SPOOL, Server, equal, spool, wait_idle
 
 
@@ -499,6 +499,7 @@ def test_a_writer_beside_a_node_that_restarts(root):
     node = Node(log)
     writer = Writer(log, "t")
     try:
+        eventually("the first record", lambda: run(log, ["consume", "t", "-c", "1"])[1])
         for how, away in ((signal.SIGTERM, 0.8), (signal.SIGKILL, 0), (signal.SIGKILL, 0.8)):
             time.sleep(0.3)
             node.server.end(how)

@@ -228,6 +228,7 @@ writer=$pid
 echo two >&3
 eventually 20 lines shown 2
 eventually 20 lines kept 2
+eventually 20 idle "$idler"
 run spool topics delete t idle -y
 expect_ok
 finish "$follower" 20
