@@ -71,6 +71,8 @@ template <class T = void>
 class [[nodiscard]] Result : public tl::expected<T, Error> {
  public:
   using tl::expected<T, Error>::expected;
+  /// Not defaulted: `return {}` would then first clear the space of an Error, once for each record.
+  Result() {}  // NOLINT(modernize-use-equals-default)
 };
 
 [[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string context) {
