@@ -408,11 +408,14 @@ Result<std::string> Store::set_aside(const TopicInfo& topic) {
   const std::string orphans = join_path(env_.root, "spool.orphans");
   const std::string target = join_path(orphans, hex(*topic.id));
   TRY_ASSIGN(const auto operation, env_.locks.begin());
+  TRY_ASSIGN(const auto topics, env_.locks.lock_byte("topics"));
   for (const PartitionId p : topic.partitions) {
     TRY_ASSIGN(const auto byte, env_.locks.lock_append(topic.name, p));
     const std::string dir = partition_dir(env_, topic.name, p.value());
     TRY_ASSIGN(const bool mine, is_topics_folder(env_, dir, *topic.id));
     if (!mine) continue;
+    for (const char* name : kCheckpoints)
+      TRY(set_checkpoint(env_, name, topic.name, p, std::nullopt));
     for (const std::string& folder : {orphans, target})
       if (!env_.fs.stat(folder)) TRY(env_.fs.make_dir(folder, env_.dir_mode));
     TRY(env_.fs.rename(dir, target + dir.substr(env_.root.size())));

@@ -21,6 +21,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "cli", "replicas"))
 
 from replicas import NODES, eventually
+from replicas_configs import alter
 from serve import Client, crc32c, equal, string, varint
 from transactions import TRANSACTIONAL, Producer
 
@@ -41,7 +42,7 @@ KINDS = {
     ".lock", "cleaner-offset-checkpoint", "log-start-offset-checkpoint", "meta.properties",
     "replication-offset-checkpoint", "spool.locks", "spool.node", "spool.offsets", "spool.quorum", "spool.quorum-log",
     "spool.quorum-snapshot", "spool.reserve", "spool.server", "spool.stamp", "spool.tier", "spool.topics",
-    "spool.watermarks", "spool.bad-spool.topics-N",
+    "spool.watermarks", "spool.bad-spool.topics-N", "spool.configs", "spool.secured", "spool.security",
     "N.index", "N.log", "N.snapshot", "N.timeindex", "N.txnindex", "leader-epoch-checkpoint", "partition.metadata",
     "spool.aborted", "spool.cut-N", "spool.remote", "spool.remote-synced", "spool.segments", "spool.stable",
     "spool.state", "spool.synced", "spool.times",
@@ -147,9 +148,11 @@ class Search:
                 if "run 'spool topics repair'" in last:
                     self.cluster.spool(node, "topics", "repair", "--yes")
                     return self.cluster.start(node)
-                advice = re.search(r"(?:delete|remove) (?:all )?(spool\.quorum\*)|'([^']*)' is [^;]*; delete it", last)
+                advice = re.search(r"(?:delete|remove) (?:all |both )?(spool\.(?:quorum|secur))|"
+                                   r"'([^']*)' is [^;]*; delete it", last)
                 assert advice, "the message names no remedy"
-                for path in Path(self.cluster.directory(node)).glob(advice[1]) if advice[1] else [Path(advice[2])]:
+                folder = Path(self.cluster.directory(node))
+                for path in folder.glob(advice[1] + "*") if advice[1] else [Path(advice[2])]:
                     path.unlink()
                 self.cluster.start(node)
             with contextlib.suppress(OSError):
@@ -203,6 +206,8 @@ class Search:
 def main():
     with nodes(*(f"-c{option}" for option in OPTIONS), stalls=True) as cluster:
         cluster.spool(1, "topics", "tier", f"file://{cluster.root}/store")
+        equal(alter(cluster.servers[1], "", {"max.connections": "5000"})[0], 0)
+        cluster.remote("serve", "quotas", "alter", "--client-id", "other", "-c", "producer_byte_rate=1M")
         cluster.remote("produce", "bystander", "--transaction", stdin="x\n")
         cluster.remote("consume", "bystander", "-g", "g")
         for topic, configs in TOPICS.items():

@@ -273,6 +273,16 @@ TEST_F(ControllerTest, ANodeThatLostItsRecordsIsNotElected) {
   EXPECT_EQ(state().eligible, Nodes{2});
 }
 
+TEST_F(ControllerTest, AnEmptyPartitionGetsALeaderAfterAllNodesAreRestored) {
+  all_die({});
+  for (const NodeId id : {1, 2, 3}) {
+    come(id, false);
+    beat(id);
+  }
+  tell(3, 0, 0, true);
+  EXPECT_EQ(state().leader, 3);
+}
+
 TEST_F(ControllerTest, ANodeThatComesAgainEndsItsLifeBefore) {
   const std::int64_t before = lives_[1];
   come(1);

@@ -65,7 +65,13 @@ Result<void> Settings::load(const LogEnv& env) {
   const auto text = read_file(env.fs, path, kBytesMax);
   if (!text && text.error().code == Errc::kNotFound) return {};
   if (!text) return fail(text.error());
-  TRY_ASSIGN(std::string_view body, without_checksum(*text, path));
+  const auto intact = without_checksum(*text, path);
+  if (!intact)
+    return fail(Errc::kCorrupt,
+                fmt::format("'{}' is damaged; delete it, and set the dynamic broker configs again, "
+                            "which a cluster node does by itself",
+                            path));
+  std::string_view body = *intact;
   const auto bad = [&](std::string_view what) {
     return fail(
         Errc::kCorrupt,

@@ -242,6 +242,7 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
   const std::vector<EpochStart> epochs = replicas_->epochs();
   const Offset due = due_local_start();
   const Offset agreed = due_start();
+  const Offset purged = agreed_purge_;
   const bool start_lost = start_lost_;
   TRY_ASSIGN(const PartitionView view, view_partition(env_, place, remote_));
   guard.unlock();
@@ -265,13 +266,19 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
   const auto next = std::ranges::upper_bound(bases, offset);
   if (next == bases.end()) return {};
   const auto damaged = static_cast<std::size_t>(next - bases.begin());
+  // Below the purge offset, a copy lacks tombstones and markers. So whatever precedes it is copied
+  // too: this replica may still have the records that they belonged to.
+  const bool from_start = damaged > 0 && next[-1] < purged;
   const auto source = [&](Offset from) -> Result<std::string> {
     std::string batches;
-    if (read_verified(from, kOffsetMax, batches)) return batches;
-    TRY_ASSIGN(batches, peers(from));
+    const bool own = read_verified(from, kOffsetMax, batches).has_value();
+    if (own && !(from_start && from < purged)) return batches;
+    auto theirs = peers(from);
+    if (own && !theirs && theirs.error().code == Errc::kCorrupt) return batches;
+    TRY_ASSIGN(batches, std::move(theirs));
     // Beyond the high watermark, this log may have diverged from the others.
     if (from >= this->agreed()) return fail(Errc::kConflict, "the records are not committed yet");
-    TRY_ASSIGN(const bool mended, mend_epochs(from, as_bytes(batches)));
+    TRY_ASSIGN(const bool mended, own ? false : mend_epochs(from, as_bytes(batches)));
     if (mended) return fail(Errc::kConflict, "its leader epochs were corrected first");
     const IntactBatches intact =
         intact_batches(as_bytes(batches), from, {.dense = place.dense_now(), .epochs = epochs});
@@ -295,16 +302,19 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
     });
   }
   // What is below the log start offset may be gone everywhere.
-  const Offset base = damaged > 0 ? next[-1] : due;
+  const Offset base = from_start ? bases.front() : damaged > 0 ? next[-1] : due;
   const Offset first = std::max(base, std::min(view.local_start, due));
-  // The other replica may have compacted less than this one.
+  // The other replica may have compacted less than this one, but has reached the purge offset.
   TRY_ASSIGN(const auto cleaned, checkpoint_offset(env_, kCleanerCheckpoint, place));
-  if (cleaned > first) {
+  if (const Offset dirty = std::max(first, purged); cleaned > dirty) {
     TRY_ASSIGN(const auto operation, env_.locks.begin());
     TRY_ASSIGN(const auto topics, env_.locks.lock_byte("topics"));
-    TRY(set_checkpoint(env_, kCleanerCheckpoint, place.topic, place.partition, first));
+    TRY(set_checkpoint(env_, kCleanerCheckpoint, place.topic, place.partition, dirty));
   }
-  TRY(refetch_segment(env_, place, {first, *next, source, exclusively}));
+  // The damaged segment comes last, so that a repair that is interrupted begins again.
+  Offset from = first;
+  for (auto end = std::ranges::upper_bound(bases, first); end <= next; from = *end++)
+    TRY(refetch_segment(env_, place, {from, *end, source, exclusively}));
   return exclusively([&]() -> Result<void> {
     if (first > base && stat_segment_log(env_.fs, place.dir, base)) {
       TRY_ASSIGN(const auto operation, env_.locks.begin());

@@ -239,9 +239,15 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   if (!plan && plan.error().code == Errc::kNotFound) return {};
   if (!plan) return fail(plan.error());
   // Also while purging is on hold, because a repair of another replica may wait for it.
-  if (node != nullptr &&
-      plan->dirty_from < cluster::agreed_purge(*node->image(), {*topic.info.id, number.value()}))
-    rules.min_dirty_ratio = 0;
+  const Offset purged =
+      node != nullptr ? cluster::agreed_purge(*node->image(), {*topic.info.id, number.value()})
+                      : Offset(0);
+  if (plan->dirty_from < purged) rules.min_dirty_ratio = 0;
+  if (const auto& bases = plan->files.segments;
+      !bases.empty() && bases.back() < purged && purged <= plan->log_end) {
+    TRY(partition.open());
+    return partition.end_segment();
+  }
   if (!plan->due(rules)) return {};
   TRY_ASSIGN(const TopicInfo info, allow_gaps(broker_.store(), topic.info));
   const TopicInfo kept = broker_.topics().effective(info);

@@ -123,11 +123,12 @@ void ClusterNode::write_watermarks() {
   told_watermarks_ = !written;
 }
 
-/// A node that abstains keeps its stamp, so that it still does after a restart. If writing fails,
-/// the old stamp stays valid.
+/// A restored node keeps its stamp until it has caught up and told the controller, in case it is
+/// restarted before. If writing fails, the old stamp stays valid.
 void ClusterNode::renew_stamp() {
   const std::int64_t version = image()->version();
-  if (!abstains_ && version != stamped_version_ && stamp_directory(broker_.store().env()))
+  if (abstains_ || (restored_ && !registered_)) return;
+  if (version != stamped_version_ && stamp_directory(broker_.store().env()))
     stamped_version_ = version;
 }
 

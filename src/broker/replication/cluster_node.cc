@@ -179,6 +179,7 @@ Result<void> ClusterNode::start(const net::Address& address) {
   hooks.lives = [this](std::int64_t life) {
     life_ = life;
     if (life >= 0) fetcher_->set_life(life);
+    if (life >= 0) registered_ = true;
     act_soon();
   };
   hooks.sure = [this, lost = false](bool sure) mutable {
@@ -199,6 +200,7 @@ Result<void> ClusterNode::start(const net::Address& address) {
   hooks.warn = [this](const std::string& text) { broker_.log(text); };
   hooks.clock = [this] { return broker_.store().env().clock.now().value(); };
   hooks.stalled = [this] { return broker_.monitor().disk_stalled(); };
+  hooks.restored = [this] { return restored_ && !registered_; };
   control_ = std::make_unique<Control>(control_options(address), *channel_, hooks);
   server_ = std::make_unique<ReplicaServer>(
       broker_.topics(), replicas_, control_->loop(), leader_throttle_,
@@ -499,8 +501,18 @@ void ClusterNode::apply(std::uint64_t, std::string_view command) {
     broker_.log(change.error().message(), LogLevel::kError);
     std::abort();
   }
-  auto next = std::make_shared<cluster::Image>(*image());
+  const ImagePtr before = image();
+  auto next = std::make_shared<cluster::Image>(*before);
   if (!next->apply(*change)) return;
+  for (const auto& [topic, number, state] : change->partitions) {
+    const cluster::PartitionState* const was = before->partition(topic, number);
+    const std::lock_guard guard(mutex_);
+    if (cluster::contains(state.replicas, me_)) {
+      moved_away_.erase({topic, number});
+    } else if (was != nullptr && cluster::contains(was->replicas, me_)) {
+      moved_away_.insert({topic, number});
+    }
+  }
   if (const std::lock_guard guard(mutex_); !change->topics_gone.empty()) {
     if (deleted_.size() >= kDeletionsRemembered) deleted_.clear();
     deleted_.insert(change->topics_gone.begin(), change->topics_gone.end());

@@ -211,8 +211,9 @@ class ClusterNode : private quorum::StateMachine {
   std::atomic<bool> stop_{false};
   std::atomic<bool> refused_{false};  ///< removed from the cluster: serves nothing any more
   std::atomic<bool> acts_later_{false};
-  bool restored_ = false;              ///< started on a copy of its directory
-  std::atomic<bool> abstains_{false};  ///< and has not caught up with a leader yet
+  bool restored_ = false;                ///< started on a copy of its directory
+  std::atomic<bool> abstains_{false};    ///< and has not caught up with a leader yet
+  std::atomic<bool> registered_{false};  ///< at least once
   /// Held while partitions are told of `sure_`: what was told last is what holds.
   std::mutex suspend_mutex_;
 
@@ -223,9 +224,10 @@ class ClusterNode : private quorum::StateMachine {
   std::int64_t acted_ = 0;  ///< the version by which this node does
   std::multimap<std::int64_t, peer::Channel::Reply> asking_;  ///< by the version they wait for
   bool due_ = false;
-  std::set<Uuid> deleted_;                     ///< topics whose deletion this process has applied
-  std::map<NodeId, std::int64_t> gone_;        ///< with the lives that ended
-  std::map<NodeId, std::int64_t> left_at_ms_;  ///< for left_lately()
+  std::set<Uuid> deleted_;                      ///< topics whose deletion this process has applied
+  std::set<cluster::PartitionKey> moved_away_;  ///< and partitions whose move from this node it has
+  std::map<NodeId, std::int64_t> gone_;         ///< with the lives that ended
+  std::map<NodeId, std::int64_t> left_at_ms_;   ///< for left_lately()
 
   // In the thread that changes roles.
   struct Role {

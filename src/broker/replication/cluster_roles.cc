@@ -8,6 +8,7 @@
 #include "broker/group/group_service.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/tier/tier_service.h"
+#include "log/lookup.h"
 
 namespace spool::broker {
 
@@ -116,6 +117,34 @@ bool ClusterNode::mirror(const cluster::Image& image) {
   return true;
 }
 
+namespace {
+
+Result<void> set_aside(Broker& broker, const TopicInfo& topic, const std::string& why) {
+  TRY_ASSIGN(const std::string kept, broker.store().set_aside(topic));
+  if (!kept.empty())
+    broker.log(fmt::format("{0}; its files are kept in '{1}'. Read them with 'spool -d {1} consume "
+                           "{2}', or delete them",
+                           why, kept, topic.name),
+               LogLevel::kError);
+  return {};
+}
+
+/// For a partition that the metadata does not place here, without showing that it was moved.
+Result<void> set_aside_records(Broker& broker, const TopicInfo& topic, PartitionId number) {
+  const LogEnv& env = broker.store().env();
+  const PartitionPlace place = broker.store().place(topic, number);
+  if (!env.fs.stat(place.dir)) return {};
+  if (const auto log = view_partition(env, place); log && log->log_end == log->local_start)
+    return {};
+  TopicInfo part = topic;
+  part.partitions = {number};
+  return set_aside(
+      broker, part,
+      place.name() + " belongs to other nodes, but this one has no record of its move");
+}
+
+}  // namespace
+
 /// That the image lacks a topic does not prove that anybody deleted it.
 void ClusterNode::remove_topic(const cluster::Image& image, const Topic& topic) {
   const Uuid id = topic.info.id.value_or(Uuid());
@@ -125,14 +154,11 @@ void ClusterNode::remove_topic(const cluster::Image& image, const Topic& topic) 
   if (!deleted) {
     for (const auto& partition : topic.partitions)
       if (partition) (void)partition->close();
-    const auto kept = broker_.store().set_aside(topic.info);
+    const auto kept =
+        set_aside(broker_, topic.info,
+                  fmt::format("the cluster has neither topic '{}' nor a record of its deletion",
+                              topic.info.name));
     if (!kept) return failed(kept.error().message());
-    if (!kept->empty())
-      broker_.log(fmt::format("the cluster has neither topic '{0}' nor a record of its deletion; "
-                              "its files are kept in '{1}'. Read them with 'spool -d {1} consume "
-                              "{0}', or delete them",
-                              topic.info.name, *kept),
-                  LogLevel::kError);
   }
   if (const auto gone = broker_.topics().remove(topic); !gone)
     return failed(gone.error().message());
@@ -243,7 +269,11 @@ void ClusterNode::drop_all(const std::vector<std::pair<TopicPtr, PartitionId>>& 
   Store& store = broker_.store();
   bool any = false;
   for (const auto& [topic, number] : partitions) {
-    const auto dropped = topic->partition(number.value())->drop([&store, &topic, &number] {
+    std::unique_lock guard(mutex_);
+    const bool moved = moved_away_.contains({*topic->info.id, number.value()});
+    guard.unlock();
+    const auto dropped = topic->partition(number.value())->drop([&]() -> Result<bool> {
+      if (!moved) TRY(set_aside_records(broker_, topic->info, number));
       return store.drop_partition(topic->info, number);
     });
     if (!dropped) broker_.log(dropped.error().message());

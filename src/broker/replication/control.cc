@@ -292,7 +292,7 @@ void Control::ask(ControlAsk ask, std::int64_t for_ms, bool again, Done done) {
 
 void Control::register_now() {
   if (hooks_.stalled() || std::exchange(registering_, true)) return;
-  cluster::RegisterNode request{options_.node, true};
+  cluster::RegisterNode request{options_.node, !hooks_.restored()};
   const std::int64_t sent = steady_ms();
   ask(ControlOp::kRegister, request, kAnswerMs, false, [this, sent](const ControlTold& told) {
     registering_ = false;
@@ -327,12 +327,11 @@ void Control::register_again() {
   });
 }
 
-/// No longer than the controller will wait, be it an older one or not told yet.
+/// No longer than this or the next controller will wait, be it an older one or not told yet.
 std::int64_t Control::session_ms() const {
   const auto image = hooks_.image();
   const std::int64_t usual = options_.controller.session_ms;
-  const bool heeded =
-      cluster::metadata_version(*image, leader_) >= cluster::MetadataVersion::kAgreedDeletion;
+  const bool heeded = cluster::all_support(*image, cluster::MetadataVersion::kAgreedDeletion);
   const auto advertised = cluster::advertised_session_ms(*image, options_.node.id);
   return std::min(options_.session_ms, heeded ? advertised.value_or(usual) : usual);
 }

@@ -42,6 +42,8 @@ class Control {
     std::function<std::int64_t()> clock;  ///< milliseconds since 1970
     /// The disk does not answer. The node falls silent, so that others take over what it leads.
     std::function<bool()> stalled;
+    /// The node runs on a copy of its directory, and the controller does not know that yet.
+    std::function<bool()> restored;
   };
   struct Options {
     cluster::ControllerConfig controller;

@@ -296,9 +296,9 @@ Decision Controller::tell_logs(const LogsTold& told) {
 }
 
 /// Takes nodes out of all that they lead and follow in sync. `instead`: what one of them is from
-/// now on. Not `kept`: its records may be gone, so that it cannot be elected either.
+/// now on.
 Decision Controller::fence(const std::vector<NodeId>& nodes, std::optional<Node> instead,
-                           bool kept) {
+                           Disk disk) {
   Change change;
   for (const NodeId id : nodes) {
     heard_ms_.erase(id);
@@ -319,7 +319,9 @@ Decision Controller::fence(const std::vector<NodeId>& nodes, std::optional<Node>
       for (const Node& node : change.nodes) {
         const bool was_in = contains(state.isr, node.id);
         drop(state.isr, node.id);
-        if (!kept) {
+        const auto is_other = [&](NodeId id) { return id != node.id; };
+        const bool last = state.isr.empty() && std::ranges::none_of(state.eligible, is_other);
+        if (disk == Disk::kReplaced || (disk == Disk::kRestored && !last)) {
           drop(state.eligible, node.id);
         } else if (was_in) {
           add(state.eligible, node.id);
@@ -343,7 +345,8 @@ Decision Controller::register_node(const RegisterNode& request, std::int64_t now
   node.life = draft_.version() + 1;
   node.fenced = true;
   node.leaving = false;
-  Decision out = fence({node.id}, node, request.kept && (same || before == nullptr));
+  const Disk own = request.kept ? Disk::kKept : Disk::kRestored;
+  Decision out = fence({node.id}, node, same || before == nullptr ? own : Disk::kReplaced);
   heard_ms_[node.id] = now_ms;
   return out;
 }
@@ -386,7 +389,7 @@ Decision Controller::heartbeat(const Heartbeat& request, std::int64_t now_ms) {
 }
 
 Decision Controller::gone(NodeId node) {
-  return fence({node}, std::nullopt, true);
+  return fence({node}, std::nullopt, Disk::kKept);
 }
 
 void Controller::silent(NodeId node, std::int64_t since_ms) {
@@ -426,7 +429,7 @@ Decision Controller::on_time(std::int64_t now_ms) {
   for (const auto& [id, heard] : heard_ms_)
     if (now_ms - heard > advertised_session_ms(draft_, id).value_or(config_.session_ms))
       silent.push_back(id);
-  if (!silent.empty()) return fence(silent, std::nullopt, true);
+  if (!silent.empty()) return fence(silent, std::nullopt, Disk::kKept);
   if (counted_ != draft_.nodes().size()) return count_again();
   if (Decision chosen = choose_leaders(); !chosen.change.empty()) return chosen;
   if (config_.rebalance_ms == 0 || now_ms - preferred_ms_ < config_.rebalance_ms) return {};

@@ -225,8 +225,14 @@ class Controller {
   [[nodiscard]] Image with(Change change) const;
   [[nodiscard]] Decision commit(Change change);
   [[nodiscard]] Decision add_isr_change(const IsrAsk& ask, Change& change);
+  /// What a fenced node still has of the records that it acknowledged.
+  enum class Disk : std::uint8_t {
+    kKept,      ///< all, so it stays eligible
+    kRestored,  ///< maybe not all, so it stays eligible only where no other replica is
+    kReplaced,  ///< none
+  };
   [[nodiscard]] Decision fence(const std::vector<NodeId>& nodes, std::optional<Node> instead,
-                               bool kept);
+                               Disk disk);
   [[nodiscard]] std::vector<std::vector<NodeId>> place(std::int32_t partitions,
                                                        std::int32_t factor) const;
   [[nodiscard]] std::int32_t replication_factor() const;

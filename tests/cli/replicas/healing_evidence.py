@@ -94,8 +94,26 @@ def test_a_repair_brings_no_deleted_key_back():
         equal(set(keys()), {"churn", "wide", "wider", *map(str, range(400))} - {"7"})
 
 
+def test_a_repair_keeps_no_key_whose_tombstone_was_damaged():
+    with nodes("-c", "log.cleaner.backoff.ms=100", "-c", "log.scrub.interval.ms=100") as cluster:
+        cluster.restart(3, "-c", "log.cleaner.enable=false")
+        cluster.fill("t", [1, 2, 3], "cleanup.policy=compact", "delete.retention.ms=1",
+                     "min.cleanable.dirty.ratio=0", produce=("-K:",))
+        cluster.remote("produce", "t", "-k", "7", "-Z", "-z", "none", "-H", "pad=" + "x" * 100)
+
+        def keys():
+            return cluster.remote("consume", "t", "-F", "%k\n").stdout.split()
+        eventually("the removal of the tombstone",
+                   lambda: cluster.remote("produce", "t", "-k", "churn", stdin="x\n") and "7" not in keys())
+        flip_value(next(path for path in cluster.segments(3, "t") if b"pad" in path.read_bytes()))
+        cluster.wait_log("repaired the", 3)
+        cluster.lead("t", 3)
+        equal(set(keys()), {"churn", *map(str, range(400))} - {"7"})
+
+
 def lose_the_majority_of_a_topic(cluster):
-    """Leaves all nodes stopped. Only node 1 knows the topic, and node 2 is a backup."""
+    """Leaves all nodes stopped. Only node 1 knows of a new topic and of a move, and node 2 is a backup."""
+    cluster.fill("moved", [2])
     cluster.stop(2)
     shutil.copytree(cluster.directory(2), cluster.root / "backup")
     cluster.start(2)
@@ -103,6 +121,8 @@ def lose_the_majority_of_a_topic(cluster):
     cluster.stop(3)
     cluster.remote("topics", "create", "new", "-r", "3")
     cluster.remote("produce", "new", stdin=ALL)
+    cluster.reassign("moved", [1])
+    eventually("the move", lambda: not Path(cluster.directory(2), "moved-0").exists())
     cluster.kill(2)
     cluster.kill(1)
     shutil.rmtree(cluster.directory(2))
@@ -135,8 +155,10 @@ def test_only_a_deleted_topic_is_erased():
         cluster.remote("topics", "create", "later")
         cluster.start(1)
         cluster.wait_log("nor a record of its deletion", 1)
-        kept, = cluster.root.glob("node?/spool.orphans/*")
-        equal(cluster.run("-d", kept, "consume", "new").stdout, ALL)
+        cluster.wait_log("no record of its move", 1)
+        for topic in "new", "moved":
+            kept, = cluster.root.glob(f"node?/spool.orphans/*/{topic}-0")
+            equal(cluster.run("-d", kept.parent, "consume", topic).stdout, ALL)
         equal(list(cluster.root.glob("**/deleted-0*")), [])
         cluster.spool(1, "topics", "verify")
 
