@@ -209,9 +209,12 @@ Result<bool> FileLoader::fingerprint(TrackedFile& file) {
                                packing)}));
     return false;
   }
+  if (tracker_.may_be_draft(file, start)) {
+    timed_.insert(file.path);
+    return false;
+  }
   if (!start.empty() && !std::exchange(file.inspected, true)) taker_.inspect(file.path, start);
-  const std::size_t line = std::min(start.find('\n'), TrackedFile::kLeadBytes - 1) + 1;
-  file.lead = Sample::of(std::string_view(start).substr(0, line));
+  file.lead = TrackedFile::lead_of(start);
   file.head = Sample::of(start);
   return true;
 }
@@ -337,9 +340,9 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   f.stalled = !f.done && !timed;
   dirty_ = true;
   if (!f.done && (last_pass_ || !timed) && (settles || whole))
-    notice(f,
-           fmt::format("'{}': the last {} bytes are held back, because it is still being written",
-                       f.path, r.text.position() - f.stored.bytes));
+    notice(f, fmt::format("'{}': the last {} bytes are held back, because it is still being "
+                          "written or has not settled",
+                          f.path, r.text.position() - f.stored.bytes));
   if (!f.done && (last_pass_ || !timed))
     notice(f, fmt::format("'{}': the last {} bytes are an unfinished record, which is held back "
                           "until it is complete or the file is rotated{}",
@@ -454,7 +457,8 @@ Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
   if (!skipping_ && std::exchange(unsaved_start_, false)) TRY(checkpoint(Save::kNow));
   std::set<std::string_view> behind;  // the homes of files with a backlog
   for (TrackedFile* f : files) {
-    if ((f->stalled && !f->rotated()) || (f->done && !f->gone) || f->failed ||
+    const bool draft = f->head.bytes == 0 && timed_.contains(f->path);
+    if (draft || (f->stalled && !f->rotated()) || (f->done && !f->gone) || f->failed ||
         f->skips != skipping_ || behind.contains(f->home))
       continue;
     auto next = read(*f);

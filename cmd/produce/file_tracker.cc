@@ -20,6 +20,7 @@ constexpr std::size_t kTwinBytes = std::size_t{1} << 20;
 constexpr std::int64_t kPackedMagicBytes = 4;
 constexpr std::int64_t kGoneFilesMax = 1000;
 constexpr std::int64_t kRotatedIdleMs = 5000;
+constexpr std::int64_t kDraftMs = 1000;
 constexpr int kLooksMax = 1000;
 
 bool has_packed_name(const std::string& path) {
@@ -110,9 +111,12 @@ Result<bool> FileTracker::holds(const FoundFile& found, const TrackedFile& file,
 
 /// An editor renames the old version to a backup, and writes the new one in its place. So a backup
 /// continues a file only if nothing else does, and is never a new one.
-bool FileTracker::is_backup(const FoundFile& found) const {
+bool FileTracker::is_backup(const Look& look, const FoundFile& found) const {
   const std::string& path = found.path;
-  return is_backup_of(path, backup_base(path)) && !(found.named() && finder_.names(found.name)) &&
+  if (!is_backup_of(path, backup_base(path)) || (found.named() && finder_.names(found.name)))
+    return false;
+  const auto base = look.found.find(std::string(backup_base(path)));
+  return (base != look.found.end() && base->second.named()) ||
          std::ranges::any_of(files_, [&](const auto& f) { return is_backup_of(path, f.home); });
 }
 
@@ -127,8 +131,11 @@ Result<void> FileTracker::match_identities(Look& look) {
     const TrackedFile& f = files_[i];
     Match& match = look.matches[i];
     if (const auto same = by_id.find(f.version.id);
-        same != by_id.end() && !is_backup(*same->second)) {
-      if (same->second->version != f.version) {
+        same != by_id.end() && !is_backup(look, *same->second)) {
+      if (const std::string& path = same->second->path;
+          f.head.bytes == 0 && path != f.path && path != f.home && !with_home(path).empty()) {
+        match.overwritten = true;  // it was the draft of another file, which it may continue
+      } else if (same->second->version != f.version) {
         TRY_ASSIGN(const bool intact, holds(*same->second, f, options_.whole));
         match.overwritten = !intact;
       }
@@ -148,8 +155,8 @@ Result<void> FileTracker::match_identities(Look& look) {
     const bool blank = found->version.size == 0 && found->path != found->home;
     if (!blank && !passed_.contains(found->version)) look.unknown.push_back(found);
   }
-  const auto age = [this](const FoundFile* f) {
-    return std::tuple(is_backup(*f), f->path == f->home, f->version.modified_ns);
+  const auto age = [&](const FoundFile* f) {
+    return std::tuple(is_backup(look, *f), f->path == f->home, f->version.modified_ns);
   };
   // Of rotations within one clock tick, that with the higher number is older.
   std::ranges::sort(look.unknown, [&](const FoundFile* a, const FoundFile* b) {
@@ -299,7 +306,7 @@ void FileTracker::report_strangers(const Look& look) const {
 
 /// A file is new if it is named, or if it is a rotation that no run has seen under the given name.
 std::optional<TrackedFile> FileTracker::as_new(const Look& look, const FoundFile& found) const {
-  if (is_backup(found)) return std::nullopt;
+  if (is_backup(look, found)) return std::nullopt;
   TrackedFile out;
   out.name = found.name;
   out.home = found.home;
@@ -498,6 +505,13 @@ void FileTracker::apply(Look& look, const FoundFiles& later) {
   }
   add_fresh(std::move(fresh));
   index();
+  for (const FoundFile* found : look.unknown) {
+    if (!found->named() || !is_backup(look, *found)) continue;
+    for (const std::size_t i : with_home(backup_base(found->path)))
+      files_[i].twinned = true;
+    if (!options_.quiet && reported_.insert(found->version.id).second)
+      say(fmt::format("'{}' is named like an editor's backup; skipping it", found->path));
+  }
 }
 
 void FileTracker::add_fresh(std::vector<TrackedFile> fresh) {
@@ -558,12 +572,16 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
     if (!matched && matched.error().code != Errc::kDeleted) return fail(matched.error());
     if (matched) {
       // A rotation in progress could make a file look lost, or new.
-      TRY_ASSIGN(const FoundFiles later, finder_.find(files_, !looked_));
+      TRY_ASSIGN(FoundFiles later, finder_.find(files_, !looked_));
       if (still_valid(look.found, later)) {
         for (std::size_t i = 0; i < files_.size(); ++i)
           if (look.matches[i].lost || look.matches[i].held)
             TRY(report(look, files_[i], look.matches[i]));
         report_strangers(look);
+        std::erase_if(later, [&](const auto& now) {  // their memory serves the new files
+          const auto first = look.found.find(now.first);
+          return first == look.found.end() || first->second.version == now.second.version;
+        });
         apply(look, later);
         break;
       }
@@ -587,6 +605,19 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
     return std::pair(ranks[static_cast<std::size_t>(f - files_.data())], !f->rotated());
   });
   return out;
+}
+
+bool FileTracker::may_be_draft(const TrackedFile& file, std::string_view start) const {
+  if (!options_.follow || options_.whole || file.head.bytes > 0 || file.rotated() ||
+      with_home(file.home).size() > 1 || file.idle_for(kDraftMs))
+    return false;
+  const std::int64_t age_ms = SystemClock().now().value() - file.since_ns / 1'000'000;
+  const Sample lead = TrackedFile::lead_of(start);
+  return std::ranges::any_of(files_, [&](const TrackedFile& f) {
+    return f.lead == lead && f.stored.bytes > 0 && !f.rotated() &&
+           (std::abs(age_ms) < kDraftMs ||
+            (file.version.size <= f.version.size && f.head.begins(start)));
+  });
 }
 
 const TrackedFile* FileTracker::predecessor(const TrackedFile& file) const {

@@ -49,6 +49,9 @@ class FileTracker {
   [[nodiscard]] const FileFinder& finder() const { return finder_; }
 
   [[nodiscard]] FileText::Decoding decoding(const std::string& path, bool at_home) const;
+  /// Whether a file that has just appeared with this `start` may be about to replace another one,
+  /// as with sed -i. A follower then waits a moment.
+  [[nodiscard]] bool may_be_draft(const TrackedFile& file, std::string_view start) const;
   /// Whether the file was rotated and its writer has moved on, as far as can be told.
   [[nodiscard]] bool is_closed(const TrackedFile& file, const OpenFile& open) const;
 
@@ -83,7 +86,7 @@ class FileTracker {
   [[nodiscard]] Result<std::string> start_of(const FoundFile& found, std::size_t bytes) const;
   [[nodiscard]] Result<bool> holds(const FoundFile& found, const TrackedFile& file,
                                    bool exactly) const;
-  [[nodiscard]] bool is_backup(const FoundFile& found) const;
+  [[nodiscard]] bool is_backup(const Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<void> match_identities(Look& look);
   [[nodiscard]] Result<bool> match_content(Look& look, const FoundFile& found) const;
   [[nodiscard]] Result<bool> match_short_copy(Look& look, const FoundFile& found) const;

@@ -53,7 +53,7 @@ Result<void> ProduceLoop::on_skip(Error why) {
     bad_ = std::move(why);
     return {};
   }
-  lacking_ = true;
+  lacking_ = lacking_ || !account_.strict();
   if (is_counted()) return {};
   account_.take();
   return account_.skip(Account::Cause::kBadInput, std::move(why));
@@ -75,9 +75,15 @@ Result<ProduceLoop::Flow> ProduceLoop::set_aside(std::string_view text) {
     return fail(Errc::kConflict, fmt::format("{}; '{}' does not take it either", why.message(),
                                              dead_letters_->name()));
   lacking_ = lacking_ || letter.truncated;
-  if (program_ == nullptr && !is_counted()) {
+  const PartitionId partition = dead_letters_->info().partitions.front();
+  const bool stored =
+      numbers_ && dead_letters_->stored_ahead(numbers_->upcoming().first, partition) >=
+                      numbers_->upcoming().second;
+  if (program_ == nullptr && !stored && !is_counted()) {
     account_.take();
     account_.dead_letter();
+    if (numbers_) run_.unsaved_letters.push_back(numbers_->upcoming());
+    forget_saved_letters();
     if (account_.totals().dead_lettered == 1 && !common_.quiet)
       say(fmt::format("{}; sent to '{}', as further bad records will be", why.message(),
                       dead_letters_->name()));
@@ -85,10 +91,27 @@ Result<ProduceLoop::Flow> ProduceLoop::set_aside(std::string_view text) {
   // Each record number stands for one choice of the partitioner.
   if (numbers_ && !std::exchange(chose_partition_, false))
     (void)topic_->partition_for(std::nullopt);
-  const PartitionId partition = dead_letters_->info().partitions.front();
   const bool sent = numbers_ ? numbers_->send(*dead_letters_, partition, letter.record)
                              : dead_letters_->send(partition, letter.record);
   return sent ? Flow::kOn : Flow::kStop;
+}
+
+void ProduceLoop::forget_saved_letters() {
+  for (auto& letters = run_.unsaved_letters; !letters.empty(); letters.pop_front()) {
+    const auto& saved = producer_.resume_file()->state.done.sources;
+    const auto [source, number] = letters.front();
+    if (source >= std::ssize(saved) || saved[static_cast<std::size_t>(source)].next <= number)
+      break;
+  }
+}
+
+/// Sets the account to what the target has. Dead letters that it lacks stay counted only if the
+/// command `goes_on` to send them again.
+void ProduceLoop::count_stored(bool goes_on) {
+  forget_saved_letters();
+  account_.dead_letter(-std::ssize(run_.unsaved_letters));
+  run_.restarts.count_stored(producer_, account_);
+  if (goes_on) account_.dead_letter(std::ssize(run_.unsaved_letters));
 }
 
 /// A terminal gives one line to each read. One that it has cut is a bad record.
@@ -468,7 +491,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   const bool closing_failed = done && pumped && !closed && closed.error().code != Errc::kCancelled;
   if (closing_failed) check(closed);
   if (reporter_ != nullptr && reporter_->failed()) output_problem_ = reporter_->problem();
-  run_.restarts.count_stored(producer_, account_);
+  count_stored(run_.restarts.wanted() && status_ == status::kOk);
   // With a resume file, they are read again, or an earlier run has stored them.
   if (options_.resume && status_ == status::kOk) account_.give_back_pending();
   if (run_.restarts.wanted() && status_ == status::kOk) return;
@@ -558,10 +581,12 @@ int ProduceLoop::run() {
       std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
         return refusal.first.second < file->source(refusal.first.first).next;
       });
-      run_.restarts.count_stored(producer_, account_);
+      count_stored(true);
+      const std::int64_t letters =
+          account_.totals().dead_lettered - std::ssize(run_.unsaved_letters);
       if (!run_.stored_before) run_.stored_before = file->state.done.count;
-      taken_earlier_ = std::max<std::int64_t>(
-          file->state.done.count - *run_.stored_before - account_.totals().dead_lettered, 0);
+      taken_earlier_ =
+          std::max<std::int64_t>(file->state.done.count - *run_.stored_before - letters, 0);
     }
     return options_.command.empty() ? Result<void>() : command_.start(options_.command);
   };

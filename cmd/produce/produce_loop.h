@@ -1,6 +1,7 @@
 #pragma once
 /// One attempt of `spool produce`. Another follows where Restarts asks for it.
 
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -34,6 +35,8 @@ struct ProduceRun {
   /// By source, the place of the last skipped record, which a restart may read again.
   std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>> skipped = {};
   std::map<std::pair<std::int32_t, Offset>, int> refused_letters = {};
+  /// The sources and numbers of the dead letters that are counted, and in no checkpoint yet.
+  std::deque<std::pair<std::int32_t, Offset>> unsaved_letters = {};
   /// Of the program. The last attempt reads up to its record, so that the checkpoint is exactly
   /// there, and the file may be corrected from there on.
   std::optional<Error> failure = {};
@@ -105,6 +108,8 @@ class ProduceLoop final : private TextTaker {
   }
   [[nodiscard]] Result<void> on_skip(Error why);
   [[nodiscard]] bool is_counted();
+  void forget_saved_letters();
+  void count_stored(bool goes_on);
   [[nodiscard]] Result<Flow> set_aside(std::string_view text);
   [[nodiscard]] Result<void> drop_cut_line(std::size_t from);
   [[nodiscard]] bool any_failed();

@@ -1,5 +1,6 @@
 #include "produce/tracked_file.h"
 
+#include <algorithm>
 #include <iterator>
 #include <sstream>
 
@@ -23,6 +24,10 @@ void each_saved_field(auto& f, auto visit) {
 }
 
 }  // namespace
+
+Sample TrackedFile::lead_of(std::string_view start) {
+  return Sample::of(start.substr(0, std::min(start.find('\n'), kLeadBytes - 1) + 1));
+}
 
 bool TrackedFile::idle_for(std::int64_t ms) const {
   return SystemClock().now().value() - version.modified_ns / 1'000'000 >= ms ||

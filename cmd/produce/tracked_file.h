@@ -56,6 +56,7 @@ struct TrackedFile {
   bool noticed = false;         ///< and the user was told
   std::int64_t changed_ms = 0;  ///< when this process saw a new version, by the steady clock
 
+  [[nodiscard]] static Sample lead_of(std::string_view start);
   [[nodiscard]] bool rotated() const { return gone || superseded || path != home; }
   /// Whether it has not changed for that long.
   [[nodiscard]] bool idle_for(std::int64_t ms) const;

@@ -260,6 +260,9 @@ std::string format_resume_state(const ResumeState& state, const ResumeDigest* ba
   std::string out = base != nullptr ? std::string(kUpdateLine)
                                     : fmt::format("spool {} {}\n", command_of(state.kind),
                                                   version_of(state.kind));
+  // Unused pages cost nothing, but growing would hold the text twice.
+  constexpr std::size_t kBytesPerSource = 512;
+  if (base == nullptr) out.reserve(state.done.sources.size() * kBytesPerSource);
   if (base == nullptr) base = &none;
   format_point(state.done, *base, "", out);
   if (state.transactional_id.empty()) {

@@ -19,6 +19,7 @@ namespace spool {
 namespace {
 
 constexpr std::string_view kCsvSeparators = "\t,;|";
+constexpr std::string_view kEndOfDump = "\\.";
 constexpr std::string_view kEscapedAdvice =
     "; if quotes are ordinary characters, as in a database's dump, use --input tsv-escaped";
 
@@ -91,7 +92,9 @@ class CsvObjectReader final : public RecordReader {
   Piece next(std::string_view buffer, bool eof) override {
     line = lines_ + 1;
     if (buffer.empty()) return {eof ? Kind::kEnd : Kind::kNeedMore, 0, {}};
-    if (csv_line_end(buffer) > 0) {
+    // In a dump of one column, an empty line is an empty string.
+    const std::size_t columns = options_.has_header ? names_.size() : options_.columns.size();
+    if (csv_line_end(buffer) > 0 && !(options_.escaped && columns == 1 && !after_cr_)) {
       if (after_cr_ && buffer[0] == '\n') --lines_;
       return consume(Kind::kSkipped, buffer, 0, 0);
     }
@@ -365,7 +368,7 @@ class CsvObjectReader final : public RecordReader {
     Kind kind = Kind::kSkipped;
     const bool blank_line = names_.size() > 1 && scanner_.cells().size() == 1 &&
                             text.find_first_not_of(" \t") == text.npos;
-    if (!blank_line && !is_empty_row(scanner_)) {
+    if (!blank_line && (options_.escaped ? text != kEndOfDump : !is_empty_row(scanner_))) {
       kind = convert(text) ? Kind::kRecord : Kind::kBad;
       if (kind == Kind::kRecord) check_first_row();
       if (kind == Kind::kRecord) check_row(text);

@@ -285,7 +285,11 @@ Result<void> ReplayWriter::checkpoint(Save save) {
   (void)flush();
   if (!status_) return status_;
   Then then;
-  if (tail_) then = [this, state = tail_->snapshot()] { return resume_->save(state); };
+  if (tail_ && save == Save::kBeside) {
+    then = [this, state = tail_->snapshot()] { return resume_->save(state); };
+  } else if (tail_) {  // this thread waits, so the other one needs no copy
+    then = [this, &state = tail_->snapshot()] { return resume_->save(state); };
+  }
   note(begin_sync(std::move(then)));
   return save == Save::kBeside ? status_ : await_checkpoint();
 }

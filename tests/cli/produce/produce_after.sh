@@ -85,3 +85,20 @@ spool produce wide wide.log --resume wide.state
 printf '!\0\n\0' >>wide.log
 spool produce wide wide.log --resume wide.state
 expect_eq "$(printf 'h\303\251 h\303\251 ! ')" "$(got wide)"
+
+# A backup is not loaded, be it there from the start or the only file left.
+mkdir edited
+seq 2 | tee edited/a >edited/a~
+for _ in 1 2; do
+	spool produce edited 'edited/*' --resume edited.state --settle 0s --after delete 2>err
+	expect_err_has "a~' is named like an editor's backup" "a' stays"
+done
+expect_eq '1 2 ' "$(got edited)"
+
+# --strict skips nothing, so the corrected file may go.
+mkdir strict
+for line in bad k:2; do
+	printf 'k:1\n%s\n' "$line" >strict/a
+	run spool produce strict 'strict/*' -K: --on-bad skip --strict --resume strict.state --settle 0s --after delete
+done
+expect_eq '1 2 |' "$(got strict)|$(left strict)"

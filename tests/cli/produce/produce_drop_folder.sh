@@ -60,3 +60,21 @@ exec 7>&-
 spool produce holed app.log --resume holed.state 2>err
 spool consume holed >out
 expect_out '1\n2\n3\n4\n'
+
+# sed -i writes the new version under another name, which a follower may see first.
+mkdir fixed
+echo 1 >fixed/a
+start spool produce fixed 'fixed/*' -f --resume fixed.state 2>err
+eventually 30 has fixed '1 '
+: >fixed/draft
+echo other >fixed/b
+eventually 30 has fixed '1 other '
+freeze "$pid"
+seq 2 >>fixed/draft
+mv fixed/draft fixed/a
+kill -CONT "$pid"
+eventually 30 has fixed '1 other 2 '
+cp fixed/a fixed/copy
+eventually 30 has fixed '1 other 2 1 2 '
+kill "$pid"
+finish "$pid" 30

@@ -26,6 +26,10 @@ spool produce escaped dump.tsv --input tsv-escaped
 run spool consume escaped
 # shellcheck disable=SC1003  # backslashes for printf
 expect_out '{"id":"1","text":"\\"Blue\\" songs"}\n{"id":"2","text":null}\n{"id":"3","text":"a\\tb\\nc\\\\NAB"}\n{"id":"4","text":"one\\ntwo"}\n'
+printf '\na\n\n\\.\n' | spool produce blanks --input tsv-escaped --no-header --columns v
+printf 'v\tw\n\t\n' | spool produce blanks --input tsv-escaped
+run spool consume blanks
+expect_out '{"v":""}\n{"v":"a"}\n{"v":""}\n{"v":"","w":""}\n'
 run spool produce quoted dump.tsv --input tsv
 expect_status 5
 expect_err_has tsv-escaped
