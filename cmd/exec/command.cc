@@ -24,6 +24,7 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kKillAfterMs = 1000;
+constexpr std::int64_t kLateOutputMs = 3000;
 constexpr int kEndPollMs = 20;
 constexpr std::size_t kErrorsKeptBytes = 2048;
 constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
@@ -290,6 +291,18 @@ void Command::relay_errors() {
   kept.erase(0, kept.size() - std::min(kept.size(), kErrorsKeptBytes));
 }
 
+/// Processes that outlive the command, as with bash's >(...), may still print its results. A daemon
+/// never closes the pipe, so the wait ends after a while, and later commands are spared it.
+bool Command::awaits_late_output() {
+  if (status_ != 0 || output_fd_ < 0 || terminated_ || runner_.leaves_daemons_) return false;
+  if (!exited_ms_) exited_ms_ = steady_ms();
+  if (steady_ms() - *exited_ms_ < kLateOutputMs) return true;
+  runner_.leaves_daemons_ = true;
+  say("warning: the command has left a process that keeps its standard output open, and whatever "
+      "that prints is dropped; wait for it in the command, or redirect its output");
+  return false;
+}
+
 const std::optional<CommandEnd>& Command::poll() {
   if (end_) return end_;
   if (!status_) {
@@ -306,6 +319,7 @@ const std::optional<CommandEnd>& Command::poll() {
   if (output_ == Output::kKept && kept_whole_) {
     kept_whole_ = keep_output();
     if (!kept_whole_) stop(false);
+    if (awaits_late_output()) return end_;
     if (!kept_whole_ || status_) close_fd(output_fd_);
   }
   if (!status_ && signal_overdue()) {

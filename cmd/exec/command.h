@@ -41,6 +41,7 @@ class CommandRunner {
   SignalWitness witness_;
   std::int64_t started_ = 0;
   std::vector<int> daemon_fds_;
+  bool leaves_daemons_ = false;  ///< on a standard output
 };
 
 /// Sets up the signals. Errc::kUsage for an empty command or a shell syntax error.
@@ -74,6 +75,7 @@ class Command final : public Process {
  private:
   [[nodiscard]] Result<std::size_t> read_pipe(Buffer& into, std::size_t most);
   [[nodiscard]] Result<void> keep_output();
+  [[nodiscard]] bool awaits_late_output();
   void terminate();
   void relay_errors();
 
@@ -94,6 +96,7 @@ class Command final : public Process {
   bool terminated_ = false;
   bool interrupted_ = false;
   std::optional<std::int64_t> kill_at_ms_;
+  std::optional<std::int64_t> exited_ms_;
   std::optional<int> status_;  ///< of the shell
   CommandEnd ending_;
   std::optional<CommandEnd> end_;

@@ -19,7 +19,9 @@ class CopySink final : public Sink {
     results_.complete(p.id, p.delivered, 1);
     return true;
   }
-  bool accepts(const ConsumedPartition& /*p*/) const override { return results_.accepts(); }
+  bool accepts(const ConsumedPartition& /*p*/) const override {
+    return results_.accepts() && !results_.full();
+  }
   bool busy(int id) const override { return results_.has(id); }
   bool idle() const override { return results_.empty(); }
   bool working() const override { return !idle(); }

@@ -106,6 +106,7 @@ class ExecSink final : public Sink {
 
 bool ExecSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) {
   if (const auto refusal = results_.refusal(p)) return reject(p, *refusal);
+  results_.warn_if_split(p.at(), record);
   JobLane& lane = lanes_[p.id];
   Job& job = fills(lane) ? lane.jobs.back() : lane.add(options_, p.at(), ++serial_);
   context_.printer.print(record_context(p, record, ++context_.records),
@@ -262,6 +263,9 @@ Result<void> ExecSink::on_failure(Job& job, Outcome outcome, const CommandEnd& e
       return {};
     }
     case Action::kRunFirstHalf:
+      if (end.timed_out)
+        context_.notice(fmt::format("{}: {}; running its batch again in halves",
+                                    context_.place(job.at, job.first()), why));
       job.schedule(Stage::kWaiting);
       return {};
     case Action::kDeadLetter:

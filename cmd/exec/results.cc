@@ -16,6 +16,8 @@ constexpr std::int64_t kFailuresWarned = 10;
 constexpr std::int64_t kCaughtUpCommitMs = 10;
 /// So many records without a result are worth a warning before the input pauses.
 constexpr std::int64_t kFruitlessRecords = 10'000;
+/// About what a batch adds to each record.
+constexpr std::size_t kRecordFraming = 8;
 constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
 
 FramingOptions framing_of_outputs(const SinkContext& context, std::size_t record_bytes_max) {
@@ -107,6 +109,7 @@ Result<void> Results::open() {
   // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
   if (!producing.transactional_name.empty()) TRY(producer->abort_transaction());
   producer_ = std::move(producer);
+  bytes_max_ = producer_->transaction_bytes_max();
   broken_ = false;
   return {};
 }
@@ -125,6 +128,7 @@ Result<void> Results::settle() {
 
 Result<void> Results::send(TopicProducer& to, PartitionId partition, const ProducerRecord& record) {
   holds_records_ = true;
+  staged_bytes_ += record.bytes() + kRecordFraming;
   if (to.send(partition, record)) return {};
   TRY(producer_->finish());
   return fail(Errc::kCancelled, "cancelled");
@@ -256,6 +260,20 @@ Result<bool> Results::add_plain(std::string_view value, const Origin& origin) {
   const auto partition = partition_of(record, std::nullopt, topic, origin);
   TRY(send(topic, partition ? *partition : topic.partition_for(record.key), record));
   return true;
+}
+
+void Results::warn_if_split(const TopicPartition& at, const RecordView& record) {
+  const ConsumeOptions& options = context_.options;
+  if (!options.group.to || options.json || options.format || warned_of_split_) return;
+  const auto has = [](const std::optional<std::string_view>& text, std::string_view delimiter) {
+    return text && !delimiter.empty() && text->find(delimiter) != std::string_view::npos;
+  };
+  const bool key = options.key_delimiter && has(record.key, *options.key_delimiter);
+  warned_of_split_ = key || (options.group.batch > 1 && has(record.value, options.delimiter));
+  if (warned_of_split_)
+    context_.notice(fmt::format(
+        "warning: {}: the {} contains its delimiter, so results may be split there; use -J",
+        context_.place(at, record.offset), key ? "key" : "value"));
 }
 
 Result<void> Results::copy(const ConsumedPartition& from) {
@@ -390,7 +408,7 @@ void Results::complete(int id, Offset next, std::int64_t records) {
 
 bool Results::due() const {
   const std::int64_t ms = steady_ms() - committed_ms_;
-  return !notices_.empty() || ms >= Committer::kTickMs ||
+  return !notices_.empty() || fills_link() || ms >= Committer::kTickMs ||
          (ms >= kCaughtUpCommitMs && !context_.has_input());
 }
 
@@ -420,6 +438,8 @@ void Results::committed() {
   for (const std::string& text : std::exchange(notices_, {}))
     context_.notice(text);
   holds_records_ = refused_ = false;
+  staged_bytes_ = 0;
+  if (producer_) bytes_max_ = producer_->transaction_bytes_max();
   if (state) state->committed();
   waiting_.reset();
   committed_ms_ = steady_ms();
@@ -439,8 +459,9 @@ void Results::warn_if_fruitless() {
 }
 
 void Results::discard() {
-  context_.account().give_back(std::exchange(staged_records_, 0) + std::ssize(notices_));
+  context_.give_back(std::exchange(staged_records_, 0) + std::ssize(notices_));
   staged_results_ = 0;
+  staged_bytes_ = 0;
   if (state) state->discard();
   if (std::exchange(holds_records_, false) && producer_) producer_->discard();
   staged_.clear();

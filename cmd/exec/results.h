@@ -49,6 +49,9 @@ class Results {
                                  bool send = true);
   /// What add() does with a line that is only a value. False if it needs more than that.
   [[nodiscard]] Result<bool> add_plain(std::string_view value, const Origin& origin);
+  /// For a record that goes to the command: says once if its text would come back as another
+  /// record.
+  void warn_if_split(const TopicPartition& at, const RecordView& record);
   /// Adds the partition's current record unchanged.
   [[nodiscard]] Result<void> copy(const ConsumedPartition& from);
   struct DeadLetter {
@@ -70,7 +73,12 @@ class Results {
   /// After a broker has refused a result: the most records that a transaction should have, until
   /// one is refused alone.
   [[nodiscard]] std::optional<std::int64_t> narrowed() const { return narrowed_; }
-  [[nodiscard]] bool full() const { return narrowed_ && staged_records_ >= *narrowed_; }
+  /// How many bytes of results a commit can send in time, and whether so many were added.
+  [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
+  [[nodiscard]] bool fills_link() const { return staged_bytes_ >= bytes_max_; }
+  [[nodiscard]] bool full() const {
+    return fills_link() || (narrowed_ && staged_records_ >= *narrowed_);
+  }
   /// What refuse() was told of the partition's current record.
   [[nodiscard]] std::optional<Error> refusal(const ConsumedPartition& partition) const;
   /// All that the assignment's records below `next` have led to was added. `records` of them are
@@ -138,6 +146,8 @@ class Results {
   std::vector<std::string> notices_;  ///< one for each staged dead letter
   std::int64_t staged_records_ = 0;
   std::int64_t staged_results_ = 0;
+  std::size_t staged_bytes_ = 0;
+  std::size_t bytes_max_ = SIZE_MAX;
   bool holds_records_ = false;
   bool warned_of_nothing_ = false;
   bool warned_of_fragments_ = false;
@@ -145,6 +155,7 @@ class Results {
   bool in_doubt_ = false;
   bool broken_ = false;  ///< by an outage; settle() replaces the producer
   bool spoiled_ = false;
+  bool warned_of_split_ = false;
   bool warned_of_key_ = false;
   bool warned_of_topic_ = false;
   bool warned_of_key_schema_ = false;

@@ -25,6 +25,8 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kFastAnswers = 100'000;
+/// About so much is under way in wide pipes, and must fit into one transaction.
+constexpr std::size_t kWidePipesBytes = std::size_t{1} << 20;
 constexpr std::size_t kLetterBytesMax = std::size_t{4} << 20;
 /// A command without input is watched for so long, and twice the time that its first line took.
 constexpr std::int64_t kProbeMs = 500;
@@ -93,7 +95,9 @@ class StreamSink final : public Sink {
   bool may_send(int id) const {
     return only_lane_ ? *only_lane_ == id : retries_.empty() || !retries_.contains(id);
   }
-  bool has_room() const { return letter_bytes_ < kLetterBytesMax && (!run_ || run_->has_room()); }
+  bool has_room() const {
+    return letter_bytes_ < kLetterBytesMax && !results_.fills_link() && (!run_ || run_->has_room());
+  }
   bool has_input() const;
   bool reads() const { return !context_.output.congested(); }
   std::int64_t attempt() const;
@@ -257,6 +261,7 @@ bool StreamSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*
                                          fits.error().context));
     return false;
   }
+  if (record.key) results_.warn_if_split(p.at(), record);
   if (sent_ == answered_) steering_.begin_round(steady_ms());
   take(p);
   if (sent_++ == 0) {
@@ -422,11 +427,12 @@ Result<void> StreamSink::on_end() {
   } else if (!trials_.verified() && answered_ > 0 && probed_lines_ == 0 && !finishing_ &&
              (answered_ < sent_ || !run_->has_read_all())) {
     begin_probe();  // a greeting would make up for the first record that it left
-  } else if (const std::int64_t missing = sent_ - answered_; missing == 0) {
+  } else if (answered_ == sent_) {
     trials_.passed(sent_ + sent_before_);
     drop_run();
     done = commit();
   } else {
+    const std::int64_t missing = sent_before_ + sent_ - run_->answers();
     const bool left = run_->failure() || !run_->has_read_all() || trials_.retires();
     if (finishing_ || (run_->answers() == 0 && (sent_ == 1 || !left)) ||
         (!left && !trials_.fell_short(sent_)))
@@ -489,7 +495,7 @@ StreamSteering::Sight StreamSink::sight(bool delivered) {
   s.revoked = std::ranges::any_of(lanes_, [&](const auto& lane) {
     return context_.subscription.find(lane.first)->state == ConsumedPartition::State::kRevoking;
   });
-  s.pressed = context_.pressed && !s.has_input;
+  s.pressed = (context_.pressed && !s.has_input) || results_.fills_link();
   s.delivered = delivered;
   s.commit_due = results_.due();
   s.reads_ahead = [this] { return run_->reads_ahead(); };
@@ -498,7 +504,9 @@ StreamSteering::Sight StreamSink::sight(bool delivered) {
 
 Result<void> StreamSink::steer(bool delivered) {
   using Step = StreamSteering::Step;
-  if (steering_.is_fast() || run_->answers() > kFastAnswers) run_->widen_pipes();
+  if ((steering_.is_fast() || run_->answers() > kFastAnswers) &&
+      results_.bytes_max() >= kWidePipesBytes)
+    run_->widen_pipes();
   const Step step = steering_.steer(sight(delivered), steady_ms());
   if (step == Step::kClose) run_->close_input();
   if (step == Step::kTimeOut) run_->stop(true);

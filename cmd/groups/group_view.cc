@@ -106,33 +106,59 @@ Result<void> LogEnds::find_time(const std::vector<TopicPartition>& partitions, T
   return {};
 }
 
-Result<std::optional<TimestampMs>> LagProbe::first_unread(LogEnds& ends, const OffsetRow& row) {
-  const LogRange range{*row.log_end - *row.lag, *row.log_end};
-  auto& [probed, answer] = known_[row.at];
-  if (probed.start == range.start && probed.end == range.end) return answer;
-  if (forbidden_.contains(row.at.topic)) return fail(forbidden_.at(row.at.topic));
-  TRY_ASSIGN(const TopicInfo* const topic, ends.topic(row.at.topic));
-  const auto time = admin_.first_record_time(*topic, row.at.partition, range);
-  if (!time && time.error().code == Errc::kDenied) forbidden_.emplace(row.at.topic, time.error());
-  TRY_ASSIGN(answer, time);
-  probed = range;
-  return answer;
+void LagProbe::probe(LogEnds& ends, std::span<const OffsetRow> rows) {
+  std::vector<Admin::Probe> probes;
+  for (const OffsetRow& row : rows) {
+    if (row.lag.value_or(0) == 0) continue;
+    const LogRange range{*row.log_end - *row.lag, *row.log_end};
+    auto& [probed, time] = known_[row.at];
+    if (time && probed.start == range.start && probed.end == range.end) continue;
+    probed = range;
+    time = std::nullopt;
+    const auto topic = forbidden_.contains(row.at.topic) ? fail(forbidden_.at(row.at.topic))
+                                                         : ends.topic(row.at.topic);
+    if (topic) probes.push_back({*topic, row.at.partition, range});
+    if (!topic) time = fail(topic.error());
+  }
+  admin_.probe_first_records(probes);
+  for (const Admin::Probe& p : probes) {
+    if (!p.time && p.time.error().code == Errc::kDenied)
+      forbidden_.emplace(p.topic->name, p.time.error());
+    known_.at({p.topic->name, p.partition}).second = p.time;
+  }
 }
 
-Result<std::int64_t> LagProbe::lag_ms(LogEnds& ends, const OffsetRow& row) {
-  if (row.lag == 0) return 0;
-  TRY_ASSIGN(const auto time, first_unread(ends, row));
-  if (time && *time < TimestampMs(0))
-    return fail(Errc::kIo, fmt::format("{}-{}: the age of the lag is unknown, because the next "
-                                       "record is in an open transaction or has no timestamp",
-                                       row.at.topic, row.at.partition.value()));
-  return time ? std::max<std::int64_t>(SystemClock().now() - *time, 0) : 0;
+void LagProbe::add_ages(LogEnds& ends, std::span<OffsetRow> rows) {
+  probe(ends, rows);
+  for (OffsetRow& row : rows) {
+    if (row.lag == 0) row.lag_ms = 0;
+    if (row.lag.value_or(0) == 0) continue;
+    const auto& time = known_.at(row.at).second;
+    if (!time) {
+      row.unknown = time.error();
+    } else if (*time && **time < TimestampMs(0)) {
+      row.unknown = Error{
+          Errc::kIo, 0,
+          fmt::format(
+              "{}-{}: the age of the lag is unknown, because the next record has no timestamp",
+              row.at.topic, row.at.partition.value())};
+    } else {
+      row.lag_ms = *time ? std::max<std::int64_t>(SystemClock().now() - **time, 0) : 0;
+    }
+  }
 }
 
 bool LagProbe::exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::int64_t limit) {
-  for (const OffsetRow& row : rows) {
+  std::size_t probed = 0;
+  for (std::size_t i = 0; i < rows.size(); ++i) {
+    const OffsetRow& row = rows[i];
+    // In growing steps, because the first row often decides.
+    if (i == probed) {
+      probed = std::min(4 * i + 1, rows.size());
+      probe(ends, std::span(rows).subspan(i, probed - i));
+    }
     if (row.lag.value_or(0) == 0) continue;
-    const auto unread = first_unread(ends, row);
+    const auto& unread = known_.at(row.at).second;
     if (!unread && !std::exchange(quiet_, true))
       say("transaction markers count as lag: " + unread.error().message());
     if (!unread || *unread) limit -= *row.lag;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -86,16 +87,16 @@ class LagProbe {
   LagProbe(Admin& admin, bool quiet) : admin_(admin), quiet_(quiet) {}
   /// Whether the partitions that have a record left to read lag by more than `limit` in total.
   [[nodiscard]] bool exceeds(LogEnds& ends, const std::vector<OffsetRow>& rows, std::int64_t limit);
-  /// The age of the row's first unread record; 0 if there is none.
-  [[nodiscard]] Result<std::int64_t> lag_ms(LogEnds& ends, const OffsetRow& row);
+  /// Gives each row the age of its first unread record; 0 if there is none.
+  void add_ages(LogEnds& ends, std::span<OffsetRow> rows);
 
  private:
-  [[nodiscard]] Result<std::optional<TimestampMs>> first_unread(LogEnds& ends,
-                                                                const OffsetRow& row);
+  /// Puts the rows that lag into `known_`.
+  void probe(LogEnds& ends, std::span<const OffsetRow> rows);
 
   Admin& admin_;
   bool quiet_;
-  std::map<TopicPartition, std::pair<LogRange, std::optional<TimestampMs>>> known_;
+  std::map<TopicPartition, std::pair<LogRange, Result<std::optional<TimestampMs>>>> known_;
   std::map<std::string, Error> forbidden_;
 };
 

@@ -269,14 +269,10 @@ Result<Look> look(Admin& admin, LagProbe& probe, const Args& args, const GroupsC
                       g.name, g.state()));
     if (!needs_rows) continue;
     TRY_ASSIGN(auto rows, offset_rows(ends, g, command.topics));
+    if (ages) probe.add_ages(ends, rows);
     std::int64_t lag = 0;
-    for (OffsetRow& row : rows) {
+    for (const OffsetRow& row : rows) {
       lag += row.lag.value_or(0);
-      if (ages && row.lag) {
-        const auto age = probe.lag_ms(ends, row);
-        if (age) row.lag_ms = *age;
-        if (!age) row.unknown = age.error();
-      }
       if (row.lag_ms > out.lag_ms) {
         out.lag_ms = *row.lag_ms;
         out.oldest = fmt::format("group '{}' has not read a record of {}-{}", g.name, row.at.topic,

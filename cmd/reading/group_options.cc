@@ -66,6 +66,13 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
                       "-J, so that each result can name its topic",
                       *out.to));
   }
+  const auto is_input = [&](const std::string& name) {
+    return std::ranges::count(args.words(), name) + std::ranges::count(args.list("topic"), name) >
+           0;
+  };
+  if (out.exec && args.has("follow") && is_input(*out.to) && !args.has("quiet"))
+    say(fmt::format("warning: --to '{}' is also an input, so each result is processed again",
+                    *out.to));
   if (out.exec) return {};
   for (const std::string_view name :
        {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "control"})
@@ -74,8 +81,7 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
           Errc::kUsage,
           fmt::format("--to without --exec copies records unchanged, so --{} does not apply",
                       name));
-  if (std::ranges::count(args.words(), *out.to) + std::ranges::count(args.list("topic"), *out.to) >
-      0)
+  if (is_input(*out.to))
     return fail(Errc::kUsage, fmt::format("--to: topic '{}' would be copied into itself", *out.to));
   return {};
 }

@@ -28,8 +28,9 @@ Offset offset_of(const Bound& bound, const Fetcher& log, const OffsetsByTime& by
   return bound.offset_in(log.log_start, log.last_stable);
 }
 
-Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const OffsetSpec& bounds,
+Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const RangeQuery& query,
                        const OffsetsByTime& by_time, PartitionReader& reader) {
+  const OffsetSpec bounds = bounds_for(options, reader.at().partition, query);
   const Fetcher& log = *reader.fetcher;
   const auto& notice = consumer.options.notice;
   if (bounds.until) {
@@ -43,9 +44,10 @@ Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const 
         notice(fmt::format("{}: the requested end is offset {}{}", log.name(), stop.value(), hint));
     }
   }
-  TRY_ASSIGN(reader.start,
-             retained_from(consumer, log, offset_of(bounds.from.value_or(Bound{}), log, by_time),
-                           reader.until));
+  reader.start = offset_of(bounds.from.value_or(Bound{}), log, by_time);
+  if (!query.keeps_deleted) {
+    TRY_ASSIGN(reader.start, retained_from(consumer, log, reader.start, reader.until));
+  }
   // A follower can wait for records that an open transaction hides.
   const Offset last = options.follow ? log.high_watermark : log.last_stable;
   if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {
@@ -138,9 +140,7 @@ Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
     TRY_ASSIGN(by_time[time], consumer.offsets_for_time(fetchers, TimestampMs(time)));
   }
   for (PartitionReader* reader : readers)
-    if (reader->fetcher->available)
-      TRY(set_range(consumer, options, bounds_for(options, reader->at().partition, query), by_time,
-                    *reader));
+    if (reader->fetcher->available) TRY(set_range(consumer, options, query, by_time, *reader));
   return {};
 }
 

@@ -29,6 +29,7 @@ struct RangeQuery {
   bool from_log_start = false;  ///< ignores the start that the options give
   /// For partitions that were unavailable when the command began: `-o end` means this time.
   std::optional<TimestampMs> began = {};
+  bool keeps_deleted = false;  ///< a start may stay below the log's, and is not reported as a loss
 };
 /// Loads the readers' offsets and sets the range of those that are available.
 [[nodiscard]] Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,

@@ -392,6 +392,12 @@ void Subscription::report_own_offsets(const PartitionOffsets& own,
   for (const ConsumedPartition* p : in_state(State::kAssigned)) {
     const Offset theirs = own.contains(p->at()) ? own.at(p->at()) : Offset(0);
     const Offset ours = committed.contains(p->at()) ? committed.at(p->at()) : Offset(0);
+    if (p->explicit_start) continue;
+    if (own.contains(p->at()) && theirs < ours && group_.dead_letter)
+      consumer_.options.notice(
+          fmt::format("--offsets-from returns {} from offset {} to {}; a record in between that "
+                      "fails again is dead-lettered again",
+                      p->name(), ours.value(), theirs.value()));
     if (!own.contains(p->at()) && ours > Offset(0))
       consumer_.options.notice(
           fmt::format("warning: --offsets-from has no line for {}, which continues at the group's "
@@ -433,6 +439,13 @@ Result<void> Subscription::try_start_assigned() {
       note_unavailable(*p);
       continue;
     }
+    if (own->contains(p->at()) && own->at(p->at()) > p->fetcher->high_watermark &&
+        !p->explicit_start)
+      return fail(
+          Errc::kOutOfRange,
+          fmt::format("--offsets-from has offset {} for {}, which ends at {}; if the topic was "
+                      "recreated or has lost records, correct the stored position",
+                      own->at(p->at()).value(), p->name(), p->fetcher->high_watermark.value()));
     std::optional<Offset> offset = p->uncommitted;
     if (!offset && offsets.contains(p->at())) offset = offsets.at(p->at());
     TRY_ASSIGN(const Start::Reason reason, choose_start(*p, offset, at_reset_time));

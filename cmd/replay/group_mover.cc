@@ -161,8 +161,9 @@ Result<bool> GroupMover::replaces(const std::string& name, const CopiedPartition
   if (present == place.offset) return false;
   const Offset begin = copy.ranges != nullptr ? copy.ranges->begin().target : Offset(0);
   if (present < std::min(begin, place.offset)) {
-    TRY_ASSIGN(const auto unread,
-               target_->first_record_time(*copy.target, copy.partition, {present, begin}));
+    Admin::Probe probe{&*copy.target, copy.partition, {present, begin}};
+    target_->probe_first_records({&probe, 1});
+    TRY_ASSIGN(const auto unread, probe.time);
     if (unread) return leave("it has not read the records that were there before the copy");
   }
   if (present < place.offset || (copy.fresh && first) || ours) return true;

@@ -318,7 +318,7 @@ Result<void> Replayer::copy() {
   VerbatimCopy* now_copying = nullptr;
   const std::int64_t records_before = run_.records;
   const std::int64_t bytes_before = run_.bytes;
-  VerbatimCopy copy(*ends_.store, *ends_.writer, [&]() -> Result<bool> {
+  VerbatimCopy copy(consumer_, *ends_.store, *ends_.writer, [&]() -> Result<bool> {
     if (now_copying->end() > source->done) {
       source->done = now_copying->end();
       const std::int64_t more = records_before + now_copying->records() - run_.records;
@@ -334,8 +334,6 @@ Result<void> Replayer::copy() {
   });
   now_copying = &copy;
   const bool follow = options_.read.follow;
-  if (follow)
-    copy.on_gap = [&](Offset end) { return retained_from(consumer_, *source->fetcher, end); };
   for (bool first = true;; first = false) {
     if (follow) TRY(load_source_ends());
     for (ReplaySource& s : sources_) {
@@ -365,11 +363,7 @@ Result<void> Replayer::copy() {
 
 /// False if a signal ended it.
 Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool first) {
-  // Retention may have removed records while earlier partitions were copied.
-  const bool from_log_start = first && s.start == s.fetcher->log_start;
   TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
-  TRY_ASSIGN(s.start,
-             retained_from(consumer_, *s.fetcher, from_log_start ? s.fetcher->log_start : s.start));
   const TopicInfo& to = s.target->info();
   const bool rewritten = ends_.clone && s.info->id && to.id == s.info->id && to.config.compacts();
   TRY_ASSIGN(const bool all, copy.copy(s, to, rewritten || !first));

@@ -54,7 +54,8 @@ Result<std::vector<Backlog>> read_backlog(const ReplayEnds& ends, const ReplayOp
   TRY_ASSIGN(const auto readers, selected_ranges(ends, options.read));
   std::vector<Backlog> out;
   for (const PartitionReader& r : readers) {
-    const Offset position = done.contains(r.at()) ? done.at(r.at()) : r.start;
+    const Offset position =
+        done.contains(r.at()) ? done.at(r.at()) : std::max(r.start, r.fetcher->log_start);
     out.push_back(
         {r.at(), position, r.fetcher->log_start, std::min(r.until, r.fetcher->last_stable)});
   }

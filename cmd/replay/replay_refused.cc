@@ -20,6 +20,7 @@ Error at_offset(const ReplaySource& source, Offset offset, Error error) {
 Result<void> Replayer::open_dead_letters() {
   ProducerOptions producing;
   producing.copy = ProducerOptions::Copy::kRecords;
+  producing.beside_resume = options_.resume.has_value();
   TRY_ASSIGN(producing.new_topic, topic_like(ends_.topics, {}));
   TRY(producing.new_topic.config.set("retention.ms", "-1"));
   TRY_ASSIGN(dead_letters_, ends_.from->producer(producing));

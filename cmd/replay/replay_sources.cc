@@ -49,7 +49,8 @@ Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
     for (const PartitionId partition : partitions)
       all.push_back(&readers.emplace_back(*ends.consumer, topic, partition));
   }
-  TRY(resolve_ranges(*ends.consumer, options, all, {{.last_stable = true}}));
+  TRY(resolve_ranges(*ends.consumer, options, all,
+                     {.offsets = {.last_stable = true}, .keeps_deleted = true}));
   return readers;
 }
 
@@ -89,8 +90,8 @@ Result<void> Replayer::add_sources() {
   TRY(resolve_ranges(consumer_, read, positioned, {}));
   TRY(resolve_ranges(consumer_, read, others, {.from_log_start = true}));
   for (ReplaySource* s : pinned) {
-    TRY_ASSIGN(s->start,
-               retained_from(consumer_, *s->fetcher, run_.first_ranges.at(s->at()).start));
+    const LogRange& range = run_.first_ranges.at(s->at());
+    TRY_ASSIGN(s->start, retained_from(consumer_, *s->fetcher, range.start, range.end));
     if (s->start > s->fetcher->high_watermark)
       return fail(Errc::kUsage,
                   fmt::format("cannot forward {} from offset {}: it ends at {}", s->name(),

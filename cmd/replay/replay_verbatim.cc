@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/group_start.h"
 #include "cli/context.h"
 #include "log/checkpoint.h"
 
@@ -39,15 +40,15 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const Partit
   };
   if (end_ > source.fetcher->high_watermark)
     return refuse(fmt::format("but the source ends at {}", source.fetcher->high_watermark.value()));
-  if (end_ < source.fetcher->log_start && !on_gap)
+  if (end_ < source.fetcher->log_start && !consumer_.options.follow)
     return refuse(fmt::format("but the source starts at {}", source.fetcher->log_start.value()));
-  if (end_ < source.fetcher->log_start) TRY(on_gap(end_));
+  TRY(retained_from(consumer_, *source.fetcher, end_));
   // There may be nothing left to compare with.
   if (end_ <= source.fetcher->log_start || rewritten || target.log_start == end_) return {};
   Cursor theirs(store_.env(), place, end_ - 1);
   TRY_ASSIGN(const Cursor::Step copied, theirs.next());
   TRY(source.fetcher->seek(end_ - 1, Access::kStored, 1));
-  TRY_ASSIGN(const auto original, source.fetcher->next_stored());
+  TRY_ASSIGN(const auto original, source.fetcher->next_stored(end_ - 1));
   if (copied == Cursor::Step::kEnd || !original)
     return refuse("which is not a batch boundary in the source");
   if (!same_batch(theirs.batch().bytes, original->bytes))
@@ -59,6 +60,10 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& to, bo
   TRY(open(source.at().partition, to));
   const PartitionPlace place = appender_->place();
   TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
+  // Retention may have removed records while earlier partitions were copied.
+  if (view.log_start == view.log_end)
+    TRY(retained_from(consumer_, *source.fetcher, std::max(source.start, end_), source.limit()));
+  source.start = std::max(source.start, source.fetcher->log_start);
   // What a copy had may have expired there: it goes on where that ended.
   empty_ = view.log_start == view.log_end && end_ <= source.start;
   Offset from = source.start;
@@ -83,7 +88,7 @@ Result<bool> VerbatimCopy::copy_batches(PartitionReader& source, Offset from) {
   for (;;) {
     TRY_ASSIGN(const bool more, go_on_());
     if (!more) return false;
-    TRY_ASSIGN(const auto batch, source.fetcher->next_stored());
+    TRY_ASSIGN(const auto batch, source.fetcher->next_stored(source.limit()));
     if (!batch) return true;
     const BatchHeader& h = batch->header;
     if (h.base_offset >= source.limit()) return true;

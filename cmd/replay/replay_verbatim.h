@@ -15,11 +15,10 @@ namespace spool {
 class VerbatimCopy {
  public:
   /// `go_on` is asked between batches: false ends the copy.
-  VerbatimCopy(Store& target, ReplayWriter& writer, std::function<Result<bool>()> go_on)
-      : store_(target), writer_(writer), go_on_(std::move(go_on)) {}
-
-  /// If set, a copy that ends below the start of its source continues there, after this call.
-  std::function<Result<Offset>(Offset end)> on_gap;
+  /// If the consumer follows, a copy that ends below the start of its source continues there.
+  VerbatimCopy(Consumer& consumer, Store& target, ReplayWriter& writer,
+               std::function<Result<bool>()> go_on)
+      : consumer_(consumer), store_(target), writer_(writer), go_on_(std::move(go_on)) {}
 
   /// Copies the batches of a source to the same partition of the writer's topic `to`. That must
   /// be empty or end where a batch of the source ends, with the very batch that ends there:
@@ -37,6 +36,7 @@ class VerbatimCopy {
   [[nodiscard]] Result<bool> copy_batches(PartitionReader& source, Offset from);
   [[nodiscard]] Result<void> append(const PartitionReader& source, const BatchView& batch);
 
+  Consumer& consumer_;
   Store& store_;
   ReplayWriter& writer_;
   std::function<Result<bool>()> go_on_;

@@ -48,7 +48,7 @@ class InputQueue::Reader final : public Fetcher {
     return Batch{Status::kRecords, &batch_, &record_};
   }
   Offset position() const override { return position_; }
-  Result<std::optional<BatchView>> next_stored() override { return std::nullopt; }
+  Result<std::optional<BatchView>> next_stored(Offset /*end*/) override { return std::nullopt; }
   Result<void> scan_newest(std::int64_t /*count*/, RecordTimes& /*times*/) override { return {}; }
 
  private:
@@ -79,7 +79,8 @@ void InputQueue::add(Lane& lane, Offset offset, const ProducerRecord& record, bo
     lane.runs.push_back({offset, record.origin, file, line});
   const std::size_t before = lane.records.size();
   append_queued(lane.records, {.offset = offset.value(), .topic = bad ? 1 : 0}, record);
-  bytes_ += lane.records.size() - before;
+  lane.last_bytes = lane.records.size() - before;
+  bytes_ += lane.last_bytes;
   ++records_;
   lane.end = offset + 1;
   lane.fetcher->ready = true;
@@ -92,6 +93,7 @@ void InputQueue::each_last(const Lane& lane, Offset next, const EachLast& each) 
   for (auto run = lane.runs.begin(); run != lane.runs.end() && run->first < next; ++run) {
     const Offset until = run + 1 == lane.runs.end() ? next : std::min(next, (run + 1)->first);
     const std::byte* last = nullptr;
+    if (until >= lane.end && at < end) at = end - lane.last_bytes;
     while (at < end && Offset(QueuedHead::at(at).offset) < until)
       last = std::exchange(at, at + QueuedHead::at(at).bytes());
     if (last == nullptr) continue;

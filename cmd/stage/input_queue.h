@@ -30,7 +30,8 @@ class InputQueue final : public Consumer {
     Offset committed;
     Offset end;  ///< after the last record
     Buffer records = {};
-    std::size_t cursor = 0;  ///< where the next one to be delivered begins
+    std::size_t cursor = 0;      ///< where the next one to be delivered begins
+    std::size_t last_bytes = 0;  ///< of the last record
     std::deque<Run> runs = {};
     Fetcher* fetcher = nullptr;
 

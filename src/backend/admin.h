@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -131,11 +132,16 @@ class Admin {
   /// Errc::kUnreachable for a partition without a leader.
   [[nodiscard]] Result<PerPartition<LogRange>> log_ranges(const TopicInfo& topic,
                                                           const Partitions& partitions);
-  /// The timestamp of the first record in `range`, or kNoTimestamp if that cannot be seen; nullopt
-  /// if the range is known to hold only transaction markers and aborted records.
-  [[nodiscard]] virtual Result<std::optional<TimestampMs>> first_record_time(const TopicInfo& topic,
-                                                                             PartitionId partition,
-                                                                             LogRange range) = 0;
+  struct Probe {
+    const TopicInfo* topic = nullptr;
+    PartitionId partition;
+    LogRange range;
+    /// Of the first record in the range, even if its transaction is open; nullopt if the range
+    /// holds only transaction markers and aborted records.
+    Result<std::optional<TimestampMs>> time = std::nullopt;
+  };
+  /// Sets their times. No two may have the same partition.
+  virtual void probe_first_records(std::span<Probe> probes) = 0;
   /// The first record at or after `time`, else the log end.
   [[nodiscard]] virtual Result<std::map<TopicPartition, Offset>> offsets_for_time(
       const TopicInfo& topic, const Partitions& partitions, TimestampMs time) = 0;

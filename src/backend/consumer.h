@@ -130,7 +130,8 @@ class Fetcher {
   /// kNoLimit, so that an earlier end is an error. Errc::kCorrupt, Errc::kDeleted.
   [[nodiscard]] virtual Result<Batch> next(Offset end) = 0;
   /// The next batch byte for byte, markers and aborted records included; nullopt at the end.
-  [[nodiscard]] virtual Result<std::optional<BatchView>> next_stored() = 0;
+  /// Offsets below `end` that have vanished are lost.
+  [[nodiscard]] virtual Result<std::optional<BatchView>> next_stored(Offset end) = 0;
   /// Between batches: everything below this offset was returned or skipped.
   [[nodiscard]] virtual Offset position() const = 0;
   /// The caller has read up to the high watermark.

@@ -89,6 +89,7 @@ struct ProducerOptions {
   std::function<void(const std::string&)> notice;
 
   std::optional<ResumeOptions> resume;
+  bool beside_resume = false;  ///< another producer of the command has that, and its properties
   /// Whether records, or whole batches, are copied from other topics at the caller's pace. Then
   /// flush() does not wait, and checkpoint() makes them durable even without `resume`.
   enum class Copy : std::uint8_t { kNothing, kRecords, kBatches };
@@ -293,7 +294,9 @@ class Producer {
   /// If the outcome of a failed finish() or commit is unknown, a message that says so; else empty.
   [[nodiscard]] virtual std::string_view doubt() const = 0;
 
-  // These four require ProducerOptions::transactional.
+  // These five require ProducerOptions::transactional.
+  /// The ProducerRecord::bytes() that the link passes well within the transaction timeout.
+  [[nodiscard]] virtual std::size_t transaction_bytes_max() const { return SIZE_MAX; }
   /// Commits the held records and the offsets atomically. The records stay held after an error.
   [[nodiscard]] virtual Result<void> commit_transaction(
       const TransactionOffsets* offsets = nullptr);

@@ -249,10 +249,9 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   const std::string place = fmt::format("{}-{}", topic.name, partition);
   Error error = produce_error(*client_, code, place, message, permissions(&topic));
   error.subject = place;
-  if (code == RD_KAFKA_RESP_ERR_UNSUPPORTED_COMPRESSION_TYPE ||
-      code == RD_KAFKA_RESP_ERR_UNSUPPORTED_FOR_MESSAGE_FORMAT)
+  if (refuses_codec(refusal_))
     error.context += "; try another compression, as with -X compression.type=gzip";
-  else if (met_refusal_)
+  else if (refusal_ != kafka::ErrorCode::kNone)
     error.context += "; a whole batch was refused, and with --resume spool finds the record";
   if (!options_.transactional_id.empty()) {
     unexplained_ =
@@ -498,7 +497,7 @@ void Producer::refuse(const rd_kafka_message_t& message) {
   Topic& topic = *topics_.at(rd_.topic_name(message.rkt));
   ++topic.refused;
   if (message.err > 0 && refuses_contents(static_cast<kafka::ErrorCode>(message.err)))
-    met_refusal_ = true;
+    refusal_ = static_cast<kafka::ErrorCode>(message.err);
   // librdkafka also purges by itself, after a fatal error and when a transaction fails.
   if (is_purged(message.err) && given_up_ && !has_fatal_error(*client_)) return;
   std::string why;

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "kafka/errors.h"
 #include "rdkafka/client.h"
 #include "record/builder.h"
 #include "record/compress.h"
@@ -104,8 +105,8 @@ class Producer {
   /// What writing needs, to one topic or to all.
   [[nodiscard]] Permissions permissions(const Topic* only = nullptr) const;
   [[nodiscard]] bool failed() const { return failure_.has_value(); }
-  /// Whether a broker has refused a batch for its codec, its size or one of its records.
-  [[nodiscard]] bool met_refusal() const { return met_refusal_; }
+  /// Set once a broker has refused a batch for its codec, its size or one of its records.
+  [[nodiscard]] kafka::ErrorCode refusal() const { return refusal_; }
   /// Waits until everything is acknowledged or has failed. `give_up` is asked ten times a second;
   /// true ends the wait, and what is not acknowledged by then is given up. The first error there
   /// was; Errc::kCancelled where only that is wrong.
@@ -175,7 +176,7 @@ class Producer {
   std::deque<Kept> reports_;  ///< from record `reported_` + 1 on
   std::int64_t reported_ = 0;
   bool said_some_ = false;
-  bool met_refusal_ = false;
+  kafka::ErrorCode refusal_ = kafka::ErrorCode::kNone;
   bool given_up_ = false;     ///< finish() has purged the records
   bool unexplained_ = false;  ///< `failure_` is only the symptom of a failed transaction
 };

@@ -118,11 +118,11 @@ def throttle_fetch(request):
     return request.correlation + fields + struct.pack(">i", 0)
 
 
-def refuse_produce(request):
-    """NOT_LEADER_OR_FOLLOWER for a request with one partition and short names."""
+def refuse_produce(request, error=NOT_LEADER_OR_FOLLOWER):
+    """An error for a request with one partition and short names."""
     time.sleep(0.1)  # gives the client time to pipeline its next batch
     body = request.body
-    result = struct.pack(">hqqq", NOT_LEADER_OR_FOLLOWER, -1, -1, -1)
+    result = struct.pack(">hqqq", error, -1, -1, -1)
     # The response repeats the request from the topic count to the partition index.
     if request.version >= 9:
         start = 1 + max(body[1], 1) + 6

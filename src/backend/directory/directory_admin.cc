@@ -214,15 +214,21 @@ Result<std::optional<std::vector<OpenTransaction>>> DirectoryAdmin::list_transac
   return std::optional(std::move(out));
 }
 
-Result<std::optional<TimestampMs>> DirectoryAdmin::first_record_time(const TopicInfo& topic,
-                                                                     PartitionId partition,
-                                                                     LogRange range) {
-  const PartitionPlace place = store_.place(topic, partition);
-  RecordStream stream(store_.env(), place, range.start, {});
-  TRY_ASSIGN(const auto step, stream.next());
-  const bool found = step == RecordStream::Step::kRecord;
-  if ((found ? stream.record().offset : stream.position()) >= range.end) return std::nullopt;
-  return found ? stream.record().timestamp : kNoTimestamp;
+void DirectoryAdmin::probe_first_records(std::span<Probe> probes) {
+  const auto time_of = [this](const Probe& probe) -> Result<std::optional<TimestampMs>> {
+    const PartitionPlace place = store_.place(*probe.topic, probe.partition);
+    RecordStream stream(store_.env(), place, probe.range.start, {});
+    TRY_ASSIGN(const auto step, stream.next());
+    const bool found = step == RecordStream::Step::kRecord;
+    if ((found ? stream.record().offset : stream.position()) >= probe.range.end)
+      return std::nullopt;
+    if (found) return stream.record().timestamp;
+    if (step != RecordStream::Step::kUndecided) return kNoTimestamp;
+    const BatchHeader& open = stream.batch();
+    return open.append_time() ? open.max_timestamp : open.base_timestamp;
+  };
+  for (Probe& probe : probes)
+    probe.time = time_of(probe);
 }
 
 Result<void> DirectoryAdmin::abort_transaction(const OpenTransaction& transaction) {

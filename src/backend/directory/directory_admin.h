@@ -33,8 +33,7 @@ class DirectoryAdmin final : public Admin {
   Result<std::optional<std::vector<OpenTransaction>>> list_transactions(const TopicInfo&,
                                                                         const Partitions&,
                                                                         bool) override;
-  Result<std::optional<TimestampMs>> first_record_time(const TopicInfo&, PartitionId,
-                                                       LogRange) override;
+  void probe_first_records(std::span<Probe> probes) override;
   Result<void> abort_transaction(const OpenTransaction&) override;
 
   Result<std::vector<std::string>> list_groups(bool quick) override;

@@ -168,13 +168,18 @@ Result<Fetcher::Batch> DirectoryFetcher::next(Offset end) {
   return Batch{};
 }
 
-Result<std::optional<BatchView>> DirectoryFetcher::next_stored() {
-  auto step = stored_->next();
-  for (; !step; step = stored_->next()) {
+Result<std::optional<BatchView>> DirectoryFetcher::next_stored(Offset end) {
+  for (;;) {
+    const Offset before = stored_->next_offset();
+    const auto step = stored_->next();
+    TRY(options_.overtaken(name(), before, std::min(before + stored_->take_gone(), end)));
+    if (step == Cursor::Step::kEnd) break;
+    if (step) return stored_->batch();
     TRY(tolerate(step.error()));
+    const Offset damaged = stored_->next_offset();
     stored_->skip_damage();
+    TRY(options_.lose(name(), damaged, std::min(stored_->next_offset(), end), {}));
   }
-  if (*step != Cursor::Step::kEnd) return stored_->batch();
   reported_end_ = reported_end_ || stored_->ended_unrecovered();
   return std::nullopt;
 }

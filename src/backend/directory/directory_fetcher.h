@@ -53,7 +53,7 @@ class DirectoryFetcher final : public Fetcher {
   void park() override { stream_->park(); }
   std::size_t reclaimable_bytes() const override;
   Result<Batch> next(Offset end) override;
-  Result<std::optional<BatchView>> next_stored() override;
+  Result<std::optional<BatchView>> next_stored(Offset end) override;
   Offset position() const override { return stream_->position(); }
   void reached_log_end() override;
   RecordStream* segments() override { return &*stream_; }

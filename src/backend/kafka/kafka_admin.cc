@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "backend/admin.h"
+#include "backend/kafka/first_records.h"
 #include "backend/kafka/kafka_backend.h"
 #include "client/cluster/alter_configs.h"
 #include "client/cluster/consumer_groups.h"
@@ -15,7 +16,6 @@
 #include "client/cluster_status.h"
 #include "io/posix_fs.h"
 #include "rdkafka/admin.h"
-#include "rdkafka/reader.h"
 
 namespace spool {
 namespace {
@@ -220,29 +220,7 @@ class KafkaAdmin final : public Admin {
     return std::nullopt;
   }
 
-  Result<std::optional<TimestampMs>> first_record_time(const TopicInfo& topic,
-                                                       PartitionId partition,
-                                                       LogRange range) override {
-    constexpr int kFetchMs = 3000;
-    if (!reader_) {
-      TRY_ASSIGN(reader_, remote::Reader::open({.client = backend_.options(), .wait_ms = 10}));
-    }
-    const TopicPartition at{topic.name, partition};
-    TRY(reader_->client().metadata(topic.name));
-    TRY(reader_->start(at, range.start, 0, true));
-    Result<std::optional<TimestampMs>> out =
-        fail(Errc::kTimeout, "the broker did not answer a fetch request in time");
-    if (const auto message = reader_->next_of(at, client_.request_timeout_ms(kFetchMs))) {
-      rd_kafka_timestamp_type_t type{};
-      out = std::nullopt;
-      if (Offset(message->offset) < range.end)
-        out = TimestampMs(client_.rd().message_timestamp(&*message, &type));  // -1 at the end
-      if (remote::arrival_of(*message) == remote::Arrival::kProblem)
-        out = fail(remote::problem_of(client_.rd(), *message));
-    }
-    reader_->stop(at);
-    return out;
-  }
+  void probe_first_records(std::span<Probe> probes) override { first_records_.probe(probes); }
 
   Result<void> abort_transaction(const OpenTransaction& transaction) override {
     backend_.set_native_required(std::nullopt);
@@ -470,8 +448,11 @@ class KafkaAdmin final : public Admin {
     for (const auto& [at, end] : ends)
       if (stable.at(at) < end) unstable.push_back(at.partition);
     if (unstable.empty()) return {};
-    (void)backend_.native_or_warn("open transactions are not shown");
-    return describe_producers(topic, unstable, backend_.options().reach_ms);
+    const bool native = backend_.native_or_warn("open transactions are not shown");
+    auto open = describe_producers(topic, unstable, backend_.options().reach_ms);
+    if (!open && native && backend_.options().tell)
+      backend_.options().tell("open transactions are not shown: " + open.error().message());
+    return open;
   }
 
   /// `listed` has the states that ListGroups reports, if it was sent already.
@@ -541,7 +522,7 @@ class KafkaAdmin final : public Admin {
   remote::Client& client_;
   remote::Admin requests_;
   std::vector<remote::Node> nodes_;  ///< as of the last topic lookup
-  std::unique_ptr<remote::Reader> reader_;
+  FirstRecords first_records_{backend_.options()};
 };
 
 }  // namespace

@@ -401,14 +401,14 @@ Result<void> KafkaFetcher::check_short_log() {
 }
 
 /// The broker does not have the offset: retention removed it, or a new leader is catching up.
-Result<void> KafkaFetcher::skip_deleted() {
+Result<void> KafkaFetcher::skip_deleted(Offset end) {
   if (reads_.watch.deleted(0).contains(at.topic)) return fail(topic_deleted(at.topic));
   TRY_ASSIGN(const auto starts, reads_.backend_.list_offsets({at}, remote::kAtStart, false));
   if (starts.at(at) <= fetched_) {
     (void)::poll(nullptr, 0, kFetchTickMs);
     return pending_signal() != 0 ? fail(interrupted()) : check_short_log();
   }
-  TRY(reads_.options_.overtaken(name(), fetched_, starts.at(at)));
+  TRY(reads_.options_.overtaken(name(), fetched_, std::min(starts.at(at), end)));
   fetched_ = starts.at(at);
   return {};
 }
@@ -421,7 +421,7 @@ KafkaFetcher::MaybeBatch KafkaFetcher::next_batch(Offset end) {
       stop_fetching();
       reads_.on_failure(*error);
       if (error->code != Errc::kOutOfRange) return fail(*error);
-      TRY(skip_deleted());
+      TRY(skip_deleted(end));
     } else if (client_ == Client::kLibrdkafka) {
       TRY(fetch_librdkafka(end));
       if (access_ != Access::kMerged) return std::nullopt;
@@ -474,7 +474,7 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
                           header_.base_offset.value(), header_.last_offset().value()));
 }
 
-Result<std::optional<BatchView>> KafkaFetcher::next_stored() {
+Result<std::optional<BatchView>> KafkaFetcher::next_stored(Offset /*end*/) {
   auto batch = fetch_native();
   if (!batch && batch.error().code == Errc::kCancelled) return fail(interrupted());
   return batch;

@@ -94,7 +94,7 @@ class KafkaFetcher final : public Fetcher {
   Result<void> seek(Offset from, Access access, std::size_t peers) override;
   void close() override;
   Result<Batch> next(Offset end) override;
-  Result<std::optional<BatchView>> next_stored() override;
+  Result<std::optional<BatchView>> next_stored(Offset end) override;
   Offset position() const override { return position_; }
   Result<void> scan_newest(std::int64_t count, RecordTimes& times) override;
   Result<bool> widen_scan(const RecordTime& oldest) override;
@@ -119,7 +119,7 @@ class KafkaFetcher final : public Fetcher {
   void stop_fetching();
   void enqueue(Bytes batch);
   [[nodiscard]] bool backlogged() const;
-  [[nodiscard]] Result<void> skip_deleted();
+  [[nodiscard]] Result<void> skip_deleted(Offset end);
   [[nodiscard]] Result<void> check_short_log();
   [[nodiscard]] bool probe_due() const;
   [[nodiscard]] Result<void> probe_store();

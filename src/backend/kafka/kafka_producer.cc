@@ -32,6 +32,8 @@ constexpr std::string_view kCopyLingerMs = "5";
 constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
 constexpr std::size_t kHeldBatchBytesMin = std::size_t{8} << 10;
 constexpr std::size_t kHeldOpenBytes = std::size_t{2} << 20;
+/// A smaller batch is refused for one of its records.
+constexpr std::size_t kRefusedBatchMin = 1024;
 /// A group waits this long for the offsets of a member that died in a transaction.
 constexpr std::string_view kOffsetsTransactionMs = "15000";
 
@@ -182,7 +184,7 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
   if (const std::string& name = options.transactional_name; options.transactional)
     config_.transactional_id =
         transactional_prefix() + "spool-" + (name.empty() ? Uuid::random().text() : name);
-  const std::string_view useless = options.transactional || options.resume
+  const std::string_view useless = options.transactional || options.resume || options.beside_resume
                                        ? ""
                                        : "use produce --transaction to write a transaction";
   auto without_id =
@@ -415,7 +417,7 @@ void KafkaProducer::poll() {
 }
 
 std::optional<RecordOrigin> KafkaProducer::refused() {
-  if (resume_ && native_ && rdkafka_ && rdkafka_->met_refusal())
+  if (resume_ && native_ && rdkafka_ && rdkafka_->refusal() != kafka::ErrorCode::kNone)
     return RecordOrigin{RecordOrigin::kUntraced, {}};
   const auto mark = native_ ? native_->refused() : std::nullopt;
   return mark ? std::optional(RecordOrigin{mark->source, mark->offset}) : std::nullopt;
@@ -446,7 +448,8 @@ Result<void> KafkaProducer::finish() {
   const auto give_up = [&] {
     const std::int64_t left =
         (rdkafka_ ? rdkafka_->under_way() : 0) + (native_ ? native_->under_way() : 0);
-    if (std::exchange(in_flight, left) != left) progress_ms = steady_ms();
+    if (std::exchange(in_flight, left) != left || (native_ && native_->throttled()))
+      progress_ms = steady_ms();
     return (timeout_ms && steady_ms() - progress_ms >= *timeout_ms) || config_.client.give_up();
   };
   if (native_) status_ = native_->finish(give_up);
@@ -486,9 +489,32 @@ Result<void> KafkaProducer::send_held() {
         return fail(Errc::kCancelled, "cancelled");
     return {};
   };
+  const std::int64_t began = steady_ms();
   auto sent = held_.each(client::HeldBatches::Order::kAsAdded, send_batch);
   TRY(rdkafka_->finish(config_.client.give_up));  // has the cause of a failed send
+  const auto bytes = static_cast<std::size_t>(held_.bytes());
+  window_.note(bytes, bytes, steady_ms() - began);
   return sent;
+}
+
+/// After a transaction has failed: whether another codec or smaller batches may cure that.
+bool KafkaProducer::adapt_to_refusal() {
+  const kafka::ErrorCode code = rdkafka_->refusal();
+  const auto is_given = [&](std::string_view name) {
+    return config_.client.settings.find(name) != nullptr;
+  };
+  if (remote::refuses_codec(code) && !options_.codec && !is_given("compression.type") &&
+      config_.codec != Codec::kNone) {
+    config_.codec = config_.codec ? Codec::kNone : Codec::kGzip;
+    return true;
+  }
+  const bool limits_known =
+      std::ranges::all_of(open_, [](const auto& t) { return t->info().config_known; });
+  if (!remote::refuses_size(code) || limits_known || batch_bytes_max_ < kRefusedBatchMin)
+    return false;
+  config_.batch_bytes = batch_bytes_max_ =
+      std::min(batch_bytes_max_, static_cast<std::size_t>(held_.bytes())) / 4;
+  return true;
 }
 
 Result<void> KafkaProducer::initialize() {
@@ -524,6 +550,10 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     doubt_ = status_.error().context;
   } else {
     (void)transaction.abort();  // failing that, the transaction times out
+    if (!adapt_to_refusal()) return done;
+    TRY(connect());
+    initialized_ = false;
+    return commit_transaction(offsets);
   }
   return done;
 }

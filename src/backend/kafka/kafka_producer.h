@@ -29,6 +29,7 @@ class KafkaProducer : public Producer {
   /// More records may follow if it succeeds.
   Result<void> finish() override;
   std::string_view doubt() const override { return doubt_; }
+  std::size_t transaction_bytes_max() const override { return window_.bytes(); }
   Result<void> commit_transaction(const TransactionOffsets* offsets) override;
   void discard() override;
   Result<void> abort_transaction() override;
@@ -84,6 +85,7 @@ class KafkaProducer : public Producer {
   [[nodiscard]] std::size_t held_batch_bytes() const;
   [[nodiscard]] Result<void> seal(std::size_t index);
   [[nodiscard]] Result<void> send_held();
+  [[nodiscard]] bool adapt_to_refusal();
   [[nodiscard]] Result<void> initialize();
 
   std::size_t batch_bytes_max_ = remote::Producer::kBatchBytesMax;  ///< that every topic accepts

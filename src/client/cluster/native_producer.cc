@@ -36,15 +36,6 @@ constexpr std::int16_t kLastVersionByName = 12;
 constexpr std::int16_t kLastVersionOfPlainTransactions = 11;
 constexpr std::int16_t kFirstVersionWithZstd = 7;  // KIP-110
 
-bool refuses_codec(ErrorCode code) {
-  return code == ErrorCode::kUnsupportedCompressionType ||
-         code == ErrorCode::kUnsupportedForMessageFormat;
-}
-
-bool refuses_size(ErrorCode code) {
-  return code == ErrorCode::kMessageTooLarge || code == ErrorCode::kRecordListTooLarge;
-}
-
 NativeProducer::Mark mark_at(const auto& marks, std::int32_t index) {
   const auto run = std::prev(
       std::ranges::upper_bound(marks, index, {}, [](const auto& entry) { return entry.first; }));
@@ -59,6 +50,15 @@ void add_mark(auto& marks, std::int32_t index, NativeProducer::Mark mark) {
 }
 
 }  // namespace
+
+bool refuses_codec(ErrorCode code) {
+  return code == ErrorCode::kUnsupportedCompressionType ||
+         code == ErrorCode::kUnsupportedForMessageFormat;
+}
+
+bool refuses_size(ErrorCode code) {
+  return code == ErrorCode::kMessageTooLarge || code == ErrorCode::kRecordListTooLarge;
+}
 
 bool refuses_contents(ErrorCode code) {
   return refuses_codec(code) || refuses_size(code) || code == ErrorCode::kInvalidRecord ||
@@ -361,6 +361,7 @@ void NativeProducer::drain() {
 }
 
 Result<void> NativeProducer::step() {
+  if (in_flight_.empty()) session_->expire();
   TRY(prepare());
   TRY_ASSIGN(const bool sent, send_request());
   CHECK(sent || !in_flight_.empty());
@@ -474,6 +475,7 @@ void NativeProducer::number(Batch& batch) {
 /// Batches that the response refuses stay in the request, with their errors.
 Result<void> NativeProducer::take_response(Request& request) {
   TRY_ASSIGN(const auto reply, request.leader->receive<kafka::ProduceResponse>());
+  if (reply.throttle_time_ms > 0) throttled_until_ms_ = steady_ms() + reply.throttle_time_ms;
   const std::size_t before = acknowledged_bytes_;
   std::multimap<std::int32_t, Batch*> by_index;
   for (Batch& batch : request.batches)

@@ -31,6 +31,9 @@ namespace spool::remote {
 
 /// Nothing of a batch with this error is stored, and it would be refused again.
 [[nodiscard]] bool refuses_contents(kafka::ErrorCode code);
+// Two of the reasons for that.
+[[nodiscard]] bool refuses_codec(kafka::ErrorCode code);
+[[nodiscard]] bool refuses_size(kafka::ErrorCode code);
 
 /// For one thread.
 class NativeProducer {
@@ -108,6 +111,8 @@ class NativeProducer {
   [[nodiscard]] std::int64_t acknowledged(const Topic& topic);
   /// Records that are not acknowledged.
   [[nodiscard]] std::int64_t under_way();
+  /// Whether a broker has announced a pause for a quota, which is not over yet.
+  [[nodiscard]] bool throttled() const { return steady_ms() < throttled_until_ms_; }
   /// Since the last call, in the order of each partition's log.
   [[nodiscard]] std::vector<Stored> take_stored();
 
@@ -185,6 +190,7 @@ class NativeProducer {
   std::vector<Partition*> unflushed_;  ///< that have got records since hand_over_all()
   std::size_t unflushed_bytes_ = 0;    ///< of their open batches
   SendWindow window_;                  ///< half for those, half for the queue
+  std::atomic<std::int64_t> throttled_until_ms_ = 0;
   const int wake_fd_;
   bool batch_done_ = false;
 

@@ -30,8 +30,10 @@ struct NumberProperty {
   std::int64_t most;
 };
 constexpr auto kNumberProperties = std::to_array<NumberProperty>({
+    {"connections.max.idle.ms", 0, INT32_MAX},
     {"message.max.bytes", 1000, 1'000'000'000},
     {"message.timeout.ms", 0, INT32_MAX},
+    {"metadata.max.age.ms", 1, 86'400'000},
     {"request.timeout.ms", 1, 900'000},
     {"socket.connection.setup.timeout.ms", 1000, INT32_MAX},
     {"socket.timeout.ms", 10, 300'000},

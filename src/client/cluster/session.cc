@@ -262,8 +262,14 @@ Result<client::Connection*> Session::coordinator(const std::string& transactiona
 Result<void> Session::ask_each(const std::function<Result<void>(client::Connection&)>& ask) {
   for (auto& entry : brokers_)
     TRY(with_retries(options_, [&]() -> Result<void> {
-      TRY_ASSIGN(client::Connection* const connection, broker(entry.first));
-      auto done = ask(*connection);
+      const auto connection = broker(entry.first);
+      if (!connection && connection.error().code == Errc::kUnreachable) {
+        TRY_ASSIGN(const auto told, ask_metadata({}));
+        const auto is_it = [&](const auto& b) { return b.node_id == entry.first; };
+        if (std::ranges::none_of(told.brokers, is_it)) return {};
+      }
+      if (!connection) return fail(connection.error());
+      auto done = ask(**connection);
       if (!done) entry.second.connection.reset();
       return done;
     }));
@@ -277,6 +283,19 @@ void Session::disconnect() {
   for (auto& [id, broker] : brokers_)
     broker.connection.reset();
   fetches_->disconnect();
+}
+
+void Session::expire() {
+  const auto is_over = [this](std::string_view property, std::int64_t& since_ms) {
+    const std::int64_t limit = number_property(options_.settings, property).value_or(0);
+    const bool over = limit > 0 && steady_ms() - since_ms > limit;
+    if (over) since_ms = steady_ms();
+    return over;
+  };
+  if (is_over("connections.max.idle.ms", alive_ms_)) disconnect();
+  if (is_over("metadata.max.age.ms", metadata_ms_))
+    for (auto& [name, topic] : topics_)
+      topic.current = false;
 }
 
 Result<void> Session::recover(const Error& why) {

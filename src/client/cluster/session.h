@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/backoff.h"
+#include "base/clock.h"
 #include "base/uuid.h"
 #include "client/cluster/denial.h"
 #include "client/config/client_options.h"
@@ -77,13 +78,13 @@ class Session {
     if (!response) drop(server);
     return response;
   }
-  /// Asks every broker. The first permanent error ends it.
+  /// Asks every broker that the cluster still lists. The first permanent error ends it.
   [[nodiscard]] Result<void> ask_each(const std::function<Result<void>(client::Connection&)>& ask);
 
   /// Calls `request` until it gives something other than Errc::kUnreachable, or patience ends.
   template <class Request>
   [[nodiscard]] auto retry(const Request& request) -> decltype(request()) {
-    for (;;) {
+    for (expire();;) {
       auto result = request();
       if (result) note_alive();
       if (!result) disconnect();  // a late response must not answer the next request
@@ -97,7 +98,10 @@ class Session {
   void note_alive() {
     trouble_since_ms_ = -1;
     told_ = false;
+    alive_ms_ = steady_ms();
   }
+  /// After a pause: applies connections.max.idle.ms and metadata.max.age.ms.
+  void expire();
   /// What has silenced one connection, such as a gateway's restart, has often silenced them all.
   void disconnect();
 
@@ -125,6 +129,8 @@ class Session {
   std::map<std::int32_t, Broker> brokers_;
   std::map<std::string, Topic> topics_;
   std::int64_t trouble_since_ms_ = -1;
+  std::int64_t alive_ms_ = steady_ms();
+  std::int64_t metadata_ms_ = alive_ms_;
   Backoff pauses_{20, 500};
   bool told_ = false;
   const std::unique_ptr<FetchGroup> fetches_;

@@ -5,6 +5,7 @@
 import contextlib
 import json
 import os
+import random
 import select
 import signal
 import socket
@@ -23,6 +24,7 @@ from nodes import nodes
 from relay import Relay
 from replicas import create, eventually
 from serve import SLOW, SPOOL, Server, equal, main, spool
+from transactions import Producer
 
 OFFSET_FETCH, FIND_COORDINATOR, END_TXN = 9, 10, 26
 COORDINATOR_NOT_AVAILABLE = 15
@@ -222,6 +224,63 @@ def test_a_static_member_restarts_at_once(root):
     must(proxy.address, *stage)
     equal(spool(root, "consume", "out"), lines(5))
     equal(spool(root, "groups", "export", "g"), b"in,0,5\n")
+
+
+def test_a_stage_commits_before_it_knows_the_link(root):
+    proxy, _ = serve(root)
+    rng = random.Random(1)
+    text = b"".join(rng.randbytes(500).hex().encode() + b"\n" for _ in range(3000))
+    spool(root, "produce", "in", input=text)
+    sent = []
+
+    def measure(request):
+        if request.key == faults.PRODUCE:
+            sent[-1] += len(request.body)
+        elif request.key == END_TXN:
+            sent.append(0)
+        return request.forward()
+
+    proxy.fault = measure
+    for n, how in enumerate(([], ["--stream", "--exec", "cat"], ["--stream", "--tagged", "--exec", "cat"])):
+        sent[:] = [0]
+        must(proxy.address, "consume", "in", "-g", f"g{n}", "--to", f"out{n}", *how)
+        equal(spool(root, "consume", f"out{n}"), text)
+        assert all(size < 200_000 + 4 * sum(sent[:i]) for i, size in enumerate(sent)), (how, sent)
+
+
+def test_lag_times_share_requests_and_see_open_transactions(root):
+    count = 60
+    spool(root, "produce", "t", "--partitions", str(count + 1), "-J",
+          input=b"".join(b'{"partition":%d,"value":"x"}\n' % (n + 1) for n in range(count)))
+    spool(root, "reset-offsets", "-g", "g", "-t", "t", "--to-earliest", "--execute")
+    server = Server(root)
+    producer = Producer(server)
+    equal((producer.init(), producer.add("t"), producer.write("t", [b"open"])[0]), (0, 0, 0))
+    describe = ["groups", "describe", "g", "--long", "--format", "jsonl"]
+    with Relay(f"127.0.0.1:{server.port}", 0.1) as relay:
+        for out in must(relay.address, *describe), spool(root, *describe):
+            equal([json.loads(row)["lag_ms"] >= 0 for row in out.splitlines()], [True] * (count + 1))
+        assert relay.requests["Fetch"] < count, relay.requests
+
+
+def test_an_idle_connection_is_not_used_again(root):
+    proxy, _ = serve(root)
+    connections = []
+
+    def note(request):
+        if request.key == faults.PRODUCE:
+            connections.append((request.version, request.broker))
+        return request.forward()
+
+    proxy.fault = note
+    must(proxy.address, "produce", "t", stdin=lines(1))
+    with subprocess.Popen([SPOOL, "-b", proxy.address, "produce", "t", "-Xconnections.max.idle.ms=200",
+                           "-Xmetadata.max.age.ms=200", "--rate", "2"], stdin=subprocess.PIPE) as producer:
+        producer.stdin.write(lines(1000))
+        producer.stdin.flush()
+        eventually("another connection", lambda: len(set(connections)) > 2)
+        producer.kill()
+    equal(len({version for version, _ in connections}), 1)  # of the same client
 
 
 if __name__ == "__main__":

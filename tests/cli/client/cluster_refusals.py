@@ -15,6 +15,8 @@ from cluster_faults import faults, serve
 from cluster_reading import BY_LIBRDKAFKA, lines, run
 from serve import Server, equal, main, spool
 
+ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
+TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_FOR_MESSAGE_FORMAT = 29, 43
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -88,6 +90,8 @@ def test_the_broker_judges_sizes_that_may_not_be_described(root):
     equal(run(address, "produce", "low", f"{root}/short", "--resume", f"{root}/state", *BY_LIBRDKAFKA,
               "-X", "transactional.id=t", "-z", "none")[0], 0)
     equal(spool(hub, "consume", "low", "-n", "20000"), short)
+    equal(run(address, "produce", "low", "--transaction", "-X", "transactional.id=t", stdin=short)[0], 0)
+    equal(spool(hub, "consume", "low", "-n", "40000"), short * 2)
     status, _, err = run(address, "produce", "low", stdin=text)
     assert status == 5 and b"record 2: low-0" in err and b"MESSAGE_TOO_LARGE" in err, err
 
@@ -139,6 +143,27 @@ def test_a_copy_at_least_once_needs_no_transactions(root):
         spool(root, *copy, status=1)
         spool(root, *copy, "--at-least-once")
         equal(spool(hub, "consume", "t"), lines(5) * rounds)
+
+
+def test_a_transaction_leaves_a_refused_codec(root):
+    proxy, _ = serve(root)
+    proxy.fault = lambda request: (faults.refuse_produce(request, UNSUPPORTED_FOR_MESSAGE_FORMAT)
+                                   if ZSTD_MAGIC in request.body else request.forward())
+    equal(run(proxy.address, "produce", "t", "--transaction", stdin=lines(1000))[::2], (0, b""))
+    equal(run(proxy.address, "consume", "t", "-g", "g", "--to", "copy")[0], 0)
+    equal(spool(root, "consume", "copy"), lines(1000))
+
+
+def test_dead_letters_of_a_failed_transaction_are_not_counted(root):
+    hub, text = f"{root}/hub", pathlib.Path(root, "input")
+    proxy, _ = serve(hub)
+    proxy.fault = lambda request: (faults.refuse_produce(request, TOPIC_AUTHORIZATION_FAILED)
+                                   if request.key == faults.PRODUCE else request.forward())
+    text.write_text("no key\n")
+    status, _, err = run(proxy.address, "produce", "t", text, "-K:", "--dead-letter", "dead", "--summary",
+                         "--resume", f"{root}/state")
+    summary = json.loads(err.splitlines()[-1])
+    equal((status, summary["dead_lettered"], summary["pending"]), (1, 0, 1))
 
 
 if __name__ == "__main__":

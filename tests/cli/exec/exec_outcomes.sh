@@ -128,6 +128,19 @@ kill -TERM "-$pid"
 finish "$pid" 30
 expect_eq '' "$(got cut)"
 
+# What a child prints after the command's exit is a result too.
+spool consume queue -g late -c 2 --to late --exec 'read n; (while kill -0 $$; do :; done; echo $n) 2>/dev/null &'
+expect_eq '1 2 ' "$(got late)"
+run spool consume queue -g daemon -c 1 --to late --exec 'cat gate &'
+: >gate
+expect_err_has 'keeps its standard output open'
+
+run spool consume queue -g gap --to gap --stream --tagged --run awk '$2 != 4'
+expect_err_has 'printed 1 tagged line fewer'
+spool produce colons -k a:b --value 1
+run spool consume colons -g colons -K: --stream --exec cat -f -c 1 --to colons
+expect_err_has 'the key contains its delimiter' "'colons' is also an input"
+
 # A broker refuses a whole batch for one result.
 need_librdkafka
 serve_cluster "$T/served"

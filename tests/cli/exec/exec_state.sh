@@ -57,6 +57,9 @@ check() {
 	expect_err_has 'has no line for rows-0'
 	run spool consume rows -g third --offsets-from 'cat position' --exec cat
 	expect_err_has 'the group has never read'
+	run spool consume rows -g beyond --offsets-from 'echo rows 0 7' --exec cat
+	expect_status 1
+	expect_err_has 'rows-0, which ends at 6'
 	echo 7 | spool produce rows
 	run spool consume rows -g third -J --to rows.out --state rows.state --exec true
 	expect_err_has "the state topic 'rows.state' is new"

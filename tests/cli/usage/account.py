@@ -147,5 +147,24 @@ def test_doubtful_results_get_a_warning(root):
         equal([warning in line for line in said], [True] if warning else [])
 
 
+def test_a_forwarder_has_not_lost_what_it_has_copied(root):
+    where = ["-d", f"{root}/log"]
+    for total in "3", "6":
+        run(where, "produce", "t", stdin=b"x\n" * 3)
+        equal(counted(where, "replay", "t", "-f", "-o", "0", "-c", total, "--strict", "--to-topic", "copy",
+                      "--resume", f"{root}/state")[0], (3, 3, 0, 0, 0, 0))
+        run(where, "topics", "trim", "t", "-o", "end", "-y")
+
+
+def test_a_verbatim_copy_counts_the_damage_that_it_skips(root):
+    where = ["-d", f"{root}/log"]
+    for text in b"a\n", b"bbbb\nb\n", b"c\n":
+        run(where, "produce", "t", stdin=text)
+    segment, = pathlib.Path(root, "log/t-0").glob("*.log")
+    segment.write_bytes(segment.read_bytes().replace(b"bbbb", b"????"))
+    equal(counted(where, "replay", "t", "--verbatim", "--skip-damaged", "--to-dir", f"{root}/copy", status=6)[0],
+          (2, 2, 0, 0, 0, 2))
+
+
 if __name__ == "__main__":
     sys.exit(main(globals()))
