@@ -406,7 +406,13 @@ Result<bool> Store::drop_partition(const TopicInfo& topic, PartitionId partition
 
 Result<std::string> Store::set_aside(const TopicInfo& topic) {
   const std::string orphans = join_path(env_.root, "spool.orphans");
-  const std::string target = join_path(orphans, hex(*topic.id));
+  std::string target = join_path(orphans, hex(*topic.id));
+  const auto is_taken = [&](PartitionId p) {
+    const std::string dir = partition_dir(env_, topic.name, p.value());
+    return env_.fs.stat(dir) && env_.fs.stat(target + dir.substr(env_.root.size()));
+  };
+  while (std::ranges::any_of(topic.partitions, is_taken))
+    target += '_';
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto topics, env_.locks.lock_byte("topics"));
   for (const PartitionId p : topic.partitions) {

@@ -273,14 +273,18 @@ TEST_F(ControllerTest, ANodeThatLostItsRecordsIsNotElected) {
   EXPECT_EQ(state().eligible, Nodes{2});
 }
 
-TEST_F(ControllerTest, AnEmptyPartitionGetsALeaderAfterAllNodesAreRestored) {
-  all_die({});
-  for (const NodeId id : {1, 2, 3}) {
-    come(id, false);
-    beat(id);
+TEST_F(ControllerTest, TheFullestLeadsAfterAllNodesAreRestored) {
+  for (const std::int64_t records : {0, 5}) {
+    for (const NodeId id : {1, 2, 3}) {
+      come(id, false);
+      beat(id);
+    }
+    tell(3, 0, 0, true);
+    tell(2, records, 0, true);
+    EXPECT_EQ(state().leader, kNobody);
+    tell(1, 0, 0, true);
+    EXPECT_EQ(state().leader, records > 0 ? 2 : 3);
   }
-  tell(3, 0, 0, true);
-  EXPECT_EQ(state().leader, 3);
 }
 
 TEST_F(ControllerTest, ANodeThatComesAgainEndsItsLifeBefore) {

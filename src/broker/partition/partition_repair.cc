@@ -269,12 +269,14 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
   // Below the purge offset, a copy lacks tombstones and markers. So whatever precedes it is copied
   // too: this replica may still have the records that they belonged to.
   const bool from_start = damaged > 0 && next[-1] < purged;
+  TRY_ASSIGN(const auto cleaned, checkpoint_offset(env_, kCleanerCheckpoint, place));
   const auto source = [&](Offset from) -> Result<std::string> {
     std::string batches;
     const bool own = read_verified(from, kOffsetMax, batches).has_value();
     if (own && !(from_start && from < purged)) return batches;
     auto theirs = peers(from);
-    if (own && !theirs && theirs.error().code == Errc::kCorrupt) return batches;
+    if (own && !theirs && (theirs.error().code == Errc::kCorrupt || cleaned >= purged))
+      return batches;
     TRY_ASSIGN(batches, std::move(theirs));
     // Beyond the high watermark, this log may have diverged from the others.
     if (from >= this->agreed()) return fail(Errc::kConflict, "the records are not committed yet");
@@ -305,7 +307,6 @@ Result<void> Partition::refetch(Offset offset, const BatchSource& peers) {
   const Offset base = from_start ? bases.front() : damaged > 0 ? next[-1] : due;
   const Offset first = std::max(base, std::min(view.local_start, due));
   // The other replica may have compacted less than this one, but has reached the purge offset.
-  TRY_ASSIGN(const auto cleaned, checkpoint_offset(env_, kCleanerCheckpoint, place));
   if (const Offset dirty = std::max(first, purged); cleaned > dirty) {
     TRY_ASSIGN(const auto operation, env_.locks.begin());
     TRY_ASSIGN(const auto topics, env_.locks.lock_byte("topics"));
