@@ -279,7 +279,7 @@ void Command::terminate() {
 }
 
 void Command::stop(bool timed_out) {
-  if (end_ || kill_at_ms_) return;
+  if (end_ || kill_at_ms_ || (timed_out && exited_ms_)) return;
   ending_.timed_out = timed_out;
   kill_at_ms_ = steady_ms() + kKillAfterMs;
   terminate();
@@ -334,7 +334,7 @@ const std::optional<CommandEnd>& Command::poll() {
   close_input();
   runner_.guard_->forget(processes_.id);
   ending_.status = ending_.timed_out ? status::kTimeout : *status_;
-  ending_.interrupted = interrupted_;
+  ending_.interrupted = interrupted_ || (exited_ms_ && runner_.shares_signal());
   return end_ = std::move(ending_);
 }
 

@@ -160,6 +160,7 @@ class StreamSink final : public Sink {
   std::optional<int> only_lane_;   ///< while a record is retried, or after a crash
   std::int64_t probed_lines_ = 0;  ///< that the command had printed for its input; 0 before a probe
   bool restart_ = false;
+  bool told_restarts_ = false;
   bool finishing_ = false;
   Result<void> refusal_;
 };
@@ -507,7 +508,13 @@ Result<void> StreamSink::steer(bool delivered) {
   if ((steering_.is_fast() || run_->answers() > kFastAnswers) &&
       results_.bytes_max() >= kWidePipesBytes)
     run_->widen_pipes();
-  const Step step = steering_.steer(sight(delivered), steady_ms());
+  const StreamSteering::Sight seen = sight(delivered);
+  const Step step = steering_.steer(seen, steady_ms());
+  if (step == Step::kClose && seen.pressed && !seen.must_end &&
+      !std::exchange(told_restarts_, true))
+    context_.notice(
+        "--stream: the command holds back answers, so it is restarted for each commit; "
+        "to keep it running, make it flush each line, as jq --unbuffered does");
   if (step == Step::kClose) run_->close_input();
   if (step == Step::kTimeOut) run_->stop(true);
   if (step == Step::kProbe) {

@@ -133,6 +133,7 @@ spool consume queue -g late -c 2 --to late --exec 'read n; (while kill -0 $$; do
 expect_eq '1 2 ' "$(got late)"
 run spool consume queue -g daemon -c 1 --to late --exec 'cat gate &'
 : >gate
+expect_status 0
 expect_err_has 'keeps its standard output open'
 
 run spool consume queue -g gap --to gap --stream --tagged --run awk '$2 != 4'
