@@ -1,6 +1,7 @@
 #include "backend/kafka/kafka_producer.h"
 
 #include <algorithm>
+#include <malloc.h>
 #include <sys/eventfd.h>
 
 #include <fmt/format.h>
@@ -584,6 +585,11 @@ Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& 
     return fail(Errc::kUsage,
                 "--fsync is for directories, not for a cluster: the brokers decide when to sync; "
                 "use --acks");
+  // glibc raises this threshold to the largest block that was freed. After one fetch response, the
+  // heap of each thread would then keep its peak.
+  constexpr int kMappedBlockBytes = 256 << 10;
+  if (options.commits_offsets || options.copy != ProducerOptions::Copy::kNothing)
+    (void)::mallopt(M_MMAP_THRESHOLD, kMappedBlockBytes);  // NOLINT(concurrency-mt-unsafe)
   ProducerOptions configured = options;
   if (const auto kind = remote::configured_partitioner(options_.settings))
     configured.default_partitioner = *kind;
