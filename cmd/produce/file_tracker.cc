@@ -385,13 +385,15 @@ Result<void> FileTracker::match(Look& look) {
   return {};
 }
 
-/// Whether `later` shows no file replaced or truncated, and none that `first` may have missed.
+/// Whether `later` shows no file replaced or truncated, and none that `first` may have missed. That
+/// includes one that appeared after the arguments were expanded, and so did not count as named.
 bool FileTracker::still_valid(const FoundFiles& first, const FoundFiles& later) const {
   return std::ranges::all_of(later, [&](const auto& entry) {
     const FoundFile& now = entry.second;
     if (const auto before = first.find(now.path); before != first.end())
       return before->second.version.id == now.version.id &&
-             before->second.version.size <= now.version.size;
+             before->second.version.size <= now.version.size &&
+             before->second.named() == now.named();
     const auto is_it = [&](const TrackedFile& f) { return f.version.id == now.version.id; };
     return now.path == now.home && std::ranges::none_of(files_, is_it);
   });

@@ -39,6 +39,32 @@ printf g >>logs/x.new
 eventually 30 grep -q 'held back' said
 stop
 
+# The new file appears in the middle of a look, just after it was found missing.
+if ! sanitized; then
+	cc -shared -fPIC -xc -o race.so - -ldl <<'END'
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+typedef int Statx(int, const char *, int, unsigned, void *);
+int statx(int dir, const char *path, int flags, unsigned mask, void *out) {
+  int result = ((Statx *)dlsym(RTLD_NEXT, "statx"))(dir, path, flags, mask, out), error = errno;
+  if (result != 0 && strstr(path, "logs/raced")) rename("next", path);
+  errno = error;
+  return result;
+}
+END
+	topic=raced
+	echo a >logs/raced
+	echo b >next
+	start env LD_PRELOAD="$PWD/race.so" "$SPOOL" produce raced -f logs/raced
+	eventually 30 has 'a|'
+	mv logs/raced old
+	eventually 30 has 'a|b|'
+	stop
+fi
+
 topic=joined
 printf '1 a\n b\n' >trace
 start spool produce joined -f trace --record-start '^[0-9]' --resume state
