@@ -513,7 +513,8 @@ Result<void> Producer::finish(const std::function<bool()>& give_up) {
   while (rd_.flush(client_->handle(), kProducerTickMs) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
     if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
     // A record that was queued just as the error occurred would wait for its delivery timeout.
-    if (has_fatal_error(*client_)) (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE);
+    if (has_fatal_error(*client_) || (failed() && !options_.transactional_id.empty()))
+      (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE);
     note_login();
     if (client_->check_login() && !give_up()) continue;
     given_up_ = true;
