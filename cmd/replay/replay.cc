@@ -46,6 +46,8 @@ Result<void> Replayer::work() {
     TRY(checkpoint(Producer::Save::kNow));
     if (left_) *left_ -= target_->stored_before();
     if (!options_.verbatim) run_.restarts.count_stored(*target_, account());
+    // An earlier attempt may have committed without learning so.
+    if (program_ == nullptr) account().give_back_pending();
   }
   phase_ = Phase::kCopying;
   run_.begun = true;
@@ -229,11 +231,15 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   if (!chosen && program_ != nullptr && dead_letters_ && decoder_.take_undecodable())
     chosen = &record;
   TRY_ASSIGN(const RecordView* const selected, std::move(chosen));
-  if (selected != nullptr && ends_.writer != nullptr &&
-      source.target->stored_ahead(source.number, partition) >= record.offset) {
-    TRY(emit(source, record, partition));  // it is only compared
-    account().write(-1);
-    account().give_back(1);
+  const auto is_stored = [&] {
+    return source.target->stored_ahead(source.number, partition) >= record.offset;
+  };
+  if (selected != nullptr && ends_.writer != nullptr && is_stored()) {
+    TRY(emit(source, record, partition));
+    if (is_stored()) {  // it was only compared, and not resent for being different
+      account().write(-1);
+      account().give_back(1);
+    }
   } else if (selected != nullptr) {
     TRY_ASSIGN(const Flow flow, wait_until_due(record));
     if (flow == Flow::kStop) account().give_back(1);
