@@ -18,12 +18,9 @@ namespace {
 using Save = Producer::Save;
 
 constexpr std::int64_t kCheckpointMs = 500;
-/// A cluster shows records only once they are committed, so a follower that has caught up commits
-/// this soon after the last time.
-constexpr std::int64_t kCaughtUpCheckpointMs = 10;
 /// A checkpoint copies the notes of all files, so with many they are further apart.
 constexpr std::int64_t kFilesPerCheckpointMs = 25;
-/// Between readings: at least, and while a record waits for a timeout.
+/// From the start of one reading to the next: at least, and while a record waits for a timeout.
 constexpr std::int64_t kLookRestMs = 10;
 constexpr std::int64_t kLookTimedMs = 200;
 /// A follower turns to the other files after so much text, or more where a look takes long.
@@ -522,13 +519,15 @@ Result<void> FileLoader::dispose() {
 }
 
 /// Until a file may have changed. False to stop.
-bool FileLoader::wait(Written& written) {
+bool FileLoader::wait(Written& written, std::int64_t began_ms) {
   const std::int64_t now = steady_ms();
   std::int64_t until = watch_.due_ms();
   if (!timed_.empty()) until = std::min(until, now + kLookTimedMs);
   if (dirty_ && numbers_ != nullptr) until = std::min(until, checkpoint_ms_);
   if (!dirty_) taker_.note_working();
-  if (!taker_.pause(now + kLookRestMs, -1) || !taker_.pause(until, watch_.fd())) return false;
+  if (!taker_.pause(std::max(now + 1, began_ms + kLookRestMs), -1) ||
+      !taker_.pause(until, watch_.fd()))
+    return false;
   written = watch_.take_written();
   if (written) written->insert(timed_.begin(), timed_.end());
   return true;
@@ -536,18 +535,20 @@ bool FileLoader::wait(Written& written) {
 
 Result<void> FileLoader::load() {
   for (Written written;;) {
+    const std::int64_t began_ms = steady_ms();
     const auto next = read_all(std::exchange(written, std::nullopt));
     if (!next && (next.error().code != Errc::kDeleted || producer_.failed()))
       return fail(next.error());
     if (next == Next::kStop) return {};
     if (next == Next::kOn && options_.after) TRY(dispose());
+    // A cluster shows records only once they are committed.
     if (next == Next::kOn && options_.follow && producer_.directory() == nullptr)
-      checkpoint_ms_ = checkpointed_ms_ + kCaughtUpCheckpointMs;
+      checkpoint_ms_ = 0;
     TRY(checkpoint_if_due());
     if (next != Next::kOn) {
       if (!taker_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {
-      if (!wait(written)) return {};
+      if (!wait(written, began_ms)) return {};
     } else if (timed_.empty() || std::exchange(last_pass_, true) ||
                !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
       return set_aside_ ? fail(*set_aside_, options_.after

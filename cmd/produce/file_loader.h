@@ -102,7 +102,7 @@ class FileLoader {
   [[nodiscard]] bool is_its_own(const Error& error);
   [[nodiscard]] Result<Next> read_all(const Written& written);
   [[nodiscard]] Result<void> dispose();
-  [[nodiscard]] bool wait(Written& written);
+  [[nodiscard]] bool wait(Written& written, std::int64_t began_ms);
   [[nodiscard]] Result<void> load();
   void notice(TrackedFile& file, const std::string& text) const;
 

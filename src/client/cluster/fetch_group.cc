@@ -13,7 +13,7 @@ namespace {
 
 using kafka::ErrorCode;
 
-constexpr std::size_t kReadAheadBytes = std::size_t{12} << 20;
+constexpr std::size_t kReadAheadBytes = std::size_t{8} << 20;
 constexpr std::int32_t kShareBytesMin = std::int32_t{64} << 10;
 constexpr std::size_t kBlockingStreamsMax = 1000;
 constexpr std::int32_t kLongPollMs = 500;
@@ -67,9 +67,12 @@ void FetchGroup::evict(Stream& stream) {
 }
 
 bool FetchGroup::is_hungry(const Stream& s) const {
-  // A trickle must not keep a partition out of the next long poll.
-  const bool trickles = s.reading == Reading::kInTurns && s.chunks.size() == 1 &&
-                        s.next >= s.stable && std::ssize(s.chunks.front().records) < kShareBytesMin;
+  // A trickle must not keep a partition out of the next long poll, and the rest of a partition that
+  // a full response has cut short must not cost a request of its own.
+  const bool trickles =
+      s.chunks.size() == 1 && std::ssize(s.chunks.front().records) < kShareBytesMin &&
+      (s.reading == Reading::kInTurns ? s.next >= s.stable
+                                      : s.reading == Reading::kInOrder && s.next < s.stable);
   return !s.asked_at && !s.evicted && s.error == ErrorCode::kNone && s.next < s.until &&
          (s.chunks.empty() || trickles) && queued_bytes_ < kReadAheadBytes;
 }

@@ -33,7 +33,7 @@ class SendWindow {
   static constexpr std::int64_t kSlowMs = 1000;
   static constexpr std::size_t kLeastBytes = std::size_t{8} << 10;
   static constexpr std::size_t kFirstBytes = std::size_t{64} << 10;
-  static constexpr std::size_t kMostBytes = std::size_t{12} << 20;
+  static constexpr std::size_t kMostBytes = std::size_t{10} << 20;
 
   std::atomic<std::size_t> bytes_{kFirstBytes};
   bool has_quota_ = false;
