@@ -27,7 +27,6 @@ namespace {
 constexpr std::int64_t kThrottledBackoffMaxMs = 6400;
 constexpr std::int64_t kSliceMs = 100;
 constexpr std::int64_t kSilenceMs = 1000;
-/// Gateways forget a connection after a few idle minutes, and the kernel's default is two hours.
 constexpr std::int64_t kRenewalGraceMs = 2000;
 /// A login waits behind the earlier requests, such as a long fetch.
 constexpr std::int64_t kRenewalWaitMs = 60'000;
@@ -195,7 +194,8 @@ Result<void> Connection::wait(short events) {
 
 /// `ready` waits for at most the time that it is given.
 Result<void> Connection::wait_until(const std::function<bool(std::int64_t ms)>& ready) {
-  std::int64_t silent_at = steady_ms() + kSilenceMs;
+  const std::int64_t began = steady_ms();
+  std::int64_t silent_at = began + kSilenceMs;
   const std::int64_t end =
       steady_ms() + std::max(options_.timeout_ms, earlier_ != nullptr ? kRenewalWaitMs : 0);
   for (;;) {
@@ -208,7 +208,7 @@ Result<void> Connection::wait_until(const std::function<bool(std::int64_t ms)>& 
     if (ready(std::clamp<std::int64_t>(left, 0, kSliceMs))) return {};
     if (left <= 0) return lost(ETIMEDOUT);
     if (!options_.superseded || steady_ms() < silent_at) continue;
-    if (options_.superseded(address_)) return lost(ETIMEDOUT);
+    if (options_.superseded(address_, steady_ms() - began)) return lost(ETIMEDOUT);
     silent_at = steady_ms() + kSilenceMs;
   }
 }

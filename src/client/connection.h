@@ -50,7 +50,7 @@ void set_keep_alive(int socket, bool on);
 class Connection {
  public:
   /// Asked after each second without a byte from this server: true gives the connection up.
-  using Superseded = std::function<bool(const net::Address&)>;
+  using Superseded = std::function<bool(const net::Address&, std::int64_t silent_ms)>;
   struct Options {
     std::string client_id = "spool";
     std::int64_t timeout_ms = 30'000;  ///< without a byte from the other side; also to connect

@@ -24,6 +24,7 @@ namespace {
 /// Under way at a time; each takes about 200 bytes beside its own.
 constexpr std::int64_t kMessagesMax = 65'536;
 constexpr std::size_t kQueuedKiB = std::size_t{16} << 10;
+constexpr std::size_t kMarkRunsMax = 4 * kMessagesMax;
 /// Handed over by one call.
 constexpr std::size_t kBatchMessages = 1024;
 /// Batches are sent when they are full, or when push() says so. With a shorter time librdkafka's
@@ -31,6 +32,10 @@ constexpr std::size_t kBatchMessages = 1024;
 constexpr std::string_view kLingerMs = "1000";
 constexpr int kQueueFullMs = 5;
 constexpr int kRoomMs = 1;
+/// After so many waits, the queue is taken to be full of batches that linger.
+constexpr int kWaitsBeforeFlush = 10;
+/// Compressed, they fit into a socket's buffer.
+constexpr std::int64_t kProbeBytes = 32 << 10;
 constexpr int kProducerTickMs = 100;
 constexpr int kPurgeMs = 2000;
 /// Upper bounds on the framing of a produce request, a record and a record header.
@@ -49,8 +54,9 @@ rd_kafka_vu_t field(rd_kafka_vtype_t type) {
   return out;
 }
 
-/// Makes acks, idempotence and transactions consistent, whichever source each comes from.
-void configure_delivery(const Producer::Options& o, Client::Options& client) {
+/// Makes acks, idempotence and transactions consistent, whichever source each comes from. True if a
+/// batch can overtake a refused one.
+bool configure_delivery(const Producer::Options& o, Client::Options& client) {
   auto& forced = client.overrides;
   const std::string in_flight = "max.in.flight.requests.per.connection";
   const auto given = [&](std::string_view name) {
@@ -70,7 +76,7 @@ void configure_delivery(const Producer::Options& o, Client::Options& client) {
     forced.push_back({"transactional.id", o.transactional_id, "spool chooses its own"});
     forced.push_back({"acks", o.acks.value_or("all"), "transactions need acks=all"});
     forced.push_back({"enable.idempotence", "true", "transactions need idempotence"});
-    return;
+    return false;
   }
   if (o.acks) forced.push_back({"acks", *o.acks});
   if (given("retries") == 0) client.presets.emplace_back("enable.idempotence", "false");
@@ -78,17 +84,22 @@ void configure_delivery(const Producer::Options& o, Client::Options& client) {
   const std::string acks = lower(*chosen.find("acks"));
   const bool all = acks == "all" || acks == "-1";
   if (!all) forced.push_back({"enable.idempotence", "false", "idempotence needs acks=all"});
-  if (all && !is_false(*chosen.find("enable.idempotence")))
+  if (all && !is_false(*chosen.find("enable.idempotence"))) {
     limit_in_flight();
-  else if (acks != "0")
+    forced.push_back(
+        {"enable.gapless.guarantee", "true", "a refused batch is sent again in order"});
+    return false;
+  }
+  if (acks != "0")
     forced.push_back({in_flight, "1", "without idempotence a retry would reorder records"});
+  return acks != "0";
 }
 
 Client::Options configure_producer(const Producer::Options& o) {
   const std::size_t message_max = std::clamp<std::size_t>(o.message_bytes_max, 1000, 1'000'000'000);
   const std::size_t queued = std::max(kQueuedKiB, 2 * message_max / 1024);
   const std::string batch_size = std::to_string(
-      std::min({o.batch_bytes.value_or(message_max), message_max, Producer::kBatchBytesMax}));
+      std::min({o.batch_bytes.value_or(message_max), message_max, o.batch_bytes_max}));
   Client::Options out = o.client;
   out.presets = {
       {"linger.ms", std::string(kLingerMs)},
@@ -104,7 +115,6 @@ Client::Options configure_producer(const Producer::Options& o) {
   if (!o.codec) out.presets.emplace_back("compression.level", "1");
   out.presets.insert(out.presets.end(), o.client.presets.begin(), o.client.presets.end());
   out.overrides = {
-      {"delivery.report.only.error", o.report ? "false" : "true", "--report controls reports"},
       {"queuing.strategy", "fifo", "records are stored in input order"},
       {"partitioner", "",
        configured_partitioner(o.client.settings)
@@ -117,13 +127,14 @@ Client::Options configure_producer(const Producer::Options& o) {
         {"compression.level", std::to_string(Producer::nearest_level(*o.level))});
   if (o.linger_ms) out.overrides.push_back({"linger.ms", std::to_string(*o.linger_ms)});
   if (o.batch_bytes) out.overrides.push_back({"batch.size", batch_size});
-  configure_delivery(o, out);
+  const bool reports = configure_delivery(o, out) || o.report;
+  out.overrides.push_back(
+      {"delivery.report.only.error", reports ? "false" : "true", "--report controls reports"});
   return out;
 }
 
-bool has_fatal_error(const Client& client) {
-  char unused = 0;
-  return client.rd().fatal_error(client.handle(), &unused, 1) != RD_KAFKA_RESP_ERR_NO_ERROR;
+Producer& producer_of(void* opaque) {
+  return *static_cast<Producer*>(static_cast<const Client*>(opaque)->options().owner);
 }
 
 bool is_purged(rd_kafka_resp_err_t code) {
@@ -135,7 +146,7 @@ Error produce_error(const Client& client, rd_kafka_resp_err_t code, const std::s
                     std::string_view message, const Permissions& needs) {
   std::array<char, 512> why{};
   const auto fatal = client.rd().fatal_error(client.handle(), why.data(), why.size());
-  if (fatal == RD_KAFKA_RESP_ERR_NO_ERROR)
+  if (fatal == RD_KAFKA_RESP_ERR_NO_ERROR || fatal == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE)
     return error_of(client.rd(), code, subject, message, needs);
   return error_of(client.rd(), fatal, subject, why.data(), needs);
 }
@@ -148,13 +159,27 @@ rd_kafka_resp_err_t count_request(rd_kafka_t* /*handle*/, int /*socket*/, const 
   auto& sent = *static_cast<Producer::Sent*>(opaque);
   if (kafka::ApiKey{key} == kafka::ApiKey::kEndTxn) ++sent.end_txn;
   if (kafka::ApiKey{key} == kafka::ApiKey::kTxnOffsetCommit) ++sent.txn_offset_commit;
+  if (kafka::ApiKey{key} == kafka::ApiKey::kProduce) ++sent.unanswered_produce;
+  return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+/// Also runs, with an error, for a request that has failed without a response.
+rd_kafka_resp_err_t count_response(rd_kafka_t* /*handle*/, int /*socket*/, const char* /*broker*/,
+                                   std::int32_t /*broker_id*/, std::int16_t key,
+                                   std::int16_t /*version*/, std::int32_t /*correlation_id*/,
+                                   std::size_t /*size*/, std::int64_t /*round_trip*/,
+                                   rd_kafka_resp_err_t error, void* opaque) {
+  if (kafka::ApiKey{key} == kafka::ApiKey::kProduce && error == RD_KAFKA_RESP_ERR_NO_ERROR)
+    --static_cast<Producer::Sent*>(opaque)->unanswered_produce;
   return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
 rd_kafka_resp_err_t begin_counting(rd_kafka_t* handle, const rd_kafka_conf_t* /*conf*/, void* sent,
                                    char* /*why*/, std::size_t /*why_size*/) {
-  const auto code =
-      load_rdkafka().value()->interceptor_add_on_request_sent(handle, "spool", count_request, sent);
+  const Rdkafka& rd = *load_rdkafka().value();
+  auto code = rd.interceptor_add_on_request_sent(handle, "spool", count_request, sent);
+  if (code == RD_KAFKA_RESP_ERR_NO_ERROR)
+    code = rd.interceptor_add_on_response_received(handle, "spool", count_response, sent);
   CHECK(code == RD_KAFKA_RESP_ERR_NO_ERROR);  // it fails only for a second one of the same name
   return code;
 }
@@ -170,60 +195,106 @@ Error transaction_error(const Rdkafka& rd, const rd_kafka_error_t& error, std::s
   return out;
 }
 
-Producer::Producer(Options options, std::unique_ptr<Client> client)
-    : options_(std::move(options)), client_(std::move(client)), rd_(client_->rd()) {}
+Producer::Producer(Options options, const Rdkafka& rd)
+    : options_(std::move(options)),
+      codec_given_(options_.codec || options_.client.settings.find("compression.type") != nullptr),
+      rd_(rd) {}
 
 Result<std::unique_ptr<Producer>> Producer::open(Options options) {
-  Client::Options client_options = configure_producer(options);
-  // The callback finds the Producer by a pointer that is set before anything is sent.
-  auto slot = std::make_unique<Producer*>(nullptr);
-  client_options.owner = slot.get();
-  auto sent = std::make_unique<Sent>();
-  const auto configure = [&](rd_kafka_conf_t* conf) {
-    const Rdkafka& rd = *load_rdkafka().value();
-    rd.conf_set_dr_msg_cb(conf, on_message);
-    if (!options.transactional_id.empty())
-      (void)rd.conf_interceptor_add_on_new(conf, "spool", begin_counting, sent.get());
-  };
-  TRY_ASSIGN(auto client,
-             Client::open(Client::Role::kProducer, std::move(client_options), configure));
-  std::unique_ptr<Producer> out(new Producer(std::move(options), std::move(client)));
-  *slot = out.get();
-  out->self_ = std::move(slot);
-  out->sent_ = std::move(sent);
+  TRY_ASSIGN(const Rdkafka* const rd, load_rdkafka());
+  std::unique_ptr<Producer> out(new Producer(std::move(options), *rd));
   out->wake_fd_ = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
-  const std::uint64_t one = 1;
-  rd_kafka_queue_t* const queue = out->rd_.queue_get_main(out->client_->handle());
-  out->rd_.queue_io_event_enable(queue, out->wake_fd_, &one, sizeof one);
-  out->rd_.queue_destroy(queue);
+  TRY(out->reopen());
   return out;
 }
 
-Producer::~Producer() {
+Result<void> Producer::reopen() {
+  Client::Options client_options = configure_producer(options_);
+  client_options.owner = this;
+  const auto configure = [&](rd_kafka_conf_t* conf) {
+    rd_.conf_set_dr_msg_cb(conf, on_message);
+    rd_.conf_set_throttle_cb(conf, [](rd_kafka_t* /*handle*/, const char* /*broker*/,
+                                      std::int32_t /*id*/, int ms, void* opaque) {
+      auto& until = producer_of(opaque).throttled_until_ms_;
+      until = std::max(until, steady_ms() + ms);
+    });
+    (void)rd_.conf_interceptor_add_on_new(conf, "spool", begin_counting, &sent_);
+  };
+  TRY_ASSIGN(auto client,
+             Client::open(Client::Role::kProducer, std::move(client_options), configure));
+  release_client();
+  client_ = std::move(client);
+  sent_.end_txn = sent_.txn_offset_commit = 0;
+  sent_.unanswered_produce = 0;
+  if (options_.transactional_id.empty() && !codec_given_) probe_bytes_ = kProbeBytes;
+  first_batches_.clear();
+  failure_.reset();
+  refusal_ = kafka::ErrorCode::kNone;
+  const std::uint64_t one = 1;
+  rd_kafka_queue_t* const queue = rd_.queue_get_main(client_->handle());
+  rd_.queue_io_event_enable(queue, wake_fd_, &one, sizeof one);
+  rd_.queue_destroy(queue);
   for (const auto& [name, topic] : topics_)
-    rd_.topic_destroy(topic->handle);
+    TRY(attach(*topic));
+  // Spares the first records a wait for the leaders; sending reports whatever is wrong.
+  if (!topics_.empty()) (void)client_->metadata(topics_.begin()->first);
+  return {};
+}
+
+bool Producer::fit_limit(std::size_t bytes) {
+  if (bytes <= options_.message_bytes_max && bytes >= options_.batch_bytes_max) return false;
+  options_.message_bytes_max = std::max(options_.message_bytes_max, bytes);
+  options_.batch_bytes_max = std::min(options_.batch_bytes_max, bytes);
+  return true;
+}
+
+void Producer::release_client() {
+  if (!client_) return;
+  for (const auto& [name, topic] : topics_)
+    if (topic->handle != nullptr) rd_.topic_destroy(std::exchange(topic->handle, nullptr));
   // What was given up is not worth waiting for.
   (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT |
                                          RD_KAFKA_PURGE_F_NON_BLOCKING);
   client_.reset();
+}
+
+Producer::~Producer() {
+  release_client();
   if (wake_fd_ >= 0) ::close(wake_fd_);
+}
+
+Result<void> Producer::attach(Topic& topic) {
+  topic.established.assign(static_cast<std::size_t>(topic.partitions), false);
+  rd_kafka_topic_conf_t* const conf = nullptr;
+  topic.handle = rd_.topic_new(client_->handle(), topic.name.c_str(), conf);
+  if (topic.handle != nullptr) return {};
+  return fail(error_of(rd_, rd_.last_error(), fmt::format("topic '{}'", topic.name)));
 }
 
 Result<Producer::Topic*> Producer::add_topic(const std::string& name, std::int32_t partitions) {
   auto topic = std::make_unique<Topic>();
   topic->name = name;
   topic->partitions = partitions;
-  topic->established.resize(static_cast<std::size_t>(partitions));
-  rd_kafka_topic_conf_t* const conf = nullptr;
-  topic->handle = rd_.topic_new(client_->handle(), name.c_str(), conf);
-  if (topic->handle == nullptr)
-    return fail(error_of(rd_, rd_.last_error(), fmt::format("topic '{}'", name)));
+  TRY(attach(*topic));
   return topics_.emplace(name, std::move(topic)).first->second.get();
+}
+
+rd_kafka_resp_err_t Producer::fatal_error() const {
+  char unused = 0;
+  return rd_.fatal_error(client_->handle(), &unused, 1);
+}
+
+Error Producer::unacknowledged() {
+  return {Errc::kCancelled, 0, "some records were not acknowledged"};
 }
 
 std::int64_t Producer::under_way() const {
   return rd_.outq_len(client_->handle());
+}
+
+bool Producer::throttled() const {
+  return steady_ms() < throttled_until_ms_;
 }
 
 void Producer::fail_with(Error error) {
@@ -251,11 +322,11 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   error.subject = place;
   if (refuses_codec(refusal_))
     error.context += "; try another compression, as with -X compression.type=gzip";
-  else if (refusal_ != kafka::ErrorCode::kNone)
+  else if (refusal_ != kafka::ErrorCode::kNone && !refused_)
     error.context += "; a whole batch was refused, and with --resume spool finds the record";
   if (!options_.transactional_id.empty()) {
-    unexplained_ =
-        (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) && !has_fatal_error(*client_);
+    unexplained_ = (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) &&
+                   fatal_error() == RD_KAFKA_RESP_ERR_NO_ERROR;
     if (unexplained_ || error.code == Errc::kIo) error.code = Errc::kProducerLost;
   }
   fail_with(std::move(error));
@@ -282,9 +353,16 @@ void Producer::poll() {
   (void)rd_.poll(client_->handle(), 0);
   note_login();
   if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+  resend();
 }
 
 bool Producer::push() {
+  const bool done = flush();
+  resend();
+  return done;
+}
+
+bool Producer::flush() {
   const bool done = rd_.flush(client_->handle(), kQueueFullMs) == RD_KAFKA_RESP_ERR_NO_ERROR;
   if (!done) note_login();
   if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
@@ -293,10 +371,13 @@ bool Producer::push() {
     at.first->established[at.second] = done;
   }
   if (done) first_batches_.clear();
+  if (done && probe_bytes_ < 0) probe_bytes_.reset();
   return done;
 }
 
 bool Producer::admit(Topic& topic, PartitionId partition, std::size_t bytes) {
+  if (probe_bytes_ && *probe_bytes_ < 0) return false;
+  if (probe_bytes_) *probe_bytes_ -= static_cast<std::int64_t>(bytes + kRecordOverhead);
   const auto p = static_cast<std::size_t>(partition.value());
   if (p >= topic.established.size() || topic.established[p]) return true;
   const auto [at, first] = first_batches_.try_emplace({&topic, p});
@@ -314,19 +395,35 @@ bool Producer::admit(Topic& topic, PartitionId partition, std::size_t bytes) {
          (batch.bytes_left >= 0 && batch.records_left >= 0 && steady_ms() < batch.open_until_ms);
 }
 
+bool Producer::await_acknowledgements() {
+  while (!flush())
+    if (failed() || halted() || options_.give_up()) return false;
+  return !failed() && !halted();
+}
+
 bool Producer::drain() {
-  while (!push())
-    if (failed() || client_->gives_up()) return false;
-  return !failed();
+  return await_acknowledgements() || (halted() && resend());
+}
+
+/// Only failures are reported, so old marks are dropped when nothing is in flight.
+bool Producer::note_mark(Mark next) {
+  if (marks_.runs() >= kMarkRunsMax) {
+    if (!drain()) return false;
+    marks_ = {};
+  }
+  if (options_.report || options_.transactional_id.empty()) marks_.add(added_ + 1, next);
+  return true;
 }
 
 bool Producer::wait_for_room() {
+  if (++waits_for_room_ > kWaitsBeforeFlush) (void)flush();
   (void)rd_.poll(client_->handle(), kRoomMs);
   note_login();
-  return !failed() && !client_->gives_up();
+  return !failed() && !halted() && !options_.give_up();
 }
 
 bool Producer::take_in(Topic& topic, std::int64_t records, std::size_t bytes) {
+  waits_for_room_ = 0;
   topic.added += records;
   added_ += records;
   sticky_bytes_ += bytes;
@@ -334,7 +431,7 @@ bool Producer::take_in(Topic& topic, std::int64_t records, std::size_t bytes) {
 }
 
 void Producer::expect_reports(std::int64_t records) {
-  if (options_.report) reports_.resize(reports_.size() + static_cast<std::size_t>(records));
+  if (options_.report) reports_.resize(static_cast<std::size_t>(added_ + records - reported_));
 }
 
 bool Producer::take_batch_done() {
@@ -345,7 +442,8 @@ bool Producer::take_batch_done() {
 
 std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId partition,
                                                        std::string_view text, char delimiter,
-                                                       std::size_t piece_max) {
+                                                       std::size_t piece_max, Mark first) {
+  if (!resend() || !note_mark(first)) return std::nullopt;
   batch_.clear();
   Taken taken;
   while (batch_.size() < kBatchMessages) {
@@ -357,6 +455,7 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
     if (!admit(topic, partition, size)) {
       if (!batch_.empty()) break;
       if (!drain()) return std::nullopt;
+      continue;
     }
     rd_kafka_message_t message{};
     message.payload = mutable_data(rest);
@@ -376,11 +475,13 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
     // The first one that is refused is followed by others that are, so that the order stays.
     const rd_kafka_message_t& stuck = batch_[done];
     const bool full = stuck.err == RD_KAFKA_RESP_ERR__QUEUE_FULL;
+    if (full && wait_for_room()) continue;
+    taken.records = static_cast<decltype(taken.records)>(done);
+    taken.bytes = static_cast<std::size_t>(static_cast<const char*>(stuck.payload) - text.data());
+    if (halted()) break;
     if (!full) fail_on(topic, partition.value(), stuck.err);
-    if (!full || !wait_for_room()) {
-      (void)take_in(topic, static_cast<std::int64_t>(done), 0);
-      return std::nullopt;
-    }
+    (void)take_in(topic, taken.records, 0);
+    return std::nullopt;
   }
   if (!take_in(topic, taken.records, taken.bytes)) return std::nullopt;
   return taken;
@@ -388,7 +489,18 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
 
 bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
                    std::optional<std::string_view> key, std::optional<std::string_view> value,
-                   std::span<const HeaderView> headers) {
+                   std::span<const HeaderView> headers, Mark mark) {
+  if (failed() || !note_mark(mark)) return false;
+  expect_reports(1);
+  while (!enqueue(topic, partition, timestamp, key, value, headers, added_ + 1))
+    if (!halted() || !resend()) return false;
+  return take_in(topic, 1, (key ? key->size() : 0) + (value ? value->size() : 0));
+}
+
+bool Producer::enqueue(Topic& topic, PartitionId partition, TimestampMs timestamp,
+                       std::optional<std::string_view> key, std::optional<std::string_view> value,
+                       std::span<const HeaderView> headers, std::int64_t number) {
+  if (!returned_.empty()) return false;
   std::array<rd_kafka_vu_t, 8> fields{};
   std::size_t n = 0;
   std::size_t bytes = 0;
@@ -398,7 +510,7 @@ bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
   put(RD_KAFKA_VTYPE_RKT).u.rkt = topic.handle;
   put(RD_KAFKA_VTYPE_PARTITION).u.i32 = partition.value();
   put(RD_KAFKA_VTYPE_MSGFLAGS).u.i = RD_KAFKA_MSG_F_COPY;
-  put(RD_KAFKA_VTYPE_OPAQUE).u.ptr = reinterpret_cast<void*>(added_ + 1);  // NOLINT
+  put(RD_KAFKA_VTYPE_OPAQUE).u.ptr = reinterpret_cast<void*>(number);  // NOLINT
   if (timestamp > TimestampMs(0)) put(RD_KAFKA_VTYPE_TIMESTAMP).u.i64 = timestamp.value();
   for (const auto& [type, text] :
        {std::pair(RD_KAFKA_VTYPE_KEY, key), std::pair(RD_KAFKA_VTYPE_VALUE, value)}) {
@@ -409,9 +521,12 @@ bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
     bytes += text->size();
   }
   std::size_t header_bytes = 0;
-  for (const HeaderView& h : headers)
+  for (const HeaderView& h : headers) {
     header_bytes += h.name.size() + (h.value ? h.value->size() : 0) + kHeaderOverhead;
-  if (!admit(topic, partition, bytes + header_bytes) && !drain()) return false;
+    if (h.name.find('\0') != std::string_view::npos) binary_header_names_ = true;
+  }
+  while (!admit(topic, partition, bytes + header_bytes))
+    if (!await_acknowledgements()) return false;
   rd_kafka_headers_t* list = nullptr;
   if (!headers.empty()) {
     list = rd_.headers_new(headers.size());
@@ -421,17 +536,18 @@ bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
                            h.value ? static_cast<ssize_t>(h.value->size()) : 0);
     put(RD_KAFKA_VTYPE_HEADERS).u.headers = list;
   }
-  expect_reports(1);
   for (;;) {
     rd_kafka_error_t* const error = rd_.produceva(client_->handle(), fields.data(), n);
-    if (error == nullptr) return take_in(topic, 1, bytes);  // the headers are librdkafka's now
+    if (error == nullptr) return true;  // the headers are librdkafka's now
     const auto code = rd_.error_code(error);
     const std::string why = rd_.error_string(error);
     rd_.error_destroy(error);
     if (code == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
       if (wait_for_room()) continue;
-    } else {
+    } else if (!halted()) {
       fail_on(topic, partition.value(), code, why);
+      if (code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && !options_.transactional_id.empty())
+        refusal_ = kafka::ErrorCode::kMessageTooLarge;
     }
     if (list != nullptr) rd_.headers_destroy(list);
     return false;
@@ -439,31 +555,34 @@ bool Producer::add(Topic& topic, PartitionId partition, TimestampMs timestamp,
 }
 
 void Producer::on_message(rd_kafka_t* /*handle*/, const rd_kafka_message_t* message, void* opaque) {
-  const auto* const client = static_cast<const Client*>(opaque);
-  (*static_cast<Producer**>(client->options().owner))->take_report(*message);
+  producer_of(opaque).take_report(*message);
 }
 
 void Producer::take_report(const rd_kafka_message_t& message) {
-  if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) refuse(message);
-  if (!options_.report) return;
   const auto number = reinterpret_cast<std::int64_t>(message._private);  // NOLINT
+  if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) return refuse(message, number);
+  if (const auto first = first_returned_.find({message.rkt, message.partition});
+      first != first_returned_.end() && first->second < number && !failed()) {
+    fail_on(returned_.at(first->second), static_cast<rd_kafka_resp_err_t>(refusal_));
+    failure_->context += "; later records were stored, because idempotence is off";
+  }
   // Behind a failure nothing follows without a gap.
   const auto at = static_cast<std::size_t>(number - reported_ - 1);
-  if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR || at >= reports_.size()) return;
-  keep(message, reports_[at]);
-  while (!reports_.empty() && reports_.front().stored) {
+  if (at >= reports_.size()) return;
+  keep(message, reports_[at], options_.report_contents);
+  while (!reports_.empty() && reports_.front().fate == Kept::Fate::kStored) {
     report(reports_.front());
     reports_.pop_front();
     ++reported_;
   }
 }
 
-void Producer::keep(const rd_kafka_message_t& message, Kept& kept) const {
-  kept.topic = static_cast<const Topic*>(topics_.at(rd_.topic_name(message.rkt)).get());
+void Producer::keep(const rd_kafka_message_t& message, Kept& kept, bool contents) const {
+  kept.topic = topics_.at(rd_.topic_name(message.rkt)).get();
   kept.partition = PartitionId(message.partition);
   kept.offset = Offset(std::max<std::int64_t>(message.offset, -1));
-  kept.stored = true;
-  if (!options_.report_contents) return;
+  kept.fate = Kept::Fate::kStored;
+  if (!contents) return;
   rd_kafka_timestamp_type_t type{};
   kept.timestamp = TimestampMs(rd_.message_timestamp(&message, &type));
   if (message.key != nullptr)
@@ -482,24 +601,37 @@ void Producer::keep(const rd_kafka_message_t& message, Kept& kept) const {
                                : std::optional(std::string(static_cast<const char*>(value), size)));
 }
 
+std::vector<HeaderView> Producer::Kept::header_views() const {
+  std::vector<HeaderView> out;
+  for (const auto& [name, text] : headers)
+    out.push_back({name, text});
+  return out;
+}
+
+std::size_t Producer::Kept::bytes() const {
+  std::size_t sum = kRecordOverhead + (key ? key->size() : 0) + (value ? value->size() : 0);
+  for (const auto& [name, text] : headers)
+    sum += name.size() + (text ? text->size() : 0);
+  return sum;
+}
+
 void Producer::report(const Kept& kept) {
-  std::vector<HeaderView> headers;
-  for (const auto& [name, value] : kept.headers)
-    headers.push_back({name, value});
+  const std::vector<HeaderView> headers = kept.header_views();
   const RecordView record{kept.offset, kept.timestamp, kept.key, kept.value, &headers};
   const Delivered delivered{kept.topic->name, kept.partition, kept.offset,
-                            options_.report_contents ? &record : nullptr};
+                            options_.report_contents ? &record : nullptr, marks_.at(reported_ + 1)};
   options_.on_delivered(&delivered);
   said_some_ = true;
 }
 
-void Producer::refuse(const rd_kafka_message_t& message) {
+void Producer::refuse(const rd_kafka_message_t& message, std::int64_t number) {
+  if (keep_returned(message, number)) return;
   Topic& topic = *topics_.at(rd_.topic_name(message.rkt));
   ++topic.refused;
-  if (message.err > 0 && refuses_contents(static_cast<kafka::ErrorCode>(message.err)))
-    refusal_ = static_cast<kafka::ErrorCode>(message.err);
   // librdkafka also purges by itself, after a fatal error and when a transaction fails.
-  if (is_purged(message.err) && given_up_ && !has_fatal_error(*client_)) return;
+  if (is_purged(message.err) && given_up_ &&
+      (fatal_error() == RD_KAFKA_RESP_ERR_NO_ERROR || halted()))
+    return;
   std::string why;
   if (message.err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT) {
     why = client_->last_problem();
@@ -508,24 +640,33 @@ void Producer::refuse(const rd_kafka_message_t& message) {
   fail_on(topic, message.partition, message.err, why);
 }
 
-Result<void> Producer::finish(const std::function<bool()>& give_up) {
+Result<void> Producer::finish() {
   given_up_ = false;
-  while (rd_.flush(client_->handle(), kProducerTickMs) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
+  // Without a delivery report to wake it, a flush looks for its end only every 10 ms.
+  const auto tick_ms = [began = steady_ms()] {
+    return static_cast<int>(
+        std::clamp<std::int64_t>((steady_ms() - began) / 8, 1, kProducerTickMs));
+  };
+  while (rd_.flush(client_->handle(), tick_ms()) == RD_KAFKA_RESP_ERR__TIMED_OUT) {
     if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+    resend();
     // A record that was queued just as the error occurred would wait for its delivery timeout.
-    if (has_fatal_error(*client_) || (failed() && !options_.transactional_id.empty()))
+    if (fatal_error() != RD_KAFKA_RESP_ERR_NO_ERROR ||
+        (failed() && !options_.transactional_id.empty()))
       (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE);
     note_login();
-    if (client_->check_login() && !give_up()) continue;
+    if (client_->check_login() && !options_.give_up()) continue;
     given_up_ = true;
     (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
     (void)rd_.flush(client_->handle(), kPurgeMs);
     break;
   }
   if (std::exchange(said_some_, false)) options_.on_delivered(nullptr);
+  // A resend that fails can leave records in flight.
+  if (!returned_.empty() && !resend()) return finish();
   if (std::exchange(unexplained_, false)) explain_failed_transaction();
   if (failure_) return fail(*failure_);
-  if (given_up_) return fail(Errc::kCancelled, "some records were not acknowledged");
+  if (given_up_) return fail(unacknowledged());
   return {};
 }
 

@@ -24,6 +24,7 @@ namespace spool::remote {
   X(conf_set_connect_cb)                      \
   X(conf_set_closesocket_cb)                  \
   X(conf_set_resolve_cb)                      \
+  X(conf_set_throttle_cb)                     \
   X(conf_set_dr_msg_cb)                       \
   X(conf_set_rebalance_cb)                    \
   X(conf_interceptor_add_on_new)              \
@@ -68,6 +69,8 @@ namespace spool::remote {
   X(header_add)                               \
   X(header_get_all)                           \
   X(message_headers)                          \
+  X(message_broker_id)                        \
+  X(message_status)                           \
   X(message_timestamp)                        \
   X(message_destroy)                          \
   X(query_watermark_offsets)                  \

@@ -111,7 +111,7 @@ void wait_until_shown(const Client::Options& options, const std::string& id, boo
   if (!session) return;
   NativeTransactions transactions(**session, id);
   transactions.wait_until_visible([&] {
-    if (id_is_random) (void)transactions.init(kTransactionTimeoutMs);  // it fences nobody
+    if (id_is_random) (void)transactions.fence();  // it fences nobody
   });
 }
 

@@ -33,11 +33,9 @@ class KafkaAdmin final : public Admin {
   Features features() const override { return {.coordinated = true}; }
 
   Result<ClusterDescription> describe_cluster() override {
-    const auto& options = backend_.options();
-    if (const auto connecting = remote::own_connections(options, "describe");
-        connecting && backend_.capabilities().native())
-      if (const auto broker = remote::connect_any(options.settings, *connecting))
-        TRY(client::require_quorum(**broker));
+    if (const auto session = remote::Session::create(backend_.options(), std::nullopt);
+        session && backend_.capabilities().native())
+      if (const auto broker = (*session)->any_server()) TRY(client::require_quorum(**broker));
     TRY_ASSIGN(const auto metadata, client_.metadata(std::nullopt));
     ClusterDescription out;
     out.id = client_.cluster_id();

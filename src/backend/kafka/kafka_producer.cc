@@ -33,10 +33,12 @@ constexpr std::string_view kCopyLingerMs = "5";
 constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
 constexpr std::size_t kHeldBatchBytesMin = std::size_t{8} << 10;
 constexpr std::size_t kHeldOpenBytes = std::size_t{2} << 20;
-/// A smaller batch is refused for one of its records.
-constexpr std::size_t kRefusedBatchMin = 1024;
+/// What librdkafka may add to a record before it applies message.max.bytes.
+constexpr std::size_t kFramingBytes = 1024;
 /// A group waits this long for the offsets of a member that died in a transaction.
 constexpr std::string_view kOffsetsTransactionMs = "15000";
+/// Such a member also holds what its consumer reads ahead.
+constexpr std::string_view kStageQueueRecords = "40000";
 
 std::size_t message_limit(const TopicInfo& topic) {
   return static_cast<std::size_t>(
@@ -54,15 +56,17 @@ class KafkaProducer::Topic final : public TopicProducer {
       checksums_.resize(static_cast<std::size_t>(info.partitions.back().value()) + 1);
   }
 
-  /// Registers the topic with the current librdkafka instance.
+  /// Registers the topic with librdkafka.
   Result<void> attach() {
     TRY_ASSIGN(handle_, owner_.rdkafka_->add_topic(
                             info_.name, static_cast<std::int32_t>(info_.partitions.size())));
     return {};
   }
-  /// Every record must have been acknowledged.
-  void detach() {
-    if (handle_ != nullptr) sent_earlier_ += std::exchange(handle_, nullptr)->added;
+  /// The records of an aborted transaction are counted when they are sent again.
+  void end_transaction(bool committed) {
+    if (committed) committed_records_ = handle_->added;
+    handle_->added = committed_records_;
+    handle_->refused = 0;
   }
 
   std::uint64_t& checksum(PartitionId partition) {
@@ -71,10 +75,11 @@ class KafkaProducer::Topic final : public TopicProducer {
 
   bool write(PartitionId partition, const ProducerRecord& record) override {
     owner_.sending_.store(true, std::memory_order_relaxed);
+    if (handle_ != nullptr && !owner_.make_room(record.bytes())) return false;
     if (options_.transactional) return hold(partition, record);
     if (!owner_.resume_) return produce(partition, record);
     checksum(partition) = record_checksum(record.key, record.value);
-    return owner_.begin_record(record.origin) && (produce(partition, record) || spoil());
+    return owner_.begin_record() && (produce(partition, record) || spoil());
   }
 
   bool produce(PartitionId partition, const ProducerRecord& r) {
@@ -84,13 +89,13 @@ class KafkaProducer::Topic final : public TopicProducer {
           fmt::format("topic '{}': records with timestamp 0 get the current time, because "
                       "librdkafka cannot send that timestamp; use 1 instead",
                       info_.name));
-    const bool added =
-        native_ != nullptr
-            ? owner_.native_->add(*native_, partition, r.timestamp, r.key, r.value, r.headers,
-                                  {r.origin.source, r.origin.offset})
-            : owner_.rdkafka_->add(*handle_, partition, r.timestamp, r.key, r.value, r.headers) &&
-                  owner_.pace_librdkafka(r.bytes());
-    rotate_if_full();
+    const remote::Mark mark{r.origin.source, r.origin.offset};
+    const bool added = native_ != nullptr ? owner_.native_->add(*native_, partition, r.timestamp,
+                                                                r.key, r.value, r.headers, mark)
+                                          : owner_.rdkafka_->add(*handle_, partition, r.timestamp,
+                                                                 r.key, r.value, r.headers, mark) &&
+                                                owner_.pace_librdkafka(r.bytes());
+    note_taken();
     return added;
   }
 
@@ -108,35 +113,36 @@ class KafkaProducer::Topic final : public TopicProducer {
             ? owner_.native_->add_delimited(*native_, partition,
                                             timestamp.value_or(SystemClock().now()), text,
                                             delimiter, value_max, {first.source, first.offset})
-            : owner_.rdkafka_->add_delimited(*handle_, partition, text, delimiter, value_max);
-    rotate_if_full();
+            : owner_.rdkafka_->add_delimited(
+                  *handle_, partition, text, delimiter,
+                  std::min(value_max, owner_.rdkafka_->message_bytes_max() - kFramingBytes),
+                  {first.source, first.offset});
+    note_taken();
     if (!owner_.resume_ || (taken && taken->records == 0)) return taken;
-    if (taken ? !owner_.begin_record(first) : !spoil()) return std::nullopt;
+    if (taken ? !owner_.begin_record() : !spoil()) return std::nullopt;
     const std::string_view values = text.substr(0, taken->bytes - 1);
     checksum(partition) = record_checksum({}, values.substr(values.rfind(delimiter) + 1));
     return taken;
   }
 
   std::int64_t sent() override {
-    return sent_earlier_ + (handle_ != nullptr ? handle_->added : 0) +
-           (native_ != nullptr ? remote::NativeProducer::added(*native_) : 0);
+    return native_ != nullptr ? remote::NativeProducer::added(*native_) : handle_->added;
   }
   std::int64_t acknowledged() override {
-    return sent_earlier_ + (handle_ != nullptr ? handle_->added - handle_->refused : 0) +
-           (native_ != nullptr ? owner_.native_->acknowledged(*native_) : 0);
+    return native_ != nullptr ? owner_.native_->acknowledged(*native_)
+                              : handle_->added - handle_->refused;
   }
 
  private:
   /// librdkafka applies message.max.bytes before compression.
   Codec codec_for(const ProducerRecord& record) const override {
     const auto given = remote::number_property(owner_.config_.client.settings, "message.max.bytes");
-    if (static_cast<std::int64_t>(record.bytes()) >
-        given.value_or(native_ != nullptr ? INT64_MAX : 0))
-      return Codec::kNone;
+    if (given && static_cast<std::int64_t>(record.bytes()) > *given) return Codec::kNone;
     return info_.config.compression_type().value_or(options_.codec.value_or(Codec::kZstd));
   }
 
-  void rotate_if_full() {
+  void note_taken() {
+    owner_.wait_.in_flight = -1;
     if (native_ != nullptr ? owner_.native_->take_batch_done() : owner_.rdkafka_->take_batch_done())
       rotate();
   }
@@ -166,7 +172,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   remote::NativeProducer::Topic* native_ = nullptr;
   std::vector<std::uint64_t> checksums_;  ///< of each partition's last record, with a resume file
   std::map<PartitionId, std::size_t> held_index_;  ///< into held_partitions_
-  std::int64_t sent_earlier_ = 0;
+  std::int64_t committed_records_ = 0;
   bool warned_ = false;
 };
 
@@ -177,6 +183,7 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
     return sending_ ? ms_since_signal() >= kAckGraceMs
                     : pending_signal() != 0 || steady_ms() > connect_by_ms_;
   };
+  config_.give_up = [this] { return gives_up(); };
   config_.acks = options.acks;
   config_.codec = options.codec;
   config_.level = options.level;
@@ -193,8 +200,10 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
   config_.client.settings.properties = std::move(without_id.settings.properties);
   for (const std::string& warning : without_id.warnings)
     if (config_.client.tell) config_.client.tell(warning);
-  if (options.commits_offsets)
+  if (options.commits_offsets) {
     config_.client.presets.emplace_back("transaction.timeout.ms", kOffsetsTransactionMs);
+    config_.client.presets.emplace_back("queue.buffering.max.messages", kStageQueueRecords);
+  }
   if (options.resume || options.copy != ProducerOptions::Copy::kNothing)
     config_.client.presets.emplace_back("linger.ms", kCopyLingerMs);
   if (options.outlasts_outages && !options.resume) {
@@ -234,25 +243,29 @@ Result<void> KafkaProducer::open() {
 }
 
 Result<void> KafkaProducer::connect() {
-  if (rdkafka_) TRY(finish());
-  remote::Producer::Options o = config_;
-  o.client.presets.emplace_back("batch.size", std::to_string(batch_bytes_max_));
-  if (o.batch_bytes) o.batch_bytes = std::min(*o.batch_bytes, batch_bytes_max_);
-  TRY_ASSIGN(auto opened, remote::Producer::open(std::move(o)));
-  for (const auto& topic : open_)
-    topic->detach();
-  rdkafka_ = std::move(opened);
-  for (const auto& topic : open_)
-    TRY(topic->attach());
+  TRY_ASSIGN(rdkafka_, remote::Producer::open(config_));
   return {};
+}
+
+Result<void> KafkaProducer::reopen() {
+  TRY(KafkaProducer::finish());
+  initialized_ = false;
+  return rdkafka_->reopen();
+}
+
+/// librdkafka judges a record before compression, so its limit must not decide. In the transaction
+/// of a checkpoint it cannot be replaced, and the next attempt traces the refusal.
+bool KafkaProducer::make_room(std::size_t record_bytes) {
+  const std::size_t bytes = record_bytes + kFramingBytes;
+  if (bytes <= rdkafka_->message_bytes_max() || (resume_ && !config_.transactional_id.empty()))
+    return true;
+  if (rdkafka_->fit_limit(bytes + bytes / 2)) status_ = reopen();
+  return status_.has_value();
 }
 
 Result<bool> KafkaProducer::replace_if_unsafe() {
   if (!remote::Transactions(*rdkafka_).needs_new_epoch()) return false;
-  TRY(connect());
-  // Spares the first records a wait for the leaders; sending reports whatever is wrong.
-  for (const auto& [name, topic] : topics())
-    (void)rdkafka_->client().metadata(name);
+  TRY(reopen());
   return true;
 }
 
@@ -317,10 +330,7 @@ Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
   if (topic.partitions.empty()) return fail(configs.error());
   // Where the limit is unknown, the broker judges whatever the client can send.
   const auto given = remote::number_property(config_.client.settings, "message.max.bytes");
-  topic.config.keep(
-      "max.message.bytes",
-      std::to_string(given.value_or(
-          native_only_ ? INT32_MAX : std::int64_t{remote::Producer::kMessageBytesMax})));
+  topic.config.keep("max.message.bytes", std::to_string(given.value_or(INT32_MAX)));
   topic.config_known = configs.has_value();
   if (configs) {
     for (const auto& [key, value] : *configs)
@@ -356,9 +366,9 @@ bool KafkaProducer::may_send_natively() const {
 
 Result<void> KafkaProducer::open_native(std::int64_t within_ms) {
   connect_by_ms_ = steady_ms() + within_ms;
-  auto opened = remote::NativeProducer::open({config_.client, config_.codec, config_.level,
-                                              config_.batch_bytes, config_.transactional_id,
-                                              options_.resume.has_value()});
+  auto opened = remote::NativeProducer::open(
+      {config_.client, config_.give_up, config_.codec, config_.level, config_.batch_bytes,
+       config_.transactional_id, options_.resume.has_value()});
   connect_by_ms_ = INT64_MAX;
   if (!opened && opened.error().code == Errc::kCancelled && pending_signal() == 0)
     return fail(Errc::kUnreachable, opened.error().context);
@@ -400,13 +410,10 @@ Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
     config_.client.tell(
         fmt::format("topic '{}': using zstd level {}, because librdkafka does not support level {}",
                     topic.name, remote::Producer::nearest_level(level), level));
-  // librdkafka's size limits apply to all topics and are fixed when it is opened.
-  const std::size_t limit = std::max<std::size_t>(message_limit(topic), 1);
-  if (!rdkafka_ || limit > config_.message_bytes_max || limit < batch_bytes_max_) {
-    config_.message_bytes_max = std::max(config_.message_bytes_max, limit);
-    batch_bytes_max_ = std::min(batch_bytes_max_, limit);
-    TRY(connect());
-  }
+  if (!rdkafka_) TRY(connect());
+  if (const std::size_t limit = std::max<std::size_t>(message_limit(topic), 1);
+      limit != INT32_MAX && rdkafka_->fit_limit(limit))
+    TRY(reopen());
   TRY(metadata(rdkafka_->client(), topic.name));  // so that librdkafka knows the leaders
   TRY(open_.emplace_back(std::make_unique<Topic>(*this, topic))->attach());
   return open_.back().get();
@@ -418,9 +425,11 @@ void KafkaProducer::poll() {
 }
 
 std::optional<RecordOrigin> KafkaProducer::refused() {
-  if (resume_ && native_ && rdkafka_ && rdkafka_->refusal() != kafka::ErrorCode::kNone)
+  const auto mark = native_only_ ? native_->refused()
+                    : rdkafka_   ? rdkafka_->refused()
+                                 : std::nullopt;
+  if (!mark && resume_ && native_ && rdkafka_ && rdkafka_->refusal() != kafka::ErrorCode::kNone)
     return RecordOrigin{RecordOrigin::kUntraced, {}};
-  const auto mark = native_ ? native_->refused() : std::nullopt;
   return mark ? std::optional(RecordOrigin{mark->source, mark->offset}) : std::nullopt;
 }
 
@@ -438,29 +447,33 @@ bool KafkaProducer::flush() {
 }
 
 bool KafkaProducer::failed() {
-  return !status_ || (rdkafka_ && rdkafka_->failed()) || (native_ && native_->failed());
+  return !status_ || wait_.timed_out || (rdkafka_ && rdkafka_->failed()) ||
+         (native_ && native_->failed());
+}
+
+/// Asked by the caller's thread while it waits for acknowledgements, or for room to send.
+bool KafkaProducer::gives_up() {
+  if (const auto timeout_ms = backend_.idle_timeout_ms(); timeout_ms && !options_.transactional) {
+    const std::int64_t now = steady_ms();
+    const std::int64_t left = rdkafka_ ? rdkafka_->under_way() : native_->under_way();
+    if (std::exchange(wait_.in_flight, left) != left ||
+        (rdkafka_ ? rdkafka_->throttled() : native_->session()->throttled()))
+      wait_.progress_ms = now;
+    if (now - wait_.progress_ms >= *timeout_ms) wait_.timed_out = true;
+  }
+  return wait_.timed_out || config_.client.give_up();
 }
 
 Result<void> KafkaProducer::finish() {
   if (!status_ || options_.transactional) return status_;
-  const auto timeout_ms = backend_.idle_timeout_ms();
-  std::int64_t in_flight = -1;
-  std::int64_t progress_ms = 0;
-  const auto give_up = [&] {
-    const std::int64_t left =
-        (rdkafka_ ? rdkafka_->under_way() : 0) + (native_ ? native_->under_way() : 0);
-    if (std::exchange(in_flight, left) != left || (native_ && native_->throttled()))
-      progress_ms = steady_ms();
-    return (timeout_ms && steady_ms() - progress_ms >= *timeout_ms) || config_.client.give_up();
-  };
-  if (native_) status_ = native_->finish(give_up);
+  if (native_) status_ = native_->finish();
   if (rdkafka_)
-    if (auto done = rdkafka_->finish(give_up); status_) status_ = done;
-  if (status_) return {};
-  if (!refused()) doubt_ = "the others may or may not be stored";
-  if (status_.error().code == Errc::kCancelled && timeout_ms && pending_signal() == 0)
-    status_ = fail(Errc::kTimeout,
-                   fmt::format("the cluster acknowledged nothing for {} ms", *timeout_ms));
+    if (auto done = rdkafka_->finish(); status_) status_ = done;
+  if (wait_.timed_out && (status_ || status_.error().code == Errc::kCancelled))
+    status_ = fail(
+        pending_signal() == 0 ? Errc::kTimeout : Errc::kCancelled,
+        fmt::format("the cluster acknowledged nothing for {} ms", *backend_.idle_timeout_ms()));
+  if (!status_ && !refused()) doubt_ = "the others may or may not be stored";
   return status_;
 }
 
@@ -492,30 +505,10 @@ Result<void> KafkaProducer::send_held() {
   };
   const std::int64_t began = steady_ms();
   auto sent = held_.each(client::HeldBatches::Order::kAsAdded, send_batch);
-  TRY(rdkafka_->finish(config_.client.give_up));  // has the cause of a failed send
+  TRY(rdkafka_->finish());  // has the cause of a failed send
   const auto bytes = static_cast<std::size_t>(held_.bytes());
   window_.note(bytes, bytes, steady_ms() - began);
   return sent;
-}
-
-/// After a transaction has failed: whether another codec or smaller batches may cure that.
-bool KafkaProducer::adapt_to_refusal() {
-  const kafka::ErrorCode code = rdkafka_->refusal();
-  const auto is_given = [&](std::string_view name) {
-    return config_.client.settings.find(name) != nullptr;
-  };
-  if (remote::refuses_codec(code) && !options_.codec && !is_given("compression.type") &&
-      config_.codec != Codec::kNone) {
-    config_.codec = config_.codec ? Codec::kNone : Codec::kGzip;
-    return true;
-  }
-  const bool limits_known =
-      std::ranges::all_of(open_, [](const auto& t) { return t->info().config_known; });
-  if (!remote::refuses_size(code) || limits_known || batch_bytes_max_ < kRefusedBatchMin)
-    return false;
-  config_.batch_bytes = batch_bytes_max_ =
-      std::min(batch_bytes_max_, static_cast<std::size_t>(held_.bytes())) / 4;
-  return true;
 }
 
 Result<void> KafkaProducer::initialize() {
@@ -534,8 +527,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     TRY(seal(i));
   if (held_.empty() && offsets == nullptr) return {};
   const LongWait waiting("the cluster to confirm a transaction");
-  TRY_ASSIGN(const bool replaced, replace_if_unsafe());
-  if (replaced) initialized_ = false;
+  TRY(replace_if_unsafe());
   remote::Transactions transaction(*rdkafka_);
   TRY(initialize());
   TRY(transaction.begin());
@@ -543,6 +535,8 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
   if (done && offsets != nullptr) done = offsets->add_remote(transaction);
   const bool prepared = done.has_value();
   if (prepared) done = transaction.commit();
+  for (const auto& topic : open_)
+    topic->end_transaction(done.has_value());
   if (done) {
     committed_ = true;
     discard();
@@ -551,9 +545,12 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
     doubt_ = status_.error().context;
   } else {
     (void)transaction.abort();  // failing that, the transaction times out
-    if (!adapt_to_refusal()) return done;
-    TRY(connect());
-    initialized_ = false;
+    const bool limits_known =
+        std::ranges::all_of(open_, [](const auto& t) { return t->info().config_known; });
+    if ((limits_known && remote::refuses_size(rdkafka_->refusal())) ||
+        !rdkafka_->adapt_to_refusal(static_cast<std::size_t>(held_.bytes())))
+      return done;
+    TRY(reopen());
     return commit_transaction(offsets);
   }
   return done;

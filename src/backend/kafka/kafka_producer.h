@@ -48,7 +48,7 @@ class KafkaProducer : public Producer {
   /// Whether the native client may send in librdkafka's place.
   [[nodiscard]] bool may_send_natively() const;
   [[nodiscard]] Result<void> connect_natively();
-  /// Opens librdkafka with `config_`, in place of an earlier instance.
+  /// Opens librdkafka with `config_`.
   [[nodiscard]] Result<void> connect();
   /// What every transactional id begins with.
   [[nodiscard]] std::string transactional_prefix() const;
@@ -56,7 +56,7 @@ class KafkaProducer : public Producer {
   /// one. True if so; Transactions::init() must follow.
   [[nodiscard]] Result<bool> replace_if_unsafe();
   /// With a resume file: called before each record. False on failure.
-  [[nodiscard]] virtual bool begin_record(const RecordOrigin& /*origin*/) { return true; }
+  [[nodiscard]] virtual bool begin_record() { return true; }
   /// With a resume file: the record_checksum() of the last record sent to a partition.
   [[nodiscard]] std::uint64_t last_checksum(const TopicPartition& at) const;
 
@@ -85,10 +85,11 @@ class KafkaProducer : public Producer {
   [[nodiscard]] std::size_t held_batch_bytes() const;
   [[nodiscard]] Result<void> seal(std::size_t index);
   [[nodiscard]] Result<void> send_held();
-  [[nodiscard]] bool adapt_to_refusal();
+  [[nodiscard]] Result<void> reopen();
+  [[nodiscard]] bool make_room(std::size_t record_bytes);
+  [[nodiscard]] bool gives_up();
   [[nodiscard]] Result<void> initialize();
 
-  std::size_t batch_bytes_max_ = remote::Producer::kBatchBytesMax;  ///< that every topic accepts
   std::vector<std::unique_ptr<Topic>> open_;
   std::set<std::string> created_;
   client::HeldBatches held_;
@@ -97,6 +98,12 @@ class KafkaProducer : public Producer {
   std::atomic<std::int64_t> connect_by_ms_ = INT64_MAX;
   remote::SendWindow window_;  ///< for librdkafka
   std::size_t unpaced_bytes_ = 0;
+  /// The wait for acknowledgements, which --timeout limits.
+  struct {
+    std::int64_t in_flight = -1;  ///< when last asked; -1 if a record was taken since
+    std::int64_t progress_ms = 0;
+    bool timed_out = false;
+  } wait_;
   bool initialized_ = false;  ///< InitProducerId has succeeded
   bool committed_ = false;
 };

@@ -55,7 +55,8 @@ std::optional<std::int64_t> ResumeChecks::unknown_commits(const Latest& latest) 
 Result<std::optional<bool>> ResumeChecks::ask_coordinator() {
   const ResumeState& state = file_.state;
   CHECK(state.pending);
-  if (coordinator_ == nullptr || state.producer_id < 0) return std::nullopt;
+  if (coordinator_ == nullptr || state.producer_id < 0 || state.producer_epoch == kUnknownEpoch)
+    return std::nullopt;
   const kafka::TxnProducer producer{state.producer_id, state.producer_epoch};
   // Where transactions share an epoch, an old file's commit could be that of half of a later one.
   const bool commit = state.commits.has_value();
@@ -229,9 +230,9 @@ Result<void> ResumeChecks::check_newest() {
   const auto more = latest_ ? unknown_commits(*latest_) : std::nullopt;
   if (more > 0) TRY(file_.accept_outdated("a later run has used its transactional id"));
   if (!more && !file_.state.legacy) {
-    // An open transaction of ours would hide what follows it. This timeout counts nothing.
+    // An open transaction of ours would hide what follows it.
     if (coordinator_ != nullptr && (!latest_ || latest_->state == kafka::TxnState::kOngoing)) {
-      TRY(coordinator_->init(remote::kTransactionTimeoutMs));
+      TRY(coordinator_->fence());
       TRY_ASSIGN(latest_, describe());
     }
     TRY(search_later_commits(true));

@@ -14,6 +14,9 @@
 
 namespace spool {
 
+/// In a resume file. No coordinator gives this one to a producer.
+inline constexpr std::int16_t kUnknownEpoch = INT16_MAX;
+
 /// The transaction timeout of the epoch that follows so many commits.
 [[nodiscard]] std::int32_t timeout_after(std::int64_t commits);
 

@@ -12,9 +12,6 @@
 ///
 /// At least once, a checkpoint only waits for the acknowledgements and is saved as done.
 
-#include <cstdlib>
-#include <deque>
-
 #include <fmt/format.h>
 
 #include "backend/kafka/kafka_producer.h"
@@ -53,8 +50,13 @@ class ResumingProducer final : public KafkaProducer {
   };
 
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override;
-  bool begin_record(const RecordOrigin& origin) override;
+  bool begin_record() override;
   [[nodiscard]] bool transacts() const { return !config_.transactional_id.empty(); }
+  /// librdkafka keeps one epoch, and with it one timeout, for many transactions.
+  [[nodiscard]] bool counts_commits() const { return native_only_ && !short_timeout_ms_; }
+  [[nodiscard]] std::int32_t next_timeout_ms() const {
+    return short_timeout_ms_ ? *short_timeout_ms_ : timeout_after(*resume_->state.commits);
+  }
   Result<void> settle_pending();
   Result<void> take_first_epoch();
   Result<void> take_epoch(std::optional<kafka::TxnProducer> last);
@@ -71,9 +73,9 @@ class ResumingProducer final : public KafkaProducer {
   kafka::TxnProducer producer_;  ///< as far as it is known
   TimestampMs opened_;           ///< the last transaction; by a clock that runs during a suspend
   bool committed_ = false;       ///< by this run
-  // For librdkafka, which reports each record.
-  std::deque<remote::NativeProducer::Mark> unreported_;
-  std::vector<Stored> reported_;
+  /// A transaction.timeout.ms that is too short to count the commits.
+  std::optional<std::int32_t> short_timeout_ms_;
+  std::vector<Stored> reported_;  ///< by librdkafka, record by record
 };
 
 Result<void> ResumingProducer::open() {
@@ -87,12 +89,11 @@ Result<void> ResumingProducer::open() {
   if (!options.at_least_once) config_.transactional_id = resume_->state.transactional_id;
   config_.client.write_patience_ms =
       backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
-  // The native client's transaction timeout counts the commits, so it cannot be a shorter one.
-  const std::string* const timeout = config_.client.settings.find("transaction.timeout.ms");
-  const std::int64_t timeout_ms = timeout == nullptr || options.at_least_once
-                                      ? remote::kTransactionTimeoutMs
-                                      : std::strtoll(timeout->c_str(), nullptr, 10);
-  native_only_ = may_send_natively() && timeout_ms >= remote::kTransactionTimeoutMs;
+  const auto given = remote::number_property(config_.client.settings, "transaction.timeout.ms");
+  const std::int64_t timeout_ms = given && transacts() ? *given : remote::kTransactionTimeoutMs;
+  if (timeout_ms < remote::kTransactionTimeoutMs)
+    short_timeout_ms_ = static_cast<std::int32_t>(timeout_ms);
+  native_only_ = may_send_natively();
   if (native_only_ && timeout_ms > remote::kTransactionTimeoutMs && options_.notice)
     options_.notice(fmt::format("warning: --resume lowers transaction.timeout.ms to at most {}",
                                 remote::kTransactionTimeoutMs));
@@ -103,7 +104,7 @@ Result<void> ResumingProducer::open() {
       options_.notice("a broker has refused a batch; sending it again in parts, without " + names);
   }
   // Older releases counted no commits, so any that the coordinator has counted are later ones.
-  if (resume_->state.legacy && native_only_) resume_->state.commits = 0;
+  if (resume_->state.legacy && counts_commits()) resume_->state.commits = 0;
   if (backend_.capabilities().native()) TRY(connect_natively());
   config_.report = true;
   config_.on_delivered = [this](const remote::Delivered* d) {
@@ -113,8 +114,7 @@ Result<void> ResumingProducer::open() {
         last->base + last->records != d->offset)
       reported_.push_back({{std::string(d->topic), d->partition}, d->offset, 0, {}});
     ++reported_.back().records;
-    reported_.back().last = unreported_.front();
-    unreported_.pop_front();
+    reported_.back().last = d->mark;
   };
   log_.emplace(backend_, native_ ? native_->session() : nullptr);
   checks_.emplace(*resume_, *log_, native_ && transacts() ? &native_->transactions() : nullptr);
@@ -134,7 +134,7 @@ Result<void> ResumingProducer::settle_pending() {
       TRY(resume_->check_target(name, topic ? &*topic : nullptr));
     }
     if (native_ && (!state.commits || state.producer_id < 0)) {
-      TRY(native_->transactions().init(remote::kTransactionTimeoutMs));
+      TRY(native_->transactions().fence());
     } else if (!native_) {
       TRY(connect());
       TRY(remote::Transactions(*rdkafka_).init());
@@ -166,19 +166,21 @@ Result<void> ResumingProducer::take_first_epoch() {
     return checks_->check_overtaken(producer_);
   }
   TRY(checks_->check_newest());
-  if (native_only_) {
+  if (counts_commits()) {
     state.commits = state.commits.value_or(0);
+  } else if (std::exchange(state.commits, std::nullopt)) {
+    TRY(resume_->save(state));
+  }
+  if (native_only_) {
     TRY(take_epoch(std::nullopt));
     if (!checks_->detects_copies()) TRY(checks_->describe());
   } else {
-    // librdkafka's timeout counts nothing.
-    if (std::exchange(state.commits, std::nullopt)) TRY(resume_->save(state));
     if (!rdkafka_) TRY(connect());
     TRY(init_librdkafka());
   }
   if (auto newest = checks_->check_overtaken(producer_); !newest) {
     // Restores the evidence for the next run with this file.
-    if (native_only_ && newest.error().code == Errc::kConflict)
+    if (counts_commits() && newest.error().code == Errc::kConflict)
       (void)native_->transactions().init(timeout_after(*state.commits + 1));
     return newest;
   }
@@ -190,22 +192,25 @@ Result<void> ResumingProducer::take_first_epoch() {
 
 Result<void> ResumingProducer::take_epoch(std::optional<kafka::TxnProducer> last) {
   CHECK(!resume_->state.pending);
-  TRY_ASSIGN(const kafka::TxnProducer next,
-             native_->transactions().init(timeout_after(*resume_->state.commits), last));
+  TRY_ASSIGN(const kafka::TxnProducer next, native_->transactions().init(next_timeout_ms(), last));
   native_->begin(producer_ = next);
   return {};
 }
 
 Result<void> ResumingProducer::init_librdkafka() {
+  // librdkafka does not tell its producer id, nor does a coordinator before Kafka 3.0.
+  if (native_ && !checks_->detects_copies()) {
+    TRY_ASSIGN(const kafka::TxnProducer before, native_->transactions().fence());
+    producer_ = {before.id, kUnknownEpoch};
+  }
   TRY(remote::Transactions(*rdkafka_).init());
   TRY_ASSIGN(const auto latest, checks_->describe());
   if (latest) producer_ = latest->producer;
   return {};
 }
 
-bool ResumingProducer::begin_record(const RecordOrigin& origin) {
+bool ResumingProducer::begin_record() {
   if (!status_) return false;
-  if (!native_only_) unreported_.push_back({origin.source, origin.offset});
   if (phase_ == Phase::kOpen) return true;
   CHECK(phase_ == Phase::kIdle);
   phase_ = Phase::kOpen;
@@ -222,7 +227,7 @@ Result<void> ResumingProducer::note_stored() {
   };
   const std::vector<Stored> stored =
       native_only_ ? native_->take_stored() : std::exchange(reported_, {});
-  CHECK(!stored.empty() && unreported_.empty());
+  CHECK(!stored.empty());
   ResumePoint& next = resume_->next;
   std::map<TopicPartition, Epoch> sent_under;  // the oldest leader epoch that was known then
   for (const Stored& s : stored) {
@@ -332,7 +337,7 @@ Result<void> ResumingProducer::classified(Result<void> done) {
   if (!done && done.error().code == Errc::kCancelled && phase_ == Phase::kOpen)
     return fail(Errc::kUnreachable, done.error().message() + "; the open transaction is aborted");
   if (done || done.error().code != Errc::kFenced || checks_->detects_copies()) return done;
-  if (SystemClock().now() - opened_ < timeout_after(0)) {
+  if (SystemClock().now() - opened_ < short_timeout_ms_.value_or(timeout_after(0))) {
     done.error().code = Errc::kConflict;
     done.error().context += fmt::format("; is a copy of '{}' in use?", resume_->options.path);
   }
@@ -353,7 +358,7 @@ Result<void> ResumingProducer::close() {
     } else {
       // By a new epoch, so that a batch that is still on its way cannot open a transaction for
       // ever.
-      (void)native_->transactions().init(timeout_after(*resume_->state.commits), producer_);
+      (void)native_->transactions().init(next_timeout_ms(), producer_);
     }
   } else if (committed_ && status_ && native_) {
     native_->transactions().wait_until_visible([&] {

@@ -1,13 +1,10 @@
 #include "client/cluster/admin_channel.h"
 
-#include <iterator>
 #include <string>
 
 #include <fmt/format.h>
 
 #include "client/cluster/retry.h"
-#include "client/cluster/servers.h"
-#include "kafka/messages/metadata.h"
 
 namespace spool::remote {
 namespace {
@@ -20,48 +17,41 @@ constexpr int kUnansweredAttemptsMax = 5;
 
 Result<AdminChannel> AdminChannel::to_cluster(const ClientOptions& options,
                                               std::optional<std::int64_t> timeout_ms) {
-  TRY_ASSIGN(auto connecting, own_connections(options, "this request is sent"));
-  connecting.timeout_ms = timeout_ms.value_or(connecting.timeout_ms);
-  AdminChannel out(
-      [settings = options.settings, connecting] { return connect_any(settings, connecting); },
-      options);
-  out.failover_ = connecting;
+  AdminChannel out({}, options);
+  TRY_ASSIGN(out.session_, Session::create(options, timeout_ms));
   return out;
 }
 
 void AdminChannel::add_brokers(const std::vector<Node>& nodes) {
   reached_ = true;
   for (const Node& node : nodes)
-    brokers_[node.id] = {node.host, static_cast<std::uint16_t>(node.port)};
+    session_->add_node(node.id, node.host, node.port);
 }
 
 /// Takes the bootstrap servers and the known brokers in turn. This also finds the controller of a
 /// cluster whose brokers do not forward requests to it.
-Result<void> AdminChannel::connect_next() {
-  const auto turn = static_cast<std::ptrdiff_t>(connects_++ % (brokers_.size() + 1));
-  TRY_ASSIGN(connection_, turn == 0
-                              ? connect_()
-                              : client::Connection::open(
-                                    std::next(brokers_.begin(), turn - 1)->second, *failover_));
-  if (!failover_) return {};
-  TRY_ASSIGN(const auto reply,
-             connection_->call<kafka::MetadataResponse>(kafka::MetadataRequest{}));
-  reached_ = true;
-  for (const auto& broker : reply.brokers)
-    brokers_[broker.node_id] = {std::string(broker.host), static_cast<std::uint16_t>(broker.port)};
-  return {};
+Result<client::Connection*> AdminChannel::connect() {
+  if (!session_ && !connection_) {
+    TRY_ASSIGN(connection_, connect_());
+  }
+  if (!session_) return connection_.get();
+  const std::vector<Node> nodes = session_->nodes();
+  const std::size_t turn = failures_ % (nodes.size() + 1);
+  return turn == 0 ? session_->any_server() : session_->broker(nodes[turn - 1].id);
 }
 
-Result<void> AdminChannel::connect_to(std::optional<std::int32_t> node) {
-  if (!failover_) node.reset();
-  if (!connection_ || (node && !brokers_.contains(*node))) TRY(connect_next());
-  if (!node) return {};
-  // A node that cannot be reached is tried again only while the metadata still lists it.
-  auto known = brokers_.extract(*node);
-  if (!known) return fail(Errc::kNotFound, fmt::format("node {} is not running", *node));
-  TRY_ASSIGN(connection_, client::Connection::open(known.mapped(), *failover_));
-  brokers_.insert(std::move(known));
-  return {};
+/// After connect(). A node is tried again only while the metadata still lists it.
+Result<client::Connection*> AdminChannel::route(std::optional<std::int32_t> node) {
+  if (!running_ || (node && !running_->contains(*node))) {
+    TRY_ASSIGN(const auto reply, session_->ask_metadata({}));
+    reached_ = true;
+    running_.emplace();
+    for (const auto& broker : reply.brokers)
+      running_->insert(broker.node_id);
+  }
+  if (!node) return connect();
+  if (running_->contains(*node)) return session_->broker(*node);
+  return fail(Errc::kNotFound, fmt::format("node {} is not running", *node));
 }
 
 Result<void> AdminChannel::run(std::optional<std::int32_t> node,
@@ -69,10 +59,15 @@ Result<void> AdminChannel::run(std::optional<std::int32_t> node,
   const std::int64_t deadline = steady_ms() + options_.reach_ms;
   int unanswered = 0;
   for (std::size_t attempt = 1;; ++attempt) {
-    auto done = connect_to(node);
-    if (done) done = exchange(*connection_);
+    auto broker = connect();
+    const bool connected = broker.has_value();
+    if (connected && session_) broker = route(node);
+    auto done = broker ? exchange(**broker) : fail(broker.error());
     if (done) return {};
-    const bool connected = std::exchange(connection_, nullptr) != nullptr;
+    if (session_) session_->disconnect();
+    connection_.reset();
+    running_.reset();
+    ++failures_;
     const Error& error = done.error();
     if (error.code != Errc::kUnreachable && error.code != Errc::kTimeout) return done;
     if (!reached_ && !connected && attempt == 1) return done;
@@ -80,7 +75,8 @@ Result<void> AdminChannel::run(std::optional<std::int32_t> node,
         ++unanswered == kUnansweredAttemptsMax)
       return fail(error.code, error.message() + "; if it requires SASL, check security.protocol");
     // One silent broker can use up the time, as a bootstrap server and again by its own address.
-    if (steady_ms() > deadline && (brokers_.size() < 2 || attempt > 2)) return done;
+    if (steady_ms() > deadline && (!session_ || session_->nodes().size() < 2 || attempt > 2))
+      return done;
     TRY(back_off(kChannelRetryMs, options_.give_up));
   }
 }

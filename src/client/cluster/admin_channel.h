@@ -3,14 +3,13 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
-#include "client/config/client_options.h"
-#include "client/connection.h"
+#include "client/cluster/session.h"
 
 namespace spool::remote {
 
@@ -22,7 +21,7 @@ class AdminChannel {
 
   /// Sends every request to the one broker that `connect` reaches.
   AdminChannel(Connector connect, ClientOptions options)
-      : connect_(std::move(connect)), options_(std::move(options)) {}
+      : options_(std::move(options)), connect_(std::move(connect)) {}
   /// Starts at a bootstrap server and fails over to the other brokers of its cluster.
   [[nodiscard]] static Result<AdminChannel> to_cluster(const ClientOptions& options,
                                                        std::optional<std::int64_t> timeout_ms = {});
@@ -49,16 +48,16 @@ class AdminChannel {
  private:
   Result<void> run(std::optional<std::int32_t> node,
                    const std::function<Result<void>(client::Connection&)>& exchange);
-  Result<void> connect_next();
-  Result<void> connect_to(std::optional<std::int32_t> node);
+  Result<client::Connection*> connect();
+  Result<client::Connection*> route(std::optional<std::int32_t> node);
 
-  Connector connect_;
   ClientOptions options_;
-  std::optional<client::Connection::Options> failover_;
-  std::map<std::int32_t, net::Address> brokers_;
-  std::size_t connects_ = 0;
-  bool reached_ = false;
+  std::shared_ptr<Session> session_;  ///< with a cluster; otherwise the next two
+  Connector connect_;
   std::unique_ptr<client::Connection> connection_;
+  std::optional<std::set<std::int32_t>> running_;  ///< as listed since the last failure
+  std::size_t failures_ = 0;
+  bool reached_ = false;
 };
 
 }  // namespace spool::remote

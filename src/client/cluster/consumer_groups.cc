@@ -7,28 +7,29 @@
 #include <fmt/format.h>
 
 #include "client/cluster/retry.h"
-#include "client/cluster/servers.h"
+#include "client/cluster/session.h"
 #include "kafka/messages/coordinator.h"
 
 namespace spool::remote {
 namespace {
 
-using GroupsByCoordinator =
-    std::map<std::pair<std::string, std::uint16_t>, std::vector<std::string>>;
+using GroupsByCoordinator = std::map<std::int32_t, std::vector<std::string>>;
 
-Result<GroupsByCoordinator> find_coordinators(client::Connection& server,
+Result<GroupsByCoordinator> find_coordinators(Session& session,
                                               const std::set<std::string>& groups) {
+  TRY_ASSIGN(client::Connection* const server, session.any_server());
   // Every broker with the consumer protocol takes many keys in one request.
   GroupsByCoordinator out;
-  if (server.version_of(kafka::ApiKey::kConsumerGroupDescribe) < 0) return out;
+  if (server->version_of(kafka::ApiKey::kConsumerGroupDescribe) < 0) return out;
   kafka::FindCoordinatorRequest request;
   request.coordinator_keys.assign(groups.begin(), groups.end());
-  TRY_ASSIGN(const auto found, server.call<kafka::FindCoordinatorResponse>(request));
+  TRY_ASSIGN(const auto found, server->call<kafka::FindCoordinatorResponse>(request));
   for (const auto& c : found.coordinators) {
     if (c.error_code == kafka::ErrorCode::kGroupAuthorizationFailed) continue;
     if (c.error_code != kafka::ErrorCode::kNone)
       return fail(kafka::error_of(c.error_code, fmt::format("group '{}'", c.key)));
-    out[{std::string(c.host), static_cast<std::uint16_t>(c.port)}].emplace_back(c.key);
+    session.add_node(c.node_id, c.host, c.port);
+    out[c.node_id].emplace_back(c.key);
   }
   return out;
 }
@@ -51,15 +52,13 @@ Result<void> add_described(client::Connection& coordinator, const std::vector<st
 
 Result<std::vector<client::ToldGroup>> describe_consumer_groups(
     const ClientOptions& options, const std::set<std::string>& groups) {
-  TRY_ASSIGN(auto connecting, own_connections(options, "describing a consumer group"));
-  connecting.timeout_ms = options.reach_ms;
+  TRY_ASSIGN(const auto session, Session::create(options, options.reach_ms));
   return with_retries(options, [&]() -> Result<std::vector<client::ToldGroup>> {
-    TRY_ASSIGN(const auto any, connect_any(options.settings, connecting));
-    TRY_ASSIGN(const auto coordinators, find_coordinators(*any, groups));
+    session->disconnect();
+    TRY_ASSIGN(const auto coordinators, find_coordinators(*session, groups));
     std::vector<client::ToldGroup> out;
-    for (const auto& [at, names] : coordinators) {
-      TRY_ASSIGN(const auto coordinator,
-                 client::Connection::open({at.first, at.second}, connecting));
+    for (const auto& [node, names] : coordinators) {
+      TRY_ASSIGN(client::Connection* const coordinator, session->broker(node));
       TRY(add_described(*coordinator, names, out));
     }
     return out;

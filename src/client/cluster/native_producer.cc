@@ -36,19 +36,6 @@ constexpr std::int16_t kLastVersionByName = 12;
 constexpr std::int16_t kLastVersionOfPlainTransactions = 11;
 constexpr std::int16_t kFirstVersionWithZstd = 7;  // KIP-110
 
-NativeProducer::Mark mark_at(const auto& marks, std::int32_t index) {
-  const auto run = std::prev(
-      std::ranges::upper_bound(marks, index, {}, [](const auto& entry) { return entry.first; }));
-  return {run->second.source, run->second.offset + (index - run->first)};
-}
-
-void add_mark(auto& marks, std::int32_t index, NativeProducer::Mark mark) {
-  const auto* const run = marks.empty() ? nullptr : &marks.back();
-  if (run == nullptr || run->second.source != mark.source ||
-      mark.offset - run->second.offset != index - run->first)
-    marks.emplace_back(index, mark);
-}
-
 }  // namespace
 
 bool refuses_codec(ErrorCode code) {
@@ -157,7 +144,7 @@ BatchBuilder& NativeProducer::open_batch(Partition& partition, Mark next) {
     spare_.pop_back();
   }
   if (!std::exchange(partition.listed, true)) unflushed_.push_back(&partition);
-  add_mark(partition.marks, partition.open->count(), next);
+  partition.marks.add(partition.open->count(), next);
   return *partition.open;
 }
 
@@ -169,9 +156,7 @@ std::size_t NativeProducer::batch_limit(const Topic& topic) const {
 std::optional<NativeProducer::Taken> NativeProducer::add_delimited(
     Topic& topic, PartitionId partition, TimestampMs timestamp, std::string_view text,
     char delimiter, std::size_t piece_max, Mark first) {
-  if (failed() ||
-      (unflushed_bytes_ > window_.bytes() / 2 && !hand_over_all(options_.client.give_up)))
-    return std::nullopt;
+  if (failed() || (unflushed_bytes_ > window_.bytes() / 2 && !hand_over_all())) return std::nullopt;
   Partition& to = partition_of(topic, partition);
   BatchBuilder& batch = open_batch(to, first);
   const std::size_t limit = batch_limit(topic);
@@ -182,7 +167,7 @@ std::optional<NativeProducer::Taken> NativeProducer::add_delimited(
   topic.added += taken.records;
   unflushed_bytes_ += batch.size() - before;
   batch_done_ = batch.size() >= limit;
-  if (batch_done_ && !hand_over(to, options_.client.give_up)) return std::nullopt;
+  if (batch_done_ && !hand_over(to)) return std::nullopt;
   return taken;
 }
 
@@ -193,12 +178,11 @@ bool NativeProducer::add(Topic& topic, PartitionId partition, TimestampMs timest
       (key ? key->size() : 0) + (value ? value->size() : 0) + spool::kRecordOverhead;
   for (const HeaderView& h : headers)
     bytes += h.name.size() + (h.value ? h.value->size() : 0) + kHeaderOverheadMax;
-  const GiveUp& give_up = options_.client.give_up;
-  if (unflushed_bytes_ > window_.bytes() / 2 && !hand_over_all(give_up)) return false;
+  if (unflushed_bytes_ > window_.bytes() / 2 && !hand_over_all()) return false;
   Partition& to = partition_of(topic, partition);
   const std::size_t limit = batch_limit(topic);
   batch_done_ = to.open && !to.open->empty() && to.open->size() + bytes > limit;
-  if (batch_done_ && !hand_over(to, give_up)) return false;
+  if (batch_done_ && !hand_over(to)) return false;
   BatchBuilder& batch = open_batch(to, mark);
   const std::size_t before = batch.size();
   batch.add(timestamp < TimestampMs(0) ? SystemClock().now() : timestamp, key, value, headers);
@@ -207,7 +191,7 @@ bool NativeProducer::add(Topic& topic, PartitionId partition, TimestampMs timest
   unflushed_bytes_ += batch.size() - before;
   if (batch.size() < limit) return true;
   batch_done_ = true;
-  return hand_over(to, give_up);
+  return hand_over(to);
 }
 
 /// Waits up to `ms` until `done`, which is called under the mutex, or a failure.
@@ -225,10 +209,10 @@ bool NativeProducer::wait(std::int64_t ms, const std::function<bool()>& done) {
 }
 
 /// Queues the open batch. False after a failure, or when `give_up` says so: it then stays open.
-bool NativeProducer::hand_over(Partition& partition, const GiveUp& give_up) {
+bool NativeProducer::hand_over(Partition& partition) {
   if (!partition.open || partition.open->empty()) return true;
   while (!wait(kNativeTickMs, [&] { return queued_bytes_ < window_.bytes() / 2; }))
-    if (give_up && give_up()) return false;
+    if (options_.give_up()) return false;
   const std::lock_guard guard(mutex_);
   if (failure_) return false;
   enqueue(partition);
@@ -248,10 +232,10 @@ void NativeProducer::enqueue(Partition& partition) {
 }
 
 /// All at once, so that they share requests.
-bool NativeProducer::hand_over_all(const GiveUp& give_up) {
+bool NativeProducer::hand_over_all() {
   while (!wait(kNativeTickMs,
                [&] { return queued_bytes_ < window_.bytes() / 2 || unflushed_bytes_ == 0; }))
-    if (give_up && give_up()) return false;
+    if (options_.give_up()) return false;
   const std::lock_guard guard(mutex_);
   if (failure_) return false;
   for (Partition* partition : std::exchange(unflushed_, {})) {
@@ -268,7 +252,7 @@ bool NativeProducer::failed() {
   return failure_ || refusal_;
 }
 
-std::optional<NativeProducer::Mark> NativeProducer::refused() {
+std::optional<Mark> NativeProducer::refused() {
   const std::lock_guard guard(mutex_);
   return refusal_ ? std::optional(refusal_->first) : std::nullopt;
 }
@@ -297,24 +281,23 @@ bool NativeProducer::push(bool now) {
     wake_when_idle_ = true;
     if (!time_is_simulated()) return false;
   }
-  return hand_over_all(options_.client.give_up) &&
-         (!time_is_simulated() || wait(0, [&] { return !sending_; }));
+  return hand_over_all() && (!time_is_simulated() || wait(0, [&] { return !sending_; }));
 }
 
 Result<void> NativeProducer::pause() {
   while (!wait(kNativeTickMs, [&] { return !sending_; }))
-    if (options_.client.give_up()) return fail(Errc::kCancelled, "cancelled");
+    if (options_.give_up()) return fail(Errc::kCancelled, "cancelled");
   const std::lock_guard guard(mutex_);
   return failure_ ? fail(*failure_) : Result<void>();
 }
 
-Result<void> NativeProducer::finish(const std::function<bool()>& give_up) {
+Result<void> NativeProducer::finish() {
   const auto unsettled = [] {
     return fail(Errc::kCancelled, "some records were not acknowledged");
   };
-  const bool queued = hand_over_all(give_up);
+  const bool queued = hand_over_all();
   while (queued && !wait(kNativeTickMs, [&] { return !sending_; }))
-    if (give_up()) return unsettled();
+    if (options_.give_up()) return unsettled();
   const std::lock_guard guard(mutex_);
   if (refusal_) return fail(refusal_->second);
   if (failure_) return fail(*failure_);
@@ -475,7 +458,7 @@ void NativeProducer::number(Batch& batch) {
 /// Batches that the response refuses stay in the request, with their errors.
 Result<void> NativeProducer::take_response(Request& request) {
   TRY_ASSIGN(const auto reply, request.leader->receive<kafka::ProduceResponse>());
-  if (reply.throttle_time_ms > 0) throttled_until_ms_ = steady_ms() + reply.throttle_time_ms;
+  if (reply.throttle_time_ms > 0) session_->note_throttle(reply.throttle_time_ms);
   const std::size_t before = acknowledged_bytes_;
   std::multimap<std::int32_t, Batch*> by_index;
   for (Batch& batch : request.batches)
@@ -571,7 +554,7 @@ void NativeProducer::halve(std::size_t index) {
       half.sequence = Producers::sequence_after(whole.sequence, i);
       half.builder->set_producer(producer_.id, whole.partition->epoch, half.sequence);
     }
-    add_mark(half.marks, half.builder->count(), mark_at(whole.marks, i));
+    half.marks.add(half.builder->count(), whole.marks.at(i));
     half.builder->add(r->timestamp, r->key, r->value, *r->headers);
     half.bytes = half.builder->size();
   }
@@ -584,7 +567,7 @@ void NativeProducer::halve(std::size_t index) {
 /// Ends the batch's partition. A transaction cannot be committed without the record.
 Result<void> NativeProducer::refuse(const Batch& batch, const Error& why) {
   batch.partition->blocked = true;
-  const Mark mark = mark_at(batch.marks, 0);
+  const Mark mark = batch.marks.at(0);
   const std::lock_guard guard(mutex_);
   if (!refusal_ || (mark.source == refusal_->first.source && mark.offset < refusal_->first.offset))
     refusal_.emplace(mark, why);
@@ -620,7 +603,7 @@ void NativeProducer::acknowledge(Batch batch, Offset base) {
   p.topic->acknowledged += records;
   queued_bytes_ -= batch.bytes;
   if (options_.keeps_stored)
-    stored_.push_back({p.at, base, records, mark_at(batch.marks, records - 1),
+    stored_.push_back({p.at, base, records, batch.marks.at(records - 1),
                        session_->topic(p.at.topic).leader_epochs.at(p.at.partition)});
   if (spare_.size() < kSpareBuildersMax) spare_.push_back(std::move(batch.builder));
   progress_.notify_all();

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "client/cluster/native_transactions.h"
+#include "client/cluster/record_marks.h"
 #include "client/cluster/send_window.h"
 #include "record/builder.h"
 
@@ -40,16 +41,13 @@ class NativeProducer {
  public:
   struct Options {
     ClientOptions client;
+    /// Asked ten times a second while the caller waits for acknowledgements; true ends the wait.
+    std::function<bool()> give_up;
     std::optional<Codec> codec;  ///< unset: the best one that the cluster accepts
     std::optional<int> level;
     std::optional<std::size_t> batch_bytes = {};
     std::string transactional_id = {};  ///< empty: the producer is only idempotent
     bool keeps_stored = false;          ///< for take_stored()
-  };
-  /// Which record of which source; the caller gives it its meaning.
-  struct Mark {
-    std::int32_t source = -1;
-    Offset offset;
   };
   /// An acknowledged batch.
   struct Stored {
@@ -101,9 +99,8 @@ class NativeProducer {
   [[nodiscard]] std::optional<Mark> refused();
   /// Waits until the sender has nothing to do.
   [[nodiscard]] Result<void> pause();
-  /// Waits until everything is acknowledged or has failed. `give_up` is asked ten times a second;
-  /// true ends the wait with Errc::kCancelled.
-  [[nodiscard]] Result<void> finish(const std::function<bool()>& give_up);
+  /// Waits until everything is acknowledged or has failed. Errc::kCancelled if it is given up.
+  [[nodiscard]] Result<void> finish();
   /// Ends the sender. Nothing more may be added.
   void stop();
 
@@ -111,14 +108,10 @@ class NativeProducer {
   [[nodiscard]] std::int64_t acknowledged(const Topic& topic);
   /// Records that are not acknowledged.
   [[nodiscard]] std::int64_t under_way();
-  /// Whether a broker has announced a pause for a quota, which is not over yet.
-  [[nodiscard]] bool throttled() const { return steady_ms() < throttled_until_ms_; }
   /// Since the last call, in the order of each partition's log.
   [[nodiscard]] std::vector<Stored> take_stored();
 
  private:
-  /// By index in a batch. A record without an entry follows the one before it.
-  using Marks = std::vector<std::pair<std::int32_t, Mark>>;
   struct Partition {
     Topic* topic = nullptr;
     TopicPartition at;
@@ -150,16 +143,15 @@ class NativeProducer {
     std::int64_t sent_ms = 0;
     std::size_t acknowledged_before = 0;  ///< `acknowledged_bytes_` then
   };
-  using GiveUp = std::function<bool()>;
 
   NativeProducer(Options options, std::shared_ptr<std::atomic<bool>> stopping,
                  std::shared_ptr<Session> session);
   [[nodiscard]] Partition& partition_of(Topic& topic, PartitionId partition);
   [[nodiscard]] BatchBuilder& open_batch(Partition& partition, Mark next);
   [[nodiscard]] std::size_t batch_limit(const Topic& topic) const;
-  [[nodiscard]] bool hand_over(Partition& partition, const GiveUp& give_up);
+  [[nodiscard]] bool hand_over(Partition& partition);
   void enqueue(Partition& partition);
-  [[nodiscard]] bool hand_over_all(const GiveUp& give_up);
+  [[nodiscard]] bool hand_over_all();
   [[nodiscard]] bool wait(std::int64_t ms, const std::function<bool()>& done);
 
   // The sender's thread.
@@ -190,7 +182,6 @@ class NativeProducer {
   std::vector<Partition*> unflushed_;  ///< that have got records since hand_over_all()
   std::size_t unflushed_bytes_ = 0;    ///< of their open batches
   SendWindow window_;                  ///< half for those, half for the queue
-  std::atomic<std::int64_t> throttled_until_ms_ = 0;
   const int wake_fd_;
   bool batch_done_ = false;
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/cluster/retry.h"
+#include "client/cluster/servers.h"
 #include "kafka/messages/producers.h"
 #include "kafka/messages/txn.h"
 #include "kafka/messages/txn_admin.h"
@@ -65,6 +66,13 @@ Result<TxnProducer> NativeTransactions::init(std::int32_t timeout_ms,
   };
   TRY_ASSIGN(const auto told, call<kafka::InitProducerIdResponse>(request, client::kNewest, check));
   return TxnProducer{told.producer_id, told.producer_epoch};
+}
+
+Result<TxnProducer> NativeTransactions::fence() {
+  // The user's timeout may be short because transaction.max.timeout.ms is.
+  const auto given = number_property(session_.options().settings, "transaction.timeout.ms");
+  return init(
+      std::min(static_cast<std::int32_t>(given.value_or(INT32_MAX)), kTransactionTimeoutMs));
 }
 
 Result<void> NativeTransactions::add(const TxnProducer& producer,

@@ -25,6 +25,8 @@ class NativeTransactions {
   /// another producer has taken one since (KIP-360).
   [[nodiscard]] Result<kafka::TxnProducer> init(std::int32_t timeout_ms,
                                                 std::optional<kafka::TxnProducer> last = {});
+  /// The same for an epoch that will have no transaction.
+  [[nodiscard]] Result<kafka::TxnProducer> fence();
   [[nodiscard]] Result<void> add(const kafka::TxnProducer& producer,
                                  const std::set<TopicPartition>& partitions);
   /// Also succeeds if the transaction has already ended that way. A failure proves no outcome.

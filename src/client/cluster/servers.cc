@@ -22,7 +22,7 @@ constexpr std::string_view kDefaultPort = ":9092";
 constexpr auto kPropertiesOfNoClient = std::to_array<std::string_view>(
     {"auto.offset.reset", "client.id", "group.instance.id", "group.protocol",
      "heartbeat.interval.ms", "max.poll.interval.ms", "partition.assignment.strategy",
-     "session.timeout.ms", "transaction.timeout.ms", "transactional.id"});
+     "session.timeout.ms", "transactional.id"});
 /// With librdkafka's ranges, so that it reports any other value.
 struct NumberProperty {
   std::string_view name;
@@ -37,6 +37,7 @@ constexpr auto kNumberProperties = std::to_array<NumberProperty>({
     {"request.timeout.ms", 1, 900'000},
     {"socket.connection.setup.timeout.ms", 1000, INT32_MAX},
     {"socket.timeout.ms", 10, 300'000},
+    {"transaction.timeout.ms", 1000, INT32_MAX},
 });
 
 /// What the properties say of how a server is spoken to, with librdkafka's defaults.

@@ -21,6 +21,8 @@ using kafka::ErrorCode;
 /// A broker that has just started may not know all topics yet.
 constexpr std::int64_t kGoneAfterMs = 3000;
 constexpr std::int64_t kWitnessMs = 2000;
+/// However little patience there is, a busy broker may be silent for this long.
+constexpr std::int64_t kSilenceMinMs = 5000;
 
 kafka::MetadataRequest metadata_request(const auto& names) {
   kafka::MetadataRequest request;
@@ -59,10 +61,19 @@ Session::Session(ClientOptions options, client::Connection::Options connecting,
 
 Session::~Session() = default;
 
+Result<std::shared_ptr<Session>> Session::create(const ClientOptions& options,
+                                                 std::optional<std::int64_t> timeout_ms,
+                                                 std::int64_t patience_ms) {
+  TRY_ASSIGN(auto connecting, own_connections(options, "this request is sent"));
+  connecting.timeout_ms = timeout_ms.value_or(connecting.timeout_ms);
+  if (const auto most = std::max(patience_ms, kSilenceMinMs); most < connecting.timeout_ms)
+    connecting.setup_ms = connecting.setup_ms.value_or(most);
+  return std::shared_ptr<Session>(new Session(options, std::move(connecting), patience_ms));
+}
+
 Result<std::shared_ptr<Session>> Session::open(const ClientOptions& options,
                                                std::int64_t patience_ms) {
-  TRY_ASSIGN(auto connecting, own_connections(options, "this request is sent"));
-  std::shared_ptr<Session> out(new Session(options, std::move(connecting), patience_ms));
+  TRY_ASSIGN(auto out, create(options, std::nullopt, patience_ms));
   if (const auto server = out->any_server(); !server) return fail(out->unreachable(server.error()));
   return out;
 }
@@ -81,6 +92,11 @@ std::vector<Node> Session::nodes() const {
   return out;
 }
 
+/// An open connection stays, because a response may be due on it.
+void Session::add_node(std::int32_t id, std::string_view host, int port) {
+  brokers_[id].address = {std::string(host), static_cast<std::uint16_t>(port)};
+}
+
 std::vector<net::Address> Session::addresses() const {
   std::vector<net::Address> out;
   for (const auto& [id, broker] : brokers_)
@@ -93,7 +109,7 @@ Result<client::Connection*> Session::any_server() {
   for (const auto& [id, broker] : brokers_)
     if (broker.connection && broker.connection->under_way() == 0) return broker.connection.get();
   TRY_ASSIGN(bootstrap_, connect_any(options_.settings, connecting_, addresses()));
-  bootstrap_->set_superseded(std::bind_front(&Session::is_superseded, this));
+  bootstrap_->set_superseded(std::bind_front(&Session::gives_up_on, this));
   return bootstrap_.get();
 }
 
@@ -109,7 +125,7 @@ Result<client::Connection*> Session::broker(std::int32_t node) {
     broker.connection = std::move(bootstrap_);
   if (!broker.connection) {
     client::Connection::Options connecting = connecting_;
-    connecting.superseded = std::bind_front(&Session::is_superseded, this);
+    connecting.superseded = std::bind_front(&Session::gives_up_on, this);
     TRY_ASSIGN(broker.connection, client::Connection::open(broker.address, std::move(connecting)));
   }
   return broker.connection.get();
@@ -119,6 +135,14 @@ Result<std::unique_ptr<client::Connection>> Session::take_connection(std::int32_
   TRY_ASSIGN(const client::Connection* const connection, broker(node));
   CHECK(connection->under_way() == 0);
   return std::move(brokers_.at(node).connection);
+}
+
+/// Silence uses up patience, unless a quota explains it.
+bool Session::gives_up_on(const net::Address& silent, std::int64_t silent_ms) {
+  const std::int64_t since = std::max(steady_ms() - silent_ms, throttled_until_ms_.load());
+  if (steady_ms() - since <= std::max(patience_ms_, kSilenceMinMs)) return is_superseded(silent);
+  trouble_since_ms_ = since;
+  return true;
 }
 
 /// Silence alone proves nothing: a quota or a slow link causes it too. This is called from within a
@@ -164,9 +188,8 @@ Result<const Session::Topic*> Session::find_topic(const std::string& name) {
 
 Result<kafka::MetadataResponse> Session::ask_metadata(const std::vector<std::string>& names) {
   TRY_ASSIGN(auto told, call_any<kafka::MetadataResponse>(metadata_request(names)));
-  // An open connection stays, because a response may be due on it.
   for (const auto& b : told.brokers)
-    brokers_[b.node_id].address = {std::string(b.host), static_cast<std::uint16_t>(b.port)};
+    add_node(b.node_id, b.host, b.port);
   return told;
 }
 
@@ -252,8 +275,7 @@ Result<client::Connection*> Session::coordinator(const std::string& transactiona
   const auto open = [&](const auto& node) -> Result<client::Connection*> {
     TRY(check_code(node.error_code, "cannot initialize transactions",
                    {on_transactional_id("WRITE", transactional_id)}));
-    brokers_[node.node_id].address = {std::string(node.host),
-                                      static_cast<std::uint16_t>(node.port)};
+    add_node(node.node_id, node.host, node.port);
     return broker(coordinator_.emplace(node.node_id));
   };
   return found.coordinators.empty() ? open(found) : open(found.coordinators.front());

@@ -6,6 +6,7 @@
 /// its connections and asks again, until its patience ends or the caller gives up. While a broker
 /// is silent, the others are asked whether the cluster has replaced it.
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -43,6 +44,10 @@ class Session {
   /// native client cannot honour. A failure is retried for `patience_ms`.
   [[nodiscard]] static Result<std::shared_ptr<Session>> open(const ClientOptions& options,
                                                              std::int64_t patience_ms = INT64_MAX);
+  /// The same, but it connects on first use. `timeout_ms` replaces socket.timeout.ms.
+  [[nodiscard]] static Result<std::shared_ptr<Session>> create(
+      const ClientOptions& options, std::optional<std::int64_t> timeout_ms,
+      std::int64_t patience_ms = INT64_MAX);
 
   ~Session();
   Session(const Session&) = delete;
@@ -51,6 +56,11 @@ class Session {
   [[nodiscard]] const ClientOptions& options() const { return options_; }
   [[nodiscard]] FetchGroup& fetches() { return *fetches_; }
   [[nodiscard]] std::vector<Node> nodes() const;
+  void add_node(std::int32_t id, std::string_view host, int port);
+  /// For connections that are opened from now on.
+  void set_timeout(std::int64_t ms) { connecting_.timeout_ms = ms; }
+  /// One try, which also adds the brokers that it finds.
+  [[nodiscard]] Result<kafka::MetadataResponse> ask_metadata(const std::vector<std::string>& names);
   /// Asks for its metadata. Errc::kNotFound; Errc::kDeleted for one that was found before.
   [[nodiscard]] Result<const Topic*> find_topic(const std::string& name);
   /// Finds those that it can with one request.
@@ -63,7 +73,8 @@ class Session {
 
   /// Whether leader_id() succeeds without a request.
   [[nodiscard]] bool knows_leader(const TopicPartition& at) const;
-  // For these five, Errc::kUnreachable calls for recover().
+  // For these, Errc::kUnreachable calls for recover().
+  [[nodiscard]] Result<client::Connection*> any_server();
   [[nodiscard]] Result<std::int32_t> leader_id(const TopicPartition& at);
   [[nodiscard]] Result<client::Connection*> broker(std::int32_t node);
   [[nodiscard]] Result<client::Connection*> leader(const TopicPartition& at);
@@ -100,6 +111,11 @@ class Session {
     told_ = false;
     alive_ms_ = steady_ms();
   }
+  void note_throttle(std::int64_t ms) {
+    throttled_until_ms_ = std::max(throttled_until_ms_.load(), steady_ms() + ms);
+  }
+  /// Whether a broker has announced a pause for a quota, which is not over yet. Any thread.
+  [[nodiscard]] bool throttled() const { return steady_ms() < throttled_until_ms_; }
   /// After a pause: applies connections.max.idle.ms and metadata.max.age.ms.
   void expire();
   /// What has silenced one connection, such as a gateway's restart, has often silenced them all.
@@ -111,17 +127,16 @@ class Session {
     std::unique_ptr<client::Connection> connection;
   };
   Session(ClientOptions options, client::Connection::Options connecting, std::int64_t patience_ms);
-  [[nodiscard]] Result<client::Connection*> any_server();
   void drop(const client::Connection* connection);
   [[nodiscard]] std::vector<net::Address> addresses() const;
+  [[nodiscard]] bool gives_up_on(const net::Address& silent, std::int64_t silent_ms);
   [[nodiscard]] bool is_superseded(const net::Address& silent);
-  [[nodiscard]] Result<kafka::MetadataResponse> ask_metadata(const std::vector<std::string>& names);
   [[nodiscard]] Result<void> take_topic(const kafka::MetadataResponse::Topic& told);
   [[nodiscard]] Result<void> refresh(const std::string& name);
   [[nodiscard]] Error unreachable(Error why) const;
 
   const ClientOptions options_;
-  const client::Connection::Options connecting_;
+  client::Connection::Options connecting_;
   const std::int64_t patience_ms_;
   std::unique_ptr<client::Connection> bootstrap_;  ///< until a broker of that address needs it
   std::unique_ptr<client::Connection> witness_;    ///< is asked about a silent broker
@@ -131,6 +146,7 @@ class Session {
   std::int64_t trouble_since_ms_ = -1;
   std::int64_t alive_ms_ = steady_ms();
   std::int64_t metadata_ms_ = alive_ms_;
+  std::atomic<std::int64_t> throttled_until_ms_ = 0;
   Backoff pauses_{20, 500};
   bool told_ = false;
   const std::unique_ptr<FetchGroup> fetches_;

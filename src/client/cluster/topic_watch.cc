@@ -1,12 +1,9 @@
 #include "client/cluster/topic_watch.h"
 
-#include <chrono>
-#include <thread>
-
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "client/cluster/servers.h"
+#include "client/cluster/retry.h"
 
 namespace spool::remote {
 
@@ -19,16 +16,12 @@ constexpr std::int64_t kWatchAnswerMs = 3000;
 constexpr std::int64_t kWatchPause = 9;
 /// A server that has just begun may not know all topics yet.
 constexpr std::int64_t kWatchSureMs = 3000;
-constexpr std::chrono::milliseconds kWatchAgain{100};
+constexpr std::int64_t kWatchAgain = 100;
 
 }  // namespace
 
-TopicWatch::TopicWatch(const ClientOptions& options, bool enabled) : settings_(options.settings) {
-  if (!enabled) return;
-  auto connecting = own_connections(options, "topics are watched");
-  if (!connecting) return;
-  connecting->timeout_ms = kWatchAnswerMs;
-  connecting_ = std::move(*connecting);
+TopicWatch::TopicWatch(const ClientOptions& options, bool enabled) : timeout_ms_(kWatchAnswerMs) {
+  if (enabled) session_ = Session::create(options, timeout_ms_).value_or(nullptr);
 }
 
 std::optional<Uuid> TopicWatch::add(const std::string& topic, std::optional<Uuid> id) {
@@ -46,10 +39,8 @@ void TopicWatch::remove(const std::string& topic) {
 std::set<std::string> TopicWatch::deleted(std::int64_t age_ms) {
   const std::lock_guard guard(mutex_);
   if (!topics_.empty() && steady_ms() - looked_ms_ >= age_ms) look();
-  while (age_ms == 0 && server_ && doubts_ && !(connecting_->give_up && connecting_->give_up())) {
-    std::this_thread::sleep_for(kWatchAgain);
+  while (age_ms == 0 && connected_ && doubts_ && back_off(kWatchAgain, session_->options().give_up))
     look();
-  }
   std::set<std::string> out;
   for (const auto& [name, topic] : topics_)
     if (topic.gone) out.insert(name);
@@ -64,29 +55,22 @@ Result<void> TopicWatch::check(std::int64_t age_ms) {
 
 void TopicWatch::look() {
   looked_ms_ = steady_ms();
-  if (!connecting_ || looked_ms_ < next_try_ms_) return;
-  const bool reused = server_ != nullptr;
-  if (!server_) {
-    auto opened = connect_any(settings_, *connecting_);
-    if (opened) server_ = std::move(*opened);
-    connected_ms_ = steady_ms();
-    for (auto& [name, topic] : topics_)
-      topic.told = false;
+  if (!session_ || looked_ms_ < next_try_ms_) return;
+  std::vector<std::string> names;
+  for (auto& [name, topic] : topics_) {
+    names.push_back(name);
+    topic.told = topic.told && connected_;
   }
-  if (server_) {
-    kafka::MetadataRequest request;
-    for (const auto& [name, topic] : topics_)
-      request.topics->push_back({Uuid(), name});
-    request.allow_auto_topic_creation = false;
-    if (const auto told = server_->call<kafka::MetadataResponse>(request)) return take(*told);
-  }
-  server_.reset();
+  const auto told = session_->ask_metadata(names);
+  const bool reused = std::exchange(connected_, told.has_value());
+  if (!reused) connected_ms_ = steady_ms();
+  if (told) return take(*told);
   const std::int64_t now = steady_ms();
   // Brokers close idle connections and those whose SASL session has expired.
   if (reused && now - looked_ms_ < kWatchAnswerMs) return look();
   // A slow cluster gets more time, so that the check does not fail for ever.
-  if (now - looked_ms_ >= connecting_->timeout_ms)
-    connecting_->timeout_ms = std::min(2 * connecting_->timeout_ms, 8 * kWatchAnswerMs);
+  if (now - looked_ms_ >= timeout_ms_) timeout_ms_ = std::min(2 * timeout_ms_, 8 * kWatchAnswerMs);
+  session_->set_timeout(timeout_ms_);
   next_try_ms_ = now + kWatchPause * (now - looked_ms_);
 }
 

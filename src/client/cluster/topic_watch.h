@@ -11,9 +11,7 @@
 #include <string>
 
 #include "base/uuid.h"
-#include "client/config/client_options.h"
-#include "client/connection.h"
-#include "kafka/messages/metadata.h"
+#include "client/cluster/session.h"
 
 namespace spool::remote {
 
@@ -27,7 +25,7 @@ class TopicWatch {
   /// Whether a broker answered the last request.
   [[nodiscard]] bool connected() {
     const std::lock_guard guard(mutex_);
-    return server_ != nullptr;
+    return connected_;
   }
 
   /// Watches the topic that has this name now, or had it when it was found to have `id`. Its id,
@@ -51,11 +49,11 @@ class TopicWatch {
   void look();
   void take(const kafka::MetadataResponse& told);
 
-  const Settings settings_;
-  std::optional<client::Connection::Options> connecting_;
   std::mutex mutex_;  ///< guards all below
   std::map<std::string, Topic, std::less<>> topics_;
-  std::unique_ptr<client::Connection> server_;
+  std::shared_ptr<Session> session_;  ///< its own, because any thread may ask
+  std::int64_t timeout_ms_;
+  bool connected_ = false;
   bool doubts_ = false;  ///< what it told last may be what it knew when it ended
   std::int64_t connected_ms_ = 0;
   std::int64_t looked_ms_ = 0;

@@ -94,6 +94,34 @@ def test_running_commands_leave_a_frozen_leader(root):
         equal(must(cluster.address(1), "consume", "out"), b"before\n" * 3 + b"after\n" * 3)
 
 
+def test_a_frozen_broker_does_not_outlast_the_timeout(root):
+    proxy, _ = serve(f"{root}/hub")
+    text, thawed = Path(root, "input"), threading.Event()
+    text.write_bytes(lines(200_000))
+    resume = ["--resume", f"{root}/state"]
+    for frozen, how in (faults.PRODUCE, []), (faults.PRODUCE, ["--report"]), (faults.PRODUCE, resume), (END_TXN, resume):
+        proxy.fault = lambda request, frozen=frozen: (thawed.wait() and faults.drop_request(request)
+                                                      if request.key == frozen else request.forward())
+        status, _, err = run(proxy.address, "produce", "t", text, "--timeout", f"{2 * SLOW}s", *PATIENT[:2], *how)
+        assert status == (7 if frozen == END_TXN else 124), (how, status, err)
+    proxy.fault = faults.Request.forward
+    thawed.set()
+    must(proxy.address, "produce", "t", text, *resume)
+    equal(must(proxy.address, "consume", "t"), text.read_bytes())
+
+
+def test_a_commit_that_is_confirmed_after_a_restart_is_counted(root):
+    proxy, _ = serve(f"{root}/hub")
+    spool(root, "produce", "t", input=lines(5))
+    proxy.fault = faults.First(faults.drop_response, [END_TXN], times=3)
+    must(proxy.address, "topics", "create", "t")
+    done = subprocess.run([SPOOL, "-d", root, "replay", "t", "-f", "-c", "5", "--to-bootstrap-server", proxy.address,
+                           "--resume", f"{root}/state", "-Xmessage.timeout.ms=1", "--summary"],
+                          capture_output=True, timeout=60 * SLOW, check=False)
+    assert done.returncode == 0 and json.loads(done.stderr.splitlines()[-1])["written"] == 5, done
+    equal(must(proxy.address, "consume", "t"), lines(5))
+
+
 def test_a_listed_broker_may_stay_silent(root):
     with nodes(root=root) as cluster, Relay(f"localhost:{cluster.clients[1]}") as relay:
         equal(create(cluster.servers[2], "t", assignment=[2, 1, 3]), 0)

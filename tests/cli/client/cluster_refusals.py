@@ -3,20 +3,23 @@
 """What a cluster refuses: a record, a batch size, a codec, or transactions."""
 
 import base64
+import itertools
 import json
+import os
 import pathlib
 import random
 import struct
 import sys
+import threading
 import time
 
 import search_path  # noqa: F401
 from cluster_faults import faults, serve
 from cluster_reading import BY_LIBRDKAFKA, lines, run
-from serve import Server, equal, main, spool
+from serve import SLOW, Server, equal, main, spool
 
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
-TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_FOR_MESSAGE_FORMAT = 29, 43
+MESSAGE_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_FOR_MESSAGE_FORMAT = 10, 29, 43
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -53,7 +56,7 @@ def test_a_refused_record_is_named_and_loses_no_other(root):
         spool(hub, "topics", "create", loaded, copied, "-p", str(1 + 2 * seed))
         spool(root, "produce", source, "-J", text)
 
-        status, _, err = run(address, "produce", plain, "-J", text)
+        status, _, err = run(address, "produce", plain, "-J", text, *client)
         assert status == 5 and b"record %d: " % (wrong[0] + 1) in err, err
         equal(numbers(hub, plain), list(range(wrong[0])))
 
@@ -82,18 +85,89 @@ def test_the_broker_judges_sizes_that_may_not_be_described(root):
     address = broker(root, "--producer --topic low,high", "--operation all --transactional-id t "
                      "--resource-pattern-type prefixed")
     rng = random.Random(0)
-    for topic, sizes in ("low", [60] * 5000), ("high", [10, 2_000_000, 10]):
+    for (topic, sizes), client in itertools.product([("low", [60] * 5000), ("high", [10, 2_000_000, 10])],
+                                                    [[], BY_LIBRDKAFKA]):
+        before = spool(hub, "consume", topic)
         text = b"".join(base64.b64encode(rng.randbytes(size)) + b"\n" for size in sizes)
-        equal(run(address, "produce", topic, stdin=text)[0], 0)
-        equal(spool(hub, "consume", topic), text)
+        equal(run(address, "produce", topic, *client, stdin=text)[::2], (0, b""))
+        equal(spool(hub, "consume", topic), before + text)
     pathlib.Path(root, "short").write_bytes(short := lines(20_000))
     equal(run(address, "produce", "low", f"{root}/short", "--resume", f"{root}/state", *BY_LIBRDKAFKA,
               "-X", "transactional.id=t", "-z", "none")[0], 0)
     equal(spool(hub, "consume", "low", "-n", "20000"), short)
     equal(run(address, "produce", "low", "--transaction", "-X", "transactional.id=t", stdin=short)[0], 0)
     equal(spool(hub, "consume", "low", "-n", "40000"), short * 2)
-    status, _, err = run(address, "produce", "low", stdin=text)
-    assert status == 5 and b"record 2: low-0" in err and b"MESSAGE_TOO_LARGE" in err, err
+    for client in [], BY_LIBRDKAFKA:
+        status, _, err = run(address, "produce", "low", *client, stdin=text)
+        assert status == 5 and b"record 2: low-0" in err and b"MESSAGE_TOO_LARGE" in err, err
+
+
+def test_a_record_is_judged_after_compression(root):
+    address, text = broker(root), pathlib.Path(root, "input")
+    text.write_bytes(b"a\n" + b"b" * 3_000_000 + b"\nc\n")
+    for n, how in enumerate([[], BY_LIBRDKAFKA, ["--transaction"], [*BY_LIBRDKAFKA, "--resume", f"{root}/state"]]):
+        status, _, err = run(address, "produce", f"t{n}", text, *how)
+        assert status == 0, (how, err)
+        equal(spool(f"{root}/hub", "consume", f"t{n}"), text.read_bytes())
+
+
+def test_refusals_leave_a_prefix_in_each_partition(root):
+    """Whatever is refused while batches are in flight, no record is skipped, repeated or reordered."""
+    hub, seeds = f"{root}/hub", range(int(os.environ.get("SPOOL_REFUSAL_SEEDS", "6")))
+    spool(hub, "topics", "create", *(f"t{seed}" for seed in seeds), "-p", "3", "-c", "max.message.bytes=9000")
+    address = broker(root, "--producer --topic t --resource-pattern-type prefixed")
+    for seed in seeds:
+        rng = random.Random(seed)
+        count, now = rng.randrange(1000, 6000), int(time.time() * 1000)
+        places = [rng.randrange(3) for _ in range(count)]
+        wide = rng.randrange(count)  # from here on, batches are too large
+        guilty = rng.randrange(count) if seed % 2 else count
+        values = [f"{n}.{rng.randbytes(12_000 if n == guilty else 100 * (n > wide)).hex()}" for n in range(count)]
+        text = "".join(json.dumps({"partition": p, "key": f"k{n}", "value": values[n], "headers": {"h": str(n)},
+                                   "timestamp": now - n}) + "\n" for n, p in enumerate(places)).encode()
+        how = [[], ["--report", "-Xbatch.num.messages=200"], ["-Xbatch.num.messages=120", "-Xlinger.ms=0"]][seed % 3]
+        status, out, err = run(address, "produce", f"t{seed}", "-J", "--summary", *how, stdin=text)
+        assert status == 0 if guilty == count else status == 5 and b"record %d: " % (guilty + 1) in err, (seed, err)
+        stored = 0
+        for partition in range(3):
+            own = [n for n in range(count) if places[n] == partition]
+            got = spool(hub, "consume", f"t{seed}", "-p", str(partition), "-F", "%k %h %T %s\n").decode().splitlines()
+            assert got == [f"k{n} h={n} {now - n} {values[n]}" for n in own[:len(got)]], (seed, partition)
+            assert len(got) >= sum(n < guilty for n in own), (seed, partition)
+            stored += len(got)
+        equal(json.loads(err.splitlines()[-1])["written"], stored)
+        equal(out.count(b"\n"), guilty if "--report" in how else 0)
+
+
+def test_a_batch_whose_response_is_cut_off_is_not_sent_again(root):
+    """Partition 0 is refused while 1 is stored but unanswered, and the request for 2 is half written."""
+    proxy, _ = serve(root)
+    spool(root, "topics", "create", "t", "-p", "3")
+    requests, ended = itertools.count(), threading.Event()
+
+    def fault(request):
+        turn = next(requests) if request.key == faults.PRODUCE else None
+        response = faults.refuse_produce(request, MESSAGE_TOO_LARGE) if turn == 0 else request.forward()
+        if turn == 1:
+            ended.wait(3 * SLOW)  # the delay of the response
+        return response
+    proxy.fault = fault
+    text = "".join(json.dumps({"partition": n // 2, "value": str(n) + " " * (400_000 if n > 3 else 0)}) + "\n"
+                   for n in range(6))
+    status, _, err = run(proxy.address, "produce", "t", "-J", "-z", "none", "-Xsocket.send.buffer.bytes=4096",
+                         stdin=text.encode())
+    ended.set()
+    got = numbers(root, "t")
+    equal(got, sorted(set(got)))
+    assert got == list(range(6)) if status == 0 else b"was not sent again" in err, (got, err)
+
+
+def test_an_overtaken_batch_is_not_sent_again(root):
+    address, text = broker(root), with_wrong_clocks(random.Random(0), 5000, [2000])
+    status, _, err = run(address, "produce", "t", "-J", "--acks", "1", "-Xbatch.num.messages=30", stdin=text)
+    got = [int(line) for line in spool(f"{root}/hub", "consume", "t").split()]
+    equal((status, got), (5, sorted(set(got))))
+    assert b"later records were stored" in err if got[-1] > 2000 else got == list(range(2000)), err
 
 
 def test_a_broker_without_zstd_gets_gzip(root):
@@ -145,13 +219,18 @@ def test_a_copy_at_least_once_needs_no_transactions(root):
         equal(spool(hub, "consume", "t"), lines(5) * rounds)
 
 
-def test_a_transaction_leaves_a_refused_codec(root):
+def test_every_writer_leaves_a_refused_codec(root):
     proxy, _ = serve(root)
     proxy.fault = lambda request: (faults.refuse_produce(request, UNSUPPORTED_FOR_MESSAGE_FORMAT)
                                    if ZSTD_MAGIC in request.body else request.forward())
-    equal(run(proxy.address, "produce", "t", "--transaction", stdin=lines(1000))[::2], (0, b""))
+    ways = [[], ["--transaction"], ["--report"], ["--acks", "1"], BY_LIBRDKAFKA]
+    for how in ways:
+        status, _, err = run(proxy.address, "produce", "t", "--summary", *how, stdin=lines(1000))
+        assert status == 0 and json.loads(err)["written"] == 1000, (how, err)
     equal(run(proxy.address, "consume", "t", "-g", "g", "--to", "copy")[0], 0)
-    equal(spool(root, "consume", "copy"), lines(1000))
+    equal(spool(root, "consume", "copy"), lines(1000) * len(ways))
+    status, _, err = run(proxy.address, "produce", "t", "-z", "zstd", *BY_LIBRDKAFKA, stdin=lines(1000))
+    assert status != 0 and b"compression" in err, err
 
 
 def test_dead_letters_of_a_failed_transaction_are_not_counted(root):

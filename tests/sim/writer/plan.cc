@@ -74,6 +74,9 @@ Plan Plan::draw(World& world) {
   out.resends = world.chance(50);
   if (out.job != Job::kConsume && world.chance(30))
     out.program = world.chance(60) ? Program::kStream : Program::kBatches;
+  // Without the count, the target is the evidence.
+  out.short_timeout = out.cluster && world.chance(25) &&
+                      !out.faults.any(Fault::kWriteOnly, Fault::kTrimTarget, Fault::kCompactTarget);
   return out;
 }
 
@@ -110,6 +113,7 @@ std::vector<std::string> Plan::options(World& world, bool follow) const {
   if (program == Program::kBatches) add("--batch", world.chance(50) ? "1" : "5");
   if (program == Program::kBatches && job == Job::kReplay && keyed) add("-J");
   if (program != Program::kNone && world.chance(30)) add("-j", "3");
+  if (short_timeout) add("-X", "transaction.timeout.ms=20000");
   if (filtered) add("--grep", kSelected);
   if (follow) add("-f");
   return out;

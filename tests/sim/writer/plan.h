@@ -70,7 +70,8 @@ struct Plan {
   bool hashed = false;   ///< replay repartitions
   bool trickle = false;  ///< a follower gets single records around its 256th
   int follow_percent = 0;
-  bool resends = false;  ///< the user's choice where both options are offered
+  bool resends = false;        ///< the user's choice where both options are offered
+  bool short_timeout = false;  ///< of transactions, too short to count the commits
   Faults faults;
 
   [[nodiscard]] static Plan draw(World& world);

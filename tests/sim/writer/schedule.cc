@@ -222,7 +222,9 @@ void Schedule::judge_messages(const std::string& said) {
   const Faults& f = world_.injected;
   // An InitProducerId that had to be repeated looks like that of another process.
   const bool guessed = f.any(kRestoreState) && !advice_.empty();  // a commit's outcome, by the user
-  if (plan_.cluster ? !f.any(kExpire, kFence, kLose, kDelay) && !guessed
+  // Without a count of commits, another writer's open transaction hides the only evidence.
+  const bool hidden = plan_.short_timeout && f.any(kOtherWriter);
+  if (plan_.cluster ? !f.any(kExpire, kFence, kLose, kDelay) && !guessed && !hidden
                     : !f.any(kTrimTarget, kCompactTarget))
     throw Broken{"an unjustified warning: " + said};
   doubts_.insert("a warning of duplicates");

@@ -1,0 +1,140 @@
+/// What a Producer does after a broker has refused a batch. librdkafka cannot split or recompress a
+/// batch, so it is halted, hands back what it has not stored, and is replaced.
+///
+/// A record is sent again only if no broker can have stored it, and no later record of its
+/// partition is stored. With idempotence, the gapless guarantee and the broker's sequence check
+/// ensure the latter.
+
+#include <cstdlib>
+
+#include "client/cluster/native_producer.h"
+#include "rdkafka/producer.h"
+
+namespace spool::remote {
+namespace {
+
+/// RD_KAFKA_RESP_ERR__INVALID_DIFFERENT_RECORD, which librdkafka 2.0 lacks.
+constexpr int kRefusedForAnotherRecord = -138;
+
+}  // namespace
+
+Producer::Kept::Fate Producer::fate_of(const rd_kafka_message_t& message) const {
+  using enum Kept::Fate;
+  if (rd_.message_status(&message) != RD_KAFKA_MSG_STATUS_NOT_PERSISTED) return kUnknown;
+  if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE) return kRefused;
+  return rd_.message_broker_id(&message) < 0 ? kNotStored : kPurged;
+}
+
+bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t number) {
+  if (const auto code = static_cast<kafka::ErrorCode>(message.err); refuses_contents(code))
+    refusal_ = code;
+  else if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE && message.err != kRefusedForAnotherRecord)
+    return false;
+  if (!options_.transactional_id.empty() || given_up_ || failed()) return false;
+  // librdkafka tells no timestamp while the error is set, and takes no copy of the message.
+  auto& error = const_cast<rd_kafka_resp_err_t&>(message.err);  // NOLINT
+  const auto code = std::exchange(error, RD_KAFKA_RESP_ERR_NO_ERROR);
+  Kept& kept = returned_[number];
+  keep(message, kept, true);
+  error = code;
+  kept.fate = fate_of(message);
+  auto& first = first_returned_.try_emplace({message.rkt, message.partition}, number).first->second;
+  first = std::min(first, number);
+  return true;
+}
+
+/// Empty if there is none.
+std::string_view Producer::reason_not_to_resend() const {
+  using enum Kept::Fate;
+  if (binary_header_names_) return "a header name contains a NUL byte";
+  const bool idempotent = fatal_error() == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE;
+  for (const auto& [number, r] : returned_) {
+    const Kept& first = returned_.at(first_returned_.at({r.topic->handle, r.partition.value()}));
+    if (idempotent && first.fate == kRefused) continue;
+    if (r.fate == kUnknown || (r.fate == kPurged && sent_.unanswered_produce != 0))
+      return "the response for another batch was lost";
+  }
+  return {};
+}
+
+bool Producer::halted() const {
+  return !returned_.empty() || fatal_error() == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE;
+}
+
+bool Producer::adapt_to_refusal(std::size_t bytes) {
+  if (refuses_size(refusal_)) {
+    const auto now = std::strtoul(client_->resolved().find("batch.size")->c_str(), nullptr, 0);
+    options_.batch_bytes = std::max<std::size_t>(std::min(now, bytes) / 4, 1);
+    return now > kBatchHeaderBytes;
+  }
+  if (!refuses_codec(refusal_) || codec_given_ || options_.codec == Codec::kNone) return false;
+  options_.codec = options_.codec ? Codec::kNone : Codec::kGzip;
+  return true;
+}
+
+/// Waits for the outcome of the requests in flight. True if a refusal is all that went wrong.
+bool Producer::take_back() {
+  do {
+    if (failed() || options_.give_up()) return false;
+    (void)rd_.purge(client_->handle(), RD_KAFKA_PURGE_F_QUEUE);
+  } while (!flush());
+  if (refusal_ == kafka::ErrorCode::kNone && !returned_.empty())
+    fail_on(returned_.begin()->second, RD_KAFKA_RESP_ERR__PURGE_QUEUE);
+  return !failed() && !returned_.empty();
+}
+
+/// False if the returned records must not be sent again, or would be refused in any case.
+bool Producer::replace_client() {
+  const auto code = static_cast<rd_kafka_resp_err_t>(refusal_);
+  const auto& [number, first] = *returned_.begin();
+  if (const std::string_view why = reason_not_to_resend(); !why.empty()) {
+    fail_on(first, code);
+    failure_->context.append("; it was not sent again, because ").append(why);
+    return false;
+  }
+  std::size_t bytes = 0;
+  for (const auto& [n, r] : returned_)
+    bytes += r.bytes();
+  const bool adapted = adapt_to_refusal(bytes);
+  if (refuses_codec(refusal_) ? !adapted : returned_.size() == 1) {
+    if (!refuses_codec(refusal_)) refused_ = marks_.at(number);
+    fail_on(first, code);
+  } else if (const auto opened = reopen(); !opened) {
+    fail_with(opened.error());
+  }
+  return !failed();
+}
+
+/// Bisects the returned records in the order of their adds, so that all before a guilty one are
+/// stored.
+bool Producer::resend() {
+  std::map<std::int64_t, Kept> unsent;
+  std::size_t suspects = 0;  // so many at the front of `unsent` include a refused batch
+  while (halted() || !unsent.empty()) {
+    if (halted()) {
+      if (!take_back()) break;
+      suspects = refuses_codec(refusal_) ? 0 : returned_.size();
+      if (!replace_client()) break;
+      unsent.merge(returned_);
+      first_returned_.clear();
+    }
+    std::size_t left = suspects == 0 ? unsent.size() : (suspects + 1) / 2;
+    for (suspects /= 2; left > 0; --left) {
+      const auto& [number, r] = *unsent.begin();
+      if (!enqueue(*r.topic, r.partition, r.timestamp, r.key, r.value, r.header_views(), number))
+        break;
+      unsent.erase(unsent.begin());
+    }
+    if ((left > 0 || !await_acknowledgements()) && !halted()) {
+      fail_with(unacknowledged());
+      break;
+    }
+  }
+  if (halted()) fail_with(unacknowledged());
+  unsent.merge(returned_);
+  for (const auto& [number, r] : unsent)
+    ++r.topic->refused;
+  return !failed();
+}
+
+}  // namespace spool::remote
