@@ -161,6 +161,11 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   endif()
   spool_test(sim.writer COMMAND $<TARGET_FILE:spool_writer_sim> 1 ${spool_schedules}
     LABELS sim COST 30 TIMEOUT 600)
+  # Rare schedules that a longer search has found.
+  foreach(seed 10475 11059)
+    spool_test(sim.writer_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> ${seed} 1
+      LABELS sim COST 1 TIMEOUT 60)
+  endforeach()
   math(EXPR spool_schedules "${spool_schedules} / 2")
   foreach(kind workers memories)
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}

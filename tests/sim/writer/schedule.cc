@@ -236,6 +236,8 @@ void Schedule::judge_messages(const std::string& said) {
 bool Schedule::conflict_is_justified() const {
   const Faults& f = world_.injected;
   if (f.any(kTruncateSource, kTruncateTarget, kRestoreState, kFence)) return true;
+  // Results can be committed beyond the checkpoint of their file.
+  if (plan_.program != Plan::Program::kNone && f.any(kReplaceFile)) return true;
   if (!plan_.cluster) return f.any(kReplaceFile);
   return f.any(kExpire) && f.any(kWriteOnly, kTrimTarget, kCompactTarget);
 }
