@@ -85,7 +85,7 @@ Result<ProduceLoop::Flow> ProduceLoop::set_aside(std::string_view text) {
     if (numbers_) run_.unsaved_letters.push_back(numbers_->upcoming());
     forget_saved_letters();
     if (account_.totals().dead_lettered == 1 && !common_.quiet)
-      say(fmt::format("{}; sent to '{}', as further bad records will be", why.message(),
+      say(fmt::format("{}; sending it, and further bad records, to '{}'", why.message(),
                       dead_letters_->name()));
   }
   // Each record number stands for one choice of the partitioner.
@@ -470,8 +470,11 @@ bool ProduceLoop::check(const Result<void>& done) {
     run_.restarts.again();
     return false;
   }
-  if (const auto record = producer_.refused(); record && !error.subject.empty())
+  if (const auto record = producer_.refused(); record && !error.subject.empty()) {
     error.context = fmt::format("record {}: {}", record->offset.value() + 1, error.context);
+    if (options_.dead_letter || options_.framing.on_bad == FramingOptions::OnBad::kSkip)
+      error.context += "; going on after a broker's refusal needs --resume";
+  }
   if (pending_signal() != 0 && error.code == Errc::kCancelled) {
     interrupted_ = true;
     // Mention an interrupted operation only if it names what did not answer.
@@ -500,7 +503,8 @@ void ProduceLoop::finish(const Result<void>& pumped) {
     const std::int64_t rest = pumped ? count_rest() : 0;
     if (program_ != nullptr) say_program_counts(*program_, rest, closing_failed);
     if (program_ == nullptr)
-      say_counts(producer_, taken_ + rest + account_.totals().dead_lettered, closing_failed);
+      say_counts(producer_, taken_ + rest + account_.totals().dead_lettered,
+                 closing_failed || (output_problem_ != 0 && output_problem_ != EPIPE));
   } else if (program_ != nullptr && (run_.failure || program_->program_failed())) {
     say("the results so far are stored; once the cause is fixed, a rerun goes on from there");
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {

@@ -50,9 +50,10 @@ class Producer {
     Client::Options client;
     /// Asked while the caller waits for acknowledgements; true ends the wait.
     std::function<bool()> give_up;
-    std::optional<std::string> acks;    ///< nullopt: the property, or all
-    std::string transactional_id = {};  ///< of whoever uses transactions.h; empty: nobody
-    std::optional<Codec> codec;         ///< nullopt: zstd, as long as the settings say nothing
+    std::optional<std::int64_t> timeout_ms;  ///< of each call of Transactions
+    std::optional<std::string> acks;         ///< nullopt: the property, or all
+    std::string transactional_id = {};       ///< of whoever uses transactions.h; empty: nobody
+    std::optional<Codec> codec;              ///< nullopt: zstd, as long as the settings say nothing
     std::optional<int> level;
     std::optional<std::int64_t> linger_ms;
     std::optional<std::size_t> batch_bytes;
@@ -87,7 +88,7 @@ class Producer {
   /// Makes the limits suit a topic's max.message.bytes, or a larger record. librdkafka's apply to
   /// all topics, so true means that reopen() is due.
   [[nodiscard]] bool fit_limit(std::size_t bytes);
-  [[nodiscard]] std::size_t message_bytes_max() const { return options_.message_bytes_max; }
+  [[nodiscard]] const Options& options() const { return options_; }
   /// After a refusal of at most `bytes`: whether reopen() will bring another codec or smaller
   /// batches, which may cure it. Without transactions the Producer does that itself.
   [[nodiscard]] bool adapt_to_refusal(std::size_t bytes);

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "client/cluster/native_transactions.h"
+#include "client/cluster/retry.h"
 #include "rdkafka/partition_list.h"
 
 namespace spool::remote {
@@ -25,7 +26,9 @@ constexpr std::int64_t kShownMs = 5000;
 Result<void> Transactions::until_done(const char* what, const Call& call, Permissions needs) {
   Client& client = producer_.client();
   const Rdkafka& rd = client.rd();
-  for (;;) {
+  const std::int64_t limit_ms =
+      std::max(producer_.options().timeout_ms.value_or(INT64_MAX), kSilenceMinMs);
+  for (std::int64_t since = steady_ms();;) {
     rd_kafka_error_t* const error = call(kTransactionTickMs);
     if (error == nullptr) return {};
     const auto code = rd.error_code(error);
@@ -40,6 +43,9 @@ Result<void> Transactions::until_done(const char* what, const Call& call, Permis
     if (client.gives_up()) return fail(Errc::kCancelled, "cancelled");
     if (auto refusal = client.refusal()) return fail(std::move(*refusal));
     if (failure.code == Errc::kDenied) return fail(std::move(failure));
+    if (producer_.throttled()) since = steady_ms();
+    if (again && steady_ms() - since > limit_ms)
+      return fail(Errc::kUnreachable, fmt::format("{}: no response for {} ms", what, limit_ms));
     if (again) continue;
     if (failure.code != Errc::kFenced && has_moved(code))
       return fail(Errc::kConflict, what + (": " + why));
@@ -89,12 +95,11 @@ Result<void> Transactions::add_offsets(GroupReader& reader,
 }
 
 Result<void> Transactions::commit() {
-  const auto done = until_done("cannot commit the transaction", [&](int timeout_ms) {
+  auto done = until_done("cannot commit the transaction", [&](int timeout_ms) {
     return producer_.client().rd().commit_transaction(producer_.client().handle(), timeout_ms);
   });
   if (done || done.error().code != Errc::kCancelled) return done;
-  return fail(Errc::kCancelled,
-              "the cluster did not confirm the commit: either all records are stored or none");
+  return fail(Errc::kCancelled, std::string(kUnconfirmedCommit));
 }
 
 Result<void> Transactions::abort() {

@@ -11,6 +11,9 @@
 
 namespace spool::remote {
 
+inline constexpr std::string_view kUnconfirmedCommit =
+    "the cluster did not confirm the commit: either all records are stored or none";
+
 /// For the Producer's thread. Each call waits until the cluster has answered; the client's
 /// give_up() ends that with Errc::kCancelled. After a failure of begin() or commit() abort() is to
 /// follow, or the end of the Producer: the cluster aborts what its successor of the same id finds
@@ -28,8 +31,8 @@ class Transactions {
   [[nodiscard]] Result<void> add_offsets(GroupReader& reader,
                                          const std::map<TopicPartition, Offset>& offsets,
                                          const std::string& metadata = {});
-  /// All that was added must be acknowledged: see Producer::finish(). After Errc::kCancelled nobody
-  /// knows whether it is committed.
+  /// All that was added must be acknowledged: see Producer::finish(). After Errc::kCancelled or
+  /// Errc::kUnreachable nobody knows whether it is committed.
   [[nodiscard]] Result<void> commit();
   [[nodiscard]] Result<void> abort();
 

@@ -115,9 +115,10 @@ class KafkaProducer::Topic final : public TopicProducer {
                                             delimiter, value_max, {first.source, first.offset})
             : owner_.rdkafka_->add_delimited(
                   *handle_, partition, text, delimiter,
-                  std::min(value_max, owner_.rdkafka_->message_bytes_max() - kFramingBytes),
+                  std::min(value_max, owner_.rdkafka_->options().message_bytes_max - kFramingBytes),
                   {first.source, first.offset});
     note_taken();
+    if (taken && native_ == nullptr && !owner_.pace_librdkafka(taken->bytes)) return std::nullopt;
     if (!owner_.resume_ || (taken && taken->records == 0)) return taken;
     if (taken ? !owner_.begin_record() : !spoil()) return std::nullopt;
     const std::string_view values = text.substr(0, taken->bytes - 1);
@@ -184,6 +185,8 @@ KafkaProducer::KafkaProducer(KafkaBackend& backend, const ProducerOptions& optio
                     : pending_signal() != 0 || steady_ms() > connect_by_ms_;
   };
   config_.give_up = [this] { return gives_up(); };
+  // A member of a group outlasts outages; its --timeout is about its input.
+  if (!options.commits_offsets) config_.timeout_ms = backend.idle_timeout_ms();
   config_.acks = options.acks;
   config_.codec = options.codec;
   config_.level = options.level;
@@ -257,7 +260,8 @@ Result<void> KafkaProducer::reopen() {
 /// of a checkpoint it cannot be replaced, and the next attempt traces the refusal.
 bool KafkaProducer::make_room(std::size_t record_bytes) {
   const std::size_t bytes = record_bytes + kFramingBytes;
-  if (bytes <= rdkafka_->message_bytes_max() || (resume_ && !config_.transactional_id.empty()))
+  if (bytes <= rdkafka_->options().message_bytes_max ||
+      (resume_ && !config_.transactional_id.empty()))
     return true;
   if (rdkafka_->fit_limit(bytes + bytes / 2)) status_ = reopen();
   return status_.has_value();
@@ -387,10 +391,11 @@ Result<void> KafkaProducer::connect_natively() {
   return remote::with_retries(config_.client, [&] { return open_native(INT32_MAX); });
 }
 
-/// Keeps what librdkafka holds of a transaction to what the link passes in time.
+/// Keeps what librdkafka holds to what the link passes before a transaction or a wait times out.
 bool KafkaProducer::pace_librdkafka(std::size_t bytes) {
-  if (!resume_ || (unpaced_bytes_ += bytes) < window_.bytes()) return true;
+  if ((!resume_ && !config_.timeout_ms) || (unpaced_bytes_ += bytes) < window_.bytes()) return true;
   const std::int64_t began = steady_ms();
+  wait_.in_flight = -1;
   const bool drained = rdkafka_->drain();
   window_.note(unpaced_bytes_, unpaced_bytes_, steady_ms() - began);
   unpaced_bytes_ = 0;
@@ -453,7 +458,7 @@ bool KafkaProducer::failed() {
 
 /// Asked by the caller's thread while it waits for acknowledgements, or for room to send.
 bool KafkaProducer::gives_up() {
-  if (const auto timeout_ms = backend_.idle_timeout_ms(); timeout_ms && !options_.transactional) {
+  if (const auto timeout_ms = config_.timeout_ms) {
     const std::int64_t now = steady_ms();
     const std::int64_t left = rdkafka_ ? rdkafka_->under_way() : native_->under_way();
     if (std::exchange(wait_.in_flight, left) != left ||
@@ -464,15 +469,18 @@ bool KafkaProducer::gives_up() {
   return wait_.timed_out || config_.client.give_up();
 }
 
+Result<void> KafkaProducer::unless_timed_out(Result<void> done) const {
+  if (!wait_.timed_out || (!done && done.error().code != Errc::kCancelled)) return done;
+  return fail(pending_signal() == 0 ? Errc::kTimeout : Errc::kCancelled,
+              fmt::format("the cluster acknowledged nothing for {} ms", *config_.timeout_ms));
+}
+
 Result<void> KafkaProducer::finish() {
   if (!status_ || options_.transactional) return status_;
   if (native_) status_ = native_->finish();
   if (rdkafka_)
     if (auto done = rdkafka_->finish(); status_) status_ = done;
-  if (wait_.timed_out && (status_ || status_.error().code == Errc::kCancelled))
-    status_ = fail(
-        pending_signal() == 0 ? Errc::kTimeout : Errc::kCancelled,
-        fmt::format("the cluster acknowledged nothing for {} ms", *backend_.idle_timeout_ms()));
+  status_ = unless_timed_out(status_);
   if (!status_ && !refused()) doubt_ = "the others may or may not be stored";
   return status_;
 }
@@ -531,7 +539,7 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
   remote::Transactions transaction(*rdkafka_);
   TRY(initialize());
   TRY(transaction.begin());
-  auto done = send_held();
+  auto done = unless_timed_out(send_held());
   if (done && offsets != nullptr) done = offsets->add_remote(transaction);
   const bool prepared = done.has_value();
   if (prepared) done = transaction.commit();
@@ -540,9 +548,10 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
   if (done) {
     committed_ = true;
     discard();
-  } else if (prepared && done.error().code == Errc::kCancelled) {
+  } else if (prepared && (done.error().code == Errc::kCancelled ||
+                          (config_.timeout_ms && done.error().code == Errc::kUnreachable))) {
     status_ = done;
-    doubt_ = status_.error().context;
+    doubt_ = remote::kUnconfirmedCommit;
   } else {
     (void)transaction.abort();  // failing that, the transaction times out
     const bool limits_known =

@@ -88,6 +88,7 @@ class KafkaProducer : public Producer {
   [[nodiscard]] Result<void> reopen();
   [[nodiscard]] bool make_room(std::size_t record_bytes);
   [[nodiscard]] bool gives_up();
+  [[nodiscard]] Result<void> unless_timed_out(Result<void> done) const;
   [[nodiscard]] Result<void> initialize();
 
   std::vector<std::unique_ptr<Topic>> open_;

@@ -101,7 +101,9 @@ Result<void> ResumingProducer::open() {
     native_only_ = true;
     if (const auto names = remote::librdkafka_only_properties(config_.client.settings);
         !names.empty() && options_.notice)
-      options_.notice("a broker has refused a batch; sending it again in parts, without " + names);
+      options_.notice(
+          "a broker has refused a batch; sending it again in parts, ignoring the properties " +
+          names);
   }
   // Older releases counted no commits, so any that the coordinator has counted are later ones.
   if (resume_->state.legacy && counts_commits()) resume_->state.commits = 0;
@@ -336,8 +338,10 @@ Result<void> ResumingProducer::classified(Result<void> done) {
   if (!transacts()) return done;
   if (!done && done.error().code == Errc::kCancelled && phase_ == Phase::kOpen)
     return fail(Errc::kUnreachable, done.error().message() + "; the open transaction is aborted");
-  if (done || done.error().code != Errc::kFenced || checks_->detects_copies()) return done;
-  if (SystemClock().now() - opened_ < short_timeout_ms_.value_or(timeout_after(0))) {
+  if (done || done.error().code != Errc::kFenced) return done;
+  if (SystemClock().now() - opened_ >= short_timeout_ms_.value_or(timeout_after(0))) {
+    if (short_timeout_ms_) done.error().context += "; transaction.timeout.ms may be too short";
+  } else if (!checks_->detects_copies()) {
     done.error().code = Errc::kConflict;
     done.error().context += fmt::format("; is a copy of '{}' in use?", resume_->options.path);
   }

@@ -13,6 +13,8 @@ namespace spool::remote {
 
 /// A change of leaders takes about so long, and is not worth a word.
 inline constexpr std::int64_t kTellAfterMs = 2000;
+/// However little patience there is, a busy broker may be silent for this long.
+inline constexpr std::int64_t kSilenceMinMs = 5000;
 
 /// Sleeps for `ms`. Errc::kCancelled as soon as `give_up`, which may be empty, returns true.
 [[nodiscard]] inline Result<void> back_off(std::int64_t ms, const std::function<bool()>& give_up) {

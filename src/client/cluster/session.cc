@@ -21,8 +21,6 @@ using kafka::ErrorCode;
 /// A broker that has just started may not know all topics yet.
 constexpr std::int64_t kGoneAfterMs = 3000;
 constexpr std::int64_t kWitnessMs = 2000;
-/// However little patience there is, a busy broker may be silent for this long.
-constexpr std::int64_t kSilenceMinMs = 5000;
 
 kafka::MetadataRequest metadata_request(const auto& names) {
   kafka::MetadataRequest request;

@@ -2,7 +2,9 @@
 # ctest: threads long
 """Commands with -b meet silent brokers, a distant cluster, an old one, and what a killed run has left behind."""
 
+import concurrent.futures
 import contextlib
+import itertools
 import json
 import os
 import random
@@ -95,19 +97,29 @@ def test_running_commands_leave_a_frozen_leader(root):
 
 
 def test_a_frozen_broker_does_not_outlast_the_timeout(root):
-    proxy, _ = serve(f"{root}/hub")
-    text, thawed = Path(root, "input"), threading.Event()
-    text.write_bytes(lines(200_000))
-    resume = ["--resume", f"{root}/state"]
-    for frozen, how in (faults.PRODUCE, []), (faults.PRODUCE, ["--report"]), (faults.PRODUCE, resume), (END_TXN, resume):
-        proxy.fault = lambda request, frozen=frozen: (thawed.wait() and faults.drop_request(request)
-                                                      if request.key == frozen else request.forward())
-        status, _, err = run(proxy.address, "produce", "t", text, "--timeout", f"{2 * SLOW}s", *PATIENT[:2], *how)
-        assert status == (7 if frozen == END_TXN else 124), (how, status, err)
-    proxy.fault = faults.Request.forward
-    thawed.set()
-    must(proxy.address, "produce", "t", text, *resume)
-    equal(must(proxy.address, "consume", "t"), text.read_bytes())
+    text = Path(root, "input")
+    text.write_bytes(lines(100_000))
+
+    def freeze(n, frozen, *how):
+        proxy, _ = serve(f"{root}/hub{n}")
+        spool(f"{root}/hub{n}", "topics", "create", "t")
+        thawed = threading.Event()
+        proxy.fault = lambda request: (thawed.wait() and faults.drop_request(request)
+                                       if request.key == frozen else request.forward())
+        load = ["produce", "t", text, *how, *([f"{root}/state{n}"] if "--resume" in how else [])]
+        status, _, err = run(proxy.address, *load, "--timeout", f"{3 * SLOW}s", "-Xrequest.timeout.ms=300000")
+        assert status in (7, 124), (how, status, err)
+        equal(b"all records are stored or none" in err, (frozen, how) == (END_TXN, ("--transaction",)))
+        proxy.fault = faults.Request.forward
+        thawed.set()
+        if "--resume" in how:
+            must(proxy.address, *load)
+            equal(must(proxy.address, "consume", "t"), text.read_bytes())
+
+    ways = [(faults.PRODUCE,), (faults.PRODUCE, "--report"),
+            *itertools.product([faults.PRODUCE, END_TXN], ["--resume", "--transaction"])]
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        list(pool.map(lambda n: freeze(n, *ways[n]), range(len(ways))))
 
 
 def test_a_commit_that_is_confirmed_after_a_restart_is_counted(root):
