@@ -328,6 +328,14 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
     if (!*more) return Next::kStop;
     if (resumed && !(r.text.plain() && f.cut == f.version.size)) return Next::kLookAgain;
   }
+  // Of the records that a program has processed, only the last can be compared.
+  if (ResumeFile* const file = producer_.resume_file();
+      numbers_ != nullptr && file->options.has_program && numbers_->is_ahead(f.source))
+    TRY(file->decide(
+        fmt::format(
+            "'{}' has fewer records than an interrupted run processed, so its last ones may be new",
+            f.path),
+        "", "leave them out, which may lose them"));
   if (numbers_ != nullptr) numbers_->abandon(f.source);
   if (closed && f.rotated()) f.open.reset();
   f.done = buffer_.empty() && framer_.at_record() && (complete || !whole);

@@ -126,7 +126,6 @@ std::int64_t StageCommits::count_processed() const {
 Result<bool> StageCommits::verify(const ProducerRecord& record, const std::string* file) {
   if (!unverified_.contains(record.origin.source)) return false;
   const Witness last = program_.processed.at(record.origin.source);
-  if (record.origin.offset < last.offset) passed_over_.insert(record.origin.source);
   if (record.origin.offset != last.offset) return record.origin.offset < last.offset;
   unverified_.erase(record.origin.source);
   if (last.value == kAnyRecord || last.value == record_checksum(record.key, record.value))
@@ -240,24 +239,17 @@ void StageCommits::advance_sources(std::vector<ResumePoint::Source>& sources) co
     }
 }
 
-Result<void> StageCommits::forget_passed() {
-  const auto is_passed = [&](const auto& entry) {
-    return entry.second.offset < saved_.sources.at(static_cast<std::size_t>(entry.first)).next;
-  };
-  for (const auto& entry : program_.processed) {
-    if (!is_passed(entry) || !unverified_.contains(entry.first)) continue;
-    const std::string what = fmt::format(
-        "a file was replaced or cut after an interrupted run had processed {} of its records",
-        entry.second.offset.value() + 1);
-    if (passed_over_.contains(entry.first))
-      TRY(file_->decide(what + ", and it is unknown whether those that it has now were among them",
-                        "", "leave them out, which may lose them"));
-    else
-      file_->notice(fmt::format("warning: {}; their results stay", what));
-    unverified_.erase(entry.first);
-  }
-  std::erase_if(program_.processed, is_passed);
-  return {};
+void StageCommits::forget_passed() {
+  std::erase_if(program_.processed, [&](const auto& entry) {
+    const auto& [source, last] = entry;
+    if (last.offset >= saved_.sources.at(static_cast<std::size_t>(source)).next) return false;
+    if (unverified_.erase(source) > 0)
+      file_->notice(
+          fmt::format("warning: a file was replaced or cut after an interrupted run had "
+                      "processed {} of its records; their results stay",
+                      last.offset.value() + 1));
+    return true;
+  });
 }
 
 Result<void> StageCommits::save(Producer::Save save) {
@@ -268,7 +260,7 @@ Result<void> StageCommits::save(Producer::Save save) {
   if (results_ >= 0)
     saved_.sources.at(static_cast<std::size_t>(results_)) = file_->source(results_);
   if (is_replay()) advance_sources(saved_.sources);
-  if (!is_replay()) TRY(forget_passed());
+  if (!is_replay()) forget_passed();
   next.program = program_;
   if (is_replay()) next.program->processed.clear();
   const bool last = save == Producer::Save::kLast;

@@ -75,14 +75,13 @@ class StageCommits {
   [[nodiscard]] Result<void> send_aside();
   [[nodiscard]] Result<void> send(const std::vector<TopicProducer*>& to);
   void advance_sources(std::vector<ResumePoint::Source>& sources) const;
-  [[nodiscard]] Result<void> forget_passed();
+  void forget_passed();
 
   Producer& target_;
   InputQueue& queue_;
   ResumeFile* const file_;
   ResumePoint::Program program_;
-  std::set<std::int32_t> unverified_;   ///< sources whose processed record has yet to come again
-  std::set<std::int32_t> passed_over_;  ///< sources with a record that was left out for its number
+  std::set<std::int32_t> unverified_;  ///< sources whose processed record has yet to come again
   Checkpoint saved_;
   std::deque<Checkpoint> deferred_;
   /// In a directory the results are a source of their own, which numbers them; else -1.
