@@ -416,7 +416,12 @@ bool Producer::note_mark(Mark next) {
 }
 
 bool Producer::wait_for_room() {
-  if (++waits_for_room_ > kWaitsBeforeFlush) (void)flush();
+  if (++waits_for_room_ > kWaitsBeforeFlush) {
+    // Not flush(), which would take the admitted record for acknowledged.
+    (void)rd_.flush(client_->handle(), kQueueFullMs);
+    for (auto& [at, batch] : first_batches_)
+      batch.open_until_ms = 0;
+  }
   (void)rd_.poll(client_->handle(), kRoomMs);
   note_login();
   return !failed() && !halted() && !options_.give_up();
@@ -444,6 +449,10 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
                                                        std::string_view text, char delimiter,
                                                        std::size_t piece_max, Mark first) {
   if (!resend() || !note_mark(first)) return std::nullopt;
+  // librdkafka would skip a larger one and take those after it.
+  piece_max = std::min(
+      piece_max,
+      std::strtoul(client_->resolved().find("message.max.bytes")->c_str(), nullptr, 0) / 2);
   batch_.clear();
   Taken taken;
   while (batch_.size() < kBatchMessages) {

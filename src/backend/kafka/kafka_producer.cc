@@ -114,9 +114,9 @@ class KafkaProducer::Topic final : public TopicProducer {
                                             timestamp.value_or(SystemClock().now()), text,
                                             delimiter, value_max, {first.source, first.offset})
             : owner_.rdkafka_->add_delimited(
-                  *handle_, partition, text, delimiter,
-                  std::min(value_max, owner_.rdkafka_->options().message_bytes_max - kFramingBytes),
-                  {first.source, first.offset});
+                  *handle_, partition,
+                  text.substr(0, owner_.config_.timeout_ms ? owner_.window_.bytes() : SIZE_MAX),
+                  delimiter, value_max, {first.source, first.offset});
     note_taken();
     if (taken && native_ == nullptr && !owner_.pace_librdkafka(taken->bytes)) return std::nullopt;
     if (!owner_.resume_ || (taken && taken->records == 0)) return taken;
@@ -445,7 +445,10 @@ bool KafkaProducer::flush() {
     poll();
     return true;
   }
-  if (rdkafka_->under_way() == 0 || rdkafka_->push()) return true;
+  if (rdkafka_->under_way() == 0 || rdkafka_->push()) {
+    unpaced_bytes_ = 0;
+    return true;
+  }
   // No event follows by itself. Each push() waits a moment, so the caller does not spin.
   (void)::eventfd_write(wake_fd(), 1);
   return false;
@@ -464,7 +467,10 @@ bool KafkaProducer::gives_up() {
     if (std::exchange(wait_.in_flight, left) != left ||
         (rdkafka_ ? rdkafka_->throttled() : native_->session()->throttled()))
       wait_.progress_ms = now;
-    if (now - wait_.progress_ms >= *timeout_ms) wait_.timed_out = true;
+    // A full window takes seconds, however short the timeout is.
+    if (now - wait_.progress_ms >=
+        std::max(*timeout_ms, wait_.finishing ? 0 : remote::kSilenceMinMs))
+      wait_.timed_out = true;
   }
   return wait_.timed_out || config_.client.give_up();
 }
@@ -477,9 +483,11 @@ Result<void> KafkaProducer::unless_timed_out(Result<void> done) const {
 
 Result<void> KafkaProducer::finish() {
   if (!status_ || options_.transactional) return status_;
+  wait_.finishing = true;
   if (native_) status_ = native_->finish();
   if (rdkafka_)
     if (auto done = rdkafka_->finish(); status_) status_ = done;
+  wait_.finishing = false;
   status_ = unless_timed_out(status_);
   if (!status_ && !refused()) doubt_ = "the others may or may not be stored";
   return status_;

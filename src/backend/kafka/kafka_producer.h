@@ -103,6 +103,7 @@ class KafkaProducer : public Producer {
   struct {
     std::int64_t in_flight = -1;  ///< when last asked; -1 if a record was taken since
     std::int64_t progress_ms = 0;
+    bool finishing = false;
     bool timed_out = false;
   } wait_;
   bool initialized_ = false;  ///< InitProducerId has succeeded

@@ -69,10 +69,12 @@ Result<TxnProducer> NativeTransactions::init(std::int32_t timeout_ms,
 }
 
 Result<TxnProducer> NativeTransactions::fence() {
-  // The user's timeout may be short because transaction.max.timeout.ms is.
+  // The user's timeout may be short because transaction.max.timeout.ms is. Those just below the
+  // default would read as a count of commits.
   const auto given = number_property(session_.options().settings, "transaction.timeout.ms");
-  return init(
-      std::min(static_cast<std::int32_t>(given.value_or(INT32_MAX)), kTransactionTimeoutMs));
+  const auto ms = static_cast<std::int32_t>(given.value_or(INT32_MAX));
+  return init(ms < kTransactionTimeoutMs ? std::min(ms, kTransactionTimeoutMs / 2)
+                                         : kTransactionTimeoutMs);
 }
 
 Result<void> NativeTransactions::add(const TxnProducer& producer,

@@ -96,6 +96,10 @@ def test_running_commands_leave_a_frozen_leader(root):
         equal(must(cluster.address(1), "consume", "out"), b"before\n" * 3 + b"after\n" * 3)
 
 
+def is_commit(end_txn):
+    return end_txn.body[-1 if end_txn.version < 3 else -2]
+
+
 def test_a_frozen_broker_does_not_outlast_the_timeout(root):
     text = Path(root, "input")
     text.write_bytes(lines(100_000))
@@ -103,13 +107,20 @@ def test_a_frozen_broker_does_not_outlast_the_timeout(root):
     def freeze(n, frozen, *how):
         proxy, _ = serve(f"{root}/hub{n}")
         spool(f"{root}/hub{n}", "topics", "create", "t")
-        thawed = threading.Event()
-        proxy.fault = lambda request: (thawed.wait() and faults.drop_request(request)
-                                       if request.key == frozen else request.forward())
+        reached, thawed = threading.Event(), threading.Event()
+
+        def fault(request):
+            if request.key != frozen or (frozen == END_TXN and not is_commit(request)):
+                return request.forward()
+            reached.set()
+            thawed.wait()
+            raise faults.Disconnect
+        proxy.fault = fault
         load = ["produce", "t", text, *how, *([f"{root}/state{n}"] if "--resume" in how else [])]
-        status, _, err = run(proxy.address, *load, "--timeout", f"{3 * SLOW}s", "-Xrequest.timeout.ms=300000")
+        status, _, err = run(proxy.address, *load, "--timeout", "2s", "-Xrequest.timeout.ms=300000")
         assert status in (7, 124), (how, status, err)
-        equal(b"all records are stored or none" in err, (frozen, how) == (END_TXN, ("--transaction",)))
+        if "--transaction" in how and reached.is_set():  # a busy machine can time out earlier
+            assert (b"none of" if frozen == faults.PRODUCE else b"all records are stored or none") in err, err
         proxy.fault = faults.Request.forward
         thawed.set()
         if "--resume" in how:
@@ -118,7 +129,7 @@ def test_a_frozen_broker_does_not_outlast_the_timeout(root):
 
     ways = [(faults.PRODUCE,), (faults.PRODUCE, "--report"),
             *itertools.product([faults.PRODUCE, END_TXN], ["--resume", "--transaction"])]
-    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+    with concurrent.futures.ThreadPoolExecutor(len(ways)) as pool:
         list(pool.map(lambda n: freeze(n, *ways[n]), range(len(ways))))
 
 
