@@ -501,10 +501,12 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (!options_.resume) {
     // The input after a bad record does not count as read.
     const std::int64_t rest = pumped ? count_rest() : 0;
+    const bool output_failed =
+        output_problem_ != 0 && output_problem_ != EPIPE && pending_signal() == 0;
     if (program_ != nullptr) say_program_counts(*program_, rest, closing_failed);
     if (program_ == nullptr)
       say_counts(producer_, taken_ + rest + account_.totals().dead_lettered,
-                 closing_failed || (output_problem_ != 0 && output_problem_ != EPIPE));
+                 closing_failed || output_failed);
   } else if (program_ != nullptr && (run_.failure || program_->program_failed())) {
     say("the results so far are stored; once the cause is fixed, a rerun goes on from there");
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
