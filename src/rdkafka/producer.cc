@@ -16,6 +16,7 @@
 #include "client/cluster/native_producer.h"
 #include "client/config/java_config.h"
 #include "kafka/api.h"
+#include "rdkafka/record_tag.h"
 
 namespace spool::remote {
 
@@ -54,9 +55,8 @@ rd_kafka_vu_t field(rd_kafka_vtype_t type) {
   return out;
 }
 
-/// Makes acks, idempotence and transactions consistent, whichever source each comes from. True if a
-/// batch can overtake a refused one.
-bool configure_delivery(const Producer::Options& o, Client::Options& client) {
+/// Makes acks, idempotence and transactions consistent, whichever source each comes from.
+void configure_delivery(const Producer::Options& o, Client::Options& client) {
   auto& forced = client.overrides;
   const std::string in_flight = "max.in.flight.requests.per.connection";
   const auto given = [&](std::string_view name) {
@@ -76,7 +76,7 @@ bool configure_delivery(const Producer::Options& o, Client::Options& client) {
     forced.push_back({"transactional.id", o.transactional_id, "spool chooses its own"});
     forced.push_back({"acks", o.acks.value_or("all"), "transactions need acks=all"});
     forced.push_back({"enable.idempotence", "true", "transactions need idempotence"});
-    return false;
+    return;
   }
   if (o.acks) forced.push_back({"acks", *o.acks});
   if (given("retries") == 0) client.presets.emplace_back("enable.idempotence", "false");
@@ -88,11 +88,9 @@ bool configure_delivery(const Producer::Options& o, Client::Options& client) {
     limit_in_flight();
     forced.push_back(
         {"enable.gapless.guarantee", "true", "a refused batch is sent again in order"});
-    return false;
-  }
-  if (acks != "0")
+  } else if (acks != "0") {
     forced.push_back({in_flight, "1", "without idempotence a retry would reorder records"});
-  return acks != "0";
+  }
 }
 
 Client::Options configure_producer(const Producer::Options& o) {
@@ -127,9 +125,9 @@ Client::Options configure_producer(const Producer::Options& o) {
         {"compression.level", std::to_string(Producer::nearest_level(*o.level))});
   if (o.linger_ms) out.overrides.push_back({"linger.ms", std::to_string(*o.linger_ms)});
   if (o.batch_bytes) out.overrides.push_back({"batch.size", batch_size});
-  const bool reports = configure_delivery(o, out) || o.report;
+  configure_delivery(o, out);
   out.overrides.push_back(
-      {"delivery.report.only.error", reports ? "false" : "true", "--report controls reports"});
+      {"delivery.report.only.error", o.report ? "false" : "true", "--report controls reports"});
   return out;
 }
 
@@ -455,6 +453,7 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
       std::strtoul(client_->resolved().find("message.max.bytes")->c_str(), nullptr, 0) / 2);
   batch_.clear();
   Taken taken;
+  std::uint32_t& queued = topic.queued[partition.value()];
   while (batch_.size() < kBatchMessages) {
     const std::string_view rest = text.substr(taken.bytes);
     const void* const end = std::memchr(rest.data(), delimiter, rest.size());
@@ -469,8 +468,8 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
     rd_kafka_message_t message{};
     message.payload = mutable_data(rest);
     message.len = size;
-    // librdkafka hands it back; it is no address.
-    message._private = reinterpret_cast<void*>(added_ + ++taken.records);  // NOLINT
+    const std::uint32_t position = queued + static_cast<std::uint32_t>(batch_.size());
+    message._private = RecordTag(added_ + ++taken.records, position).opaque();
     batch_.push_back(message);
     taken.bytes += size + 1;
   }
@@ -480,6 +479,7 @@ std::optional<Producer::Taken> Producer::add_delimited(Topic& topic, PartitionId
     const int sent = rd_.produce_batch(topic.handle, partition.value(), RD_KAFKA_MSG_F_COPY,
                                        &batch_[done], wanted);
     done += static_cast<std::size_t>(sent);
+    queued += static_cast<std::uint32_t>(sent);
     if (sent == wanted) break;
     // The first one that is refused is followed by others that are, so that the order stays.
     const rd_kafka_message_t& stuck = batch_[done];
@@ -519,7 +519,8 @@ bool Producer::enqueue(Topic& topic, PartitionId partition, TimestampMs timestam
   put(RD_KAFKA_VTYPE_RKT).u.rkt = topic.handle;
   put(RD_KAFKA_VTYPE_PARTITION).u.i32 = partition.value();
   put(RD_KAFKA_VTYPE_MSGFLAGS).u.i = RD_KAFKA_MSG_F_COPY;
-  put(RD_KAFKA_VTYPE_OPAQUE).u.ptr = reinterpret_cast<void*>(number);  // NOLINT
+  std::uint32_t& queued = topic.queued[partition.value()];
+  put(RD_KAFKA_VTYPE_OPAQUE).u.ptr = RecordTag(number, queued).opaque();
   if (timestamp > TimestampMs(0)) put(RD_KAFKA_VTYPE_TIMESTAMP).u.i64 = timestamp.value();
   for (const auto& [type, text] :
        {std::pair(RD_KAFKA_VTYPE_KEY, key), std::pair(RD_KAFKA_VTYPE_VALUE, value)}) {
@@ -547,7 +548,10 @@ bool Producer::enqueue(Topic& topic, PartitionId partition, TimestampMs timestam
   }
   for (;;) {
     rd_kafka_error_t* const error = rd_.produceva(client_->handle(), fields.data(), n);
-    if (error == nullptr) return true;  // the headers are librdkafka's now
+    if (error == nullptr) {  // the headers are librdkafka's now
+      ++queued;
+      return true;
+    }
     const auto code = rd_.error_code(error);
     const std::string why = rd_.error_string(error);
     rd_.error_destroy(error);
@@ -568,13 +572,8 @@ void Producer::on_message(rd_kafka_t* /*handle*/, const rd_kafka_message_t* mess
 }
 
 void Producer::take_report(const rd_kafka_message_t& message) {
-  const auto number = reinterpret_cast<std::int64_t>(message._private);  // NOLINT
+  const std::int64_t number = RecordTag(message._private).number(added_);
   if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR) return refuse(message, number);
-  if (const auto first = first_returned_.find({message.rkt, message.partition});
-      first != first_returned_.end() && first->second < number && !failed()) {
-    fail_on(returned_.at(first->second), static_cast<rd_kafka_resp_err_t>(refusal_));
-    failure_->context += "; later records were stored, because idempotence is off";
-  }
   // Behind a failure nothing follows without a gap.
   const auto at = static_cast<std::size_t>(number - reported_ - 1);
   if (at >= reports_.size()) return;

@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -76,6 +77,8 @@ class Producer {
     std::int64_t added = 0;
     std::int64_t refused = 0;       ///< that will not be stored, or nobody knows
     std::vector<bool> established;  ///< by partition: a batch has been acknowledged
+    /// By partition: records that librdkafka has taken, including those sent again. Wraps around.
+    std::unordered_map<std::int32_t, std::uint32_t> queued;
   };
 
   [[nodiscard]] static Result<std::unique_ptr<Producer>> open(Options options);
@@ -163,6 +166,7 @@ class Producer {
       kStored,
     };
     Fate fate = Fate::kNotStored;
+    std::uint32_t position = 0;  ///< see RecordTag
 
     [[nodiscard]] std::vector<HeaderView> header_views() const;
     [[nodiscard]] std::size_t bytes() const;
@@ -170,7 +174,7 @@ class Producer {
 
   /// A broker accepts any sequence number from a producer that it does not know yet, so a second
   /// batch could overtake a refused first one. Until a partition has acknowledged a batch,
-  /// librdkafka therefore gets no more records for it than it will put into one.
+  /// librdkafka therefore gets no more records for it than it should put into one.
   struct FirstBatch {
     std::int64_t bytes_left = 0;
     std::int64_t records_left = 0;
@@ -231,7 +235,6 @@ class Producer {
   std::int64_t added_ = 0;                 ///< also the number of the last record
   Marks marks_;                            ///< by number
   std::map<std::int64_t, Kept> returned_;  ///< by number
-  std::map<std::pair<const rd_kafka_topic_t*, std::int32_t>, std::int64_t> first_returned_;
   std::optional<Mark> refused_;
   std::size_t sticky_bytes_ = 0;
   std::optional<Error> failure_;

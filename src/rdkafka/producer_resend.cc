@@ -2,13 +2,14 @@
 /// batch, so it is halted, hands back what it has not stored, and is replaced.
 ///
 /// A record is sent again only if no broker can have stored it, and no later record of its
-/// partition is stored. With idempotence, the gapless guarantee and the broker's sequence check
-/// ensure the latter.
+/// partition is stored. The evidence for the latter is that all of them have come back. Idempotence
+/// is not enough: a broker that has forgotten a producer accepts any sequence number from it.
 
 #include <cstdlib>
 
 #include "client/cluster/native_producer.h"
 #include "rdkafka/producer.h"
+#include "rdkafka/record_tag.h"
 
 namespace spool::remote {
 namespace {
@@ -38,8 +39,7 @@ bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t num
   keep(message, kept, true);
   error = code;
   kept.fate = fate_of(message);
-  auto& first = first_returned_.try_emplace({message.rkt, message.partition}, number).first->second;
-  first = std::min(first, number);
+  kept.position = RecordTag(message._private).position();
   return true;
 }
 
@@ -48,11 +48,21 @@ std::string_view Producer::reason_not_to_resend() const {
   using enum Kept::Fate;
   if (binary_header_names_) return "a header name contains a NUL byte";
   const bool idempotent = fatal_error() == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE;
+  struct Returned {
+    const Kept* first;
+    std::uint32_t count;
+  };
+  std::map<std::pair<const Topic*, PartitionId>, Returned> partitions;
   for (const auto& [number, r] : returned_) {
-    const Kept& first = returned_.at(first_returned_.at({r.topic->handle, r.partition.value()}));
-    if (idempotent && first.fate == kRefused) continue;
+    Returned& own = partitions.try_emplace({r.topic, r.partition}, Returned{&r, 0}).first->second;
+    ++own.count;
+    if (idempotent && own.first->fate == kRefused) continue;
     if (r.fate == kUnknown || (r.fate == kPurged && sent_.unanswered_produce != 0))
       return "the response for another batch was lost";
+  }
+  for (const auto& [at, own] : partitions) {
+    const std::uint32_t since = at.first->queued.at(at.second.value()) - own.first->position;
+    if (((since - own.count) & RecordTag::kPositionMask) != 0) return "later records were stored";
   }
   return {};
 }
@@ -116,7 +126,6 @@ bool Producer::resend() {
       suspects = refuses_codec(refusal_) ? 0 : returned_.size();
       if (!replace_client()) break;
       unsent.merge(returned_);
-      first_returned_.clear();
     }
     std::size_t left = suspects == 0 ? unsent.size() : (suspects + 1) / 2;
     for (suspects /= 2; left > 0; --left) {

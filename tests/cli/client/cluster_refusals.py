@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import struct
 import sys
 import threading
@@ -168,6 +169,38 @@ def test_an_overtaken_batch_is_not_sent_again(root):
     got = [int(line) for line in spool(f"{root}/hub", "consume", "t").split()]
     equal((status, got), (5, sorted(set(got))))
     assert b"later records were stored" in err if got[-1] > 2000 else got == list(range(2000)), err
+
+
+def test_a_batch_is_not_sent_again_after_a_broker_forgot_the_producer(root):
+    """Such a broker accepts any sequence number, so the batch after a refused one can be stored."""
+    proxy, _ = serve(root)
+
+    def attempt(topic, how):
+        requests, refused, overtaken = itertools.count(), [], threading.Event()
+
+        def fault(request):
+            if request.key != faults.PRODUCE:
+                return request.forward()
+            first = int(re.search(rb"<(\d+)>", request.body)[1])
+            if next(requests) == 3:
+                refused.append(first)
+                return faults.refuse_produce(request, MESSAGE_TOO_LARGE)
+            if first in refused:
+                refused.append(first)  # sent again
+            if len(refused) == 1:
+                overtaken.set()
+                return faults.refuse_produce(request, 0)
+            return request.forward()
+        proxy.fault = fault
+        text = b"".join(b"<%d>%s\n" % (n, b"x" * 400) for n in range(40))
+        status, _, err = run(proxy.address, "produce", topic, "-z", "none", "-Xbatch.size=1000", *how, stdin=text)
+        if overtaken.is_set():
+            assert status == 5 and b"later records were stored" in err, (how, status, err)
+            equal(spool(root, "consume", topic).splitlines(), text.splitlines()[:refused[0]])
+        return overtaken.is_set()
+    for n, how in enumerate([BY_LIBRDKAFKA, [*BY_LIBRDKAFKA, "-k", "key"]]):
+        # On a busy machine the next batch may not be in flight yet.
+        assert any(attempt(f"t{n}.{turn}", how) for turn in range(10)), how
 
 
 def test_a_broker_without_zstd_gets_gzip(root):
