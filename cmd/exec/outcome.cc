@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "backend/signals.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "cli/context.h"
 
@@ -46,8 +47,8 @@ Attempts::Action Attempts::count(Outcome outcome, const GroupOptions& options) {
 
 std::int64_t Attempts::delay_ms(Outcome outcome, const GroupOptions& options) const {
   const bool later = outcome == Outcome::kTryLater;
-  const std::int64_t full = options.retry_delay_ms
-                            << std::min((later ? waits : failures) - 1, kRetryDoublingsMax);
+  const Backoff backoff(options.retry_delay_ms, options.retry_delay_ms << kRetryDoublingsMax);
+  const std::int64_t full = backoff.after((later ? waits : failures) - 1);
   if (!later) return full;
   // So that the jobs of an outage do not all return at once.
   const std::int64_t now = steady_ns();

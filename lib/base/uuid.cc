@@ -1,15 +1,15 @@
 #include "base/uuid.h"
 
+#include <cstring>
 #include <sys/random.h>
 
 #include "base/check.h"
+#include "base/encoding.h"
 
 namespace spool {
 
 namespace {
 
-constexpr std::string_view kAlphabet =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 constexpr std::size_t kTextLength = 22;
 
 }  // namespace
@@ -26,38 +26,17 @@ Uuid Uuid::random() {
 }
 
 std::optional<Uuid> Uuid::parse(std::string_view text) {
-  if (text.size() != kTextLength) return std::nullopt;
+  if (text.size() != kTextLength || text.find_first_of("+/") != text.npos) return std::nullopt;
+  // Like Kafka, ignore the last four bits: two more digits move them into bytes that are dropped.
+  const std::string raw = from_base64url(std::string(text) + "AA");
   Uuid id;
-  unsigned bits = 0;
-  unsigned held = 0;
-  std::size_t at = 0;
-  for (const char c : text) {
-    const std::size_t digit = kAlphabet.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    held = (held << 6) | static_cast<unsigned>(digit);
-    bits += 6;
-    if (bits >= 8 && at < id.bytes_.size()) {
-      bits -= 8;
-      id.bytes_[at++] = static_cast<unsigned char>(held >> bits);
-    }
-  }
+  if (raw.size() < id.bytes_.size()) return std::nullopt;
+  std::memcpy(id.bytes_.data(), raw.data(), id.bytes_.size());
   return id;
 }
 
 std::string Uuid::text() const {
-  std::string out;
-  unsigned bits = 0;
-  unsigned held = 0;
-  for (const unsigned char byte : bytes_) {
-    held = (held << 8) | byte;
-    bits += 8;
-    while (bits >= 6) {
-      bits -= 6;
-      out += kAlphabet[(held >> bits) & 0x3fU];
-    }
-  }
-  out += kAlphabet[(held << (6 - bits)) & 0x3fU];
-  return out;
+  return to_base64url({reinterpret_cast<const char*>(bytes_.data()), bytes_.size()});
 }
 
 }  // namespace spool

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/bytes.h"
+#include "base/encoding.h"
 
 namespace spool {
 
@@ -50,19 +51,7 @@ class BodyReader {
   void skip_bytes() { take(std::max<std::int64_t>(length(true), 0)); }
   std::string uuid() {
     const std::string_view raw = take(16);
-    if (raw.size() != 16) return {};
-    constexpr std::string_view kDigits =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    std::string out;
-    unsigned held = 0;
-    unsigned bits = 0;
-    for (const char c : raw) {
-      held = (held << 8) | static_cast<unsigned char>(c);
-      for (bits += 8; bits >= 6; bits -= 6)
-        out += kDigits[(held >> (bits - 6)) & 0x3fU];
-    }
-    out += kDigits[(held << (6 - bits)) & 0x3fU];
-    return out;
+    return raw.size() == 16 ? to_base64url(raw) : std::string();
   }
   /// Items of an array, bounded by the bytes that are left.
   std::int64_t count() {

@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "client/cluster/retry.h"
 #include "io/unforked.h"
@@ -24,7 +25,8 @@ namespace spool::client {
 
 namespace {
 
-constexpr std::int64_t kThrottledBackoffMaxMs = 6400;
+constexpr Backoff kThrottledBackoff(100, 6400);
+constexpr int kThrottledRetriesMax = 7;
 constexpr std::int64_t kSliceMs = 100;
 constexpr std::int64_t kSilenceMs = 1000;
 constexpr std::int64_t kRenewalGraceMs = 2000;
@@ -70,7 +72,7 @@ void set_keep_alive(int socket, bool on) {
 
 Result<std::unique_ptr<Connection>> Connection::open(const net::Address& address, Options options) {
   // MSK closes the connection after it refuses a login above its rate limit.
-  for (std::int64_t backoff_ms = 100;; backoff_ms *= 2) {
+  for (int retries = 0;; ++retries) {
     std::unique_ptr<Connection> out(new Connection(address, options));
     out->options_.timeout_ms = options.setup_ms.value_or(options.timeout_ms);
     TRY(out->connect());
@@ -79,10 +81,10 @@ Result<std::unique_ptr<Connection>> Connection::open(const net::Address& address
     const Result<void> session = options.login ? out->begin_session() : Result<void>();
     out->options_.timeout_ms = options.timeout_ms;
     if (session) return out;
-    if (backoff_ms > kThrottledBackoffMaxMs || session.error().subject != kLoginThrottled)
+    if (retries == kThrottledRetriesMax || session.error().subject != kLoginThrottled)
       return fail(session.error());
     out.reset();
-    TRY(remote::back_off(backoff_ms, options.give_up));
+    TRY(remote::back_off(kThrottledBackoff.after(retries), options.give_up));
   }
 }
 

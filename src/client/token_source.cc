@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/printable.h"
@@ -109,7 +110,7 @@ Result<std::string> ask_issuer(const TokenSource& source, std::int64_t retries_e
   options.ca_pem = source.ca_pem;
   if (give_up) options.cancelled = give_up;
   net::HttpClient http(options);
-  for (std::int64_t backoff_ms = std::max<std::int64_t>(source.backoff_ms, 1);; backoff_ms *= 2) {
+  for (Backoff backoff(std::max<std::int64_t>(source.backoff_ms, 1), INT32_MAX);;) {
     // An issuer may accept each assertion only once.
     const auto assertion = source.assertion_use == TokenSource::AssertionUse::kNone
                                ? std::string()
@@ -122,7 +123,7 @@ Result<std::string> ask_issuer(const TokenSource& source, std::int64_t retries_e
         response ? response->status >= 500 || response->status == 408 || response->status == 429
                  : response.error().code == Errc::kUnreachable;
     if (const std::int64_t left = retries_end_ms - steady_ms(); passing && left > 0) {
-      TRY(remote::back_off(std::min(backoff_ms, left), give_up));
+      TRY(remote::back_off(std::min(backoff.next_ms(), left), give_up));
       continue;
     }
     if (!response)

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <simdjson.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/printable.h"
 
@@ -172,14 +173,13 @@ Result<std::string> Client::call(const std::string& path, const std::string& bod
   const std::size_t attempts_max = servers * static_cast<std::size_t>(config_.retries + 1);
   auto response = send(path, body);
   std::size_t attempts = 1;
-  for (int wait_ms = config_.retry_wait_ms; is_transient(response) && attempts < attempts_max;) {
+  const Backoff backoff(config_.retry_wait_ms, config_.retry_wait_max_ms);
+  for (int rounds = 0; is_transient(response) && attempts < attempts_max;) {
     if (attempts++ % servers == 0) {
-      wait_ms = std::min(wait_ms, config_.retry_wait_max_ms);
-      for (const std::int64_t until = steady_ms() + wait_ms; steady_ms() < until;) {
+      for (const std::int64_t until = steady_ms() + backoff.after(rounds++); steady_ms() < until;) {
         if (config_.http.cancelled()) return failure(Errc::kCancelled, "interrupted");
         std::this_thread::sleep_for(std::chrono::milliseconds(10));
       }
-      wait_ms *= 2;
     }
     current_ = (current_ + 1) % servers;
     response = send(path, body);

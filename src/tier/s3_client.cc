@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/printable.h"
 #include "base/text_file.h"
@@ -123,7 +124,8 @@ S3Failure s3_failure(const S3Request& request, const S3Response& response,
 /// The limits of 2, 4, 8, 16 and 20 seconds are botocore's, but the first retry comes at once,
 /// because it usually only replaces a broken connection.
 Result<> s3_back_off(int attempt, const ObjectStore::Cancelled& cancelled) {
-  const int limit_ms = attempt == 1 ? 100 : std::min(1000 << std::min(attempt - 1, 5), 20'000);
+  const int limit_ms =
+      attempt == 1 ? 100 : static_cast<int>(Backoff(1000, 20'000).after(attempt - 1));
   std::random_device random;
   for (int left = std::uniform_int_distribution(limit_ms * 3 / 4, limit_ms)(random); left > 0;
        left -= 20) {

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/uuid.h"
 #include "cli/escapes.h"
 #include "cli/utf8.h"
 
@@ -70,6 +71,18 @@ TEST(Hex, BothWays) {
   for (const char* text : {"0", "0g", "g0", "0x00", " 00"})
     EXPECT_FALSE(decode_hex(text, back)) << text;
   EXPECT_EQ(back.size(), 3U);
+}
+
+TEST(Uuid, TextIsUrlSafeBase64WhoseLastBitsAreIgnored) {
+  const Uuid id = Uuid::from({0xfb, 0xf0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1});
+  EXPECT_EQ(id.text(), "-_AAAAAAAAAAAAAAAAAAAQ");
+  EXPECT_EQ(Uuid::parse(id.text()), id);
+  EXPECT_EQ(Uuid::parse("-_AAAAAAAAAAAAAAAAAAAf"), id);
+  for (std::size_t at = 0; at < id.text().size(); ++at) {
+    for (const char wrong : "+/=. ")
+      EXPECT_FALSE(Uuid::parse(id.text().replace(at, 1, 1, wrong))) << at << wrong;
+    EXPECT_FALSE(Uuid::parse(id.text().substr(0, at)));
+  }
 }
 
 TEST(InQuotes, StaysOnOneShortLine) {
