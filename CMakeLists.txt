@@ -88,7 +88,8 @@ if(SPOOL_SANITIZE)
       $<$<BOOL:$<TARGET_PROPERTY:SPOOL_FEWER_CHECKS>>:-fno-sanitize=null,alignment,object-size,pointer-overflow,return,builtin>)
   endif()
   target_compile_options(spool_flags INTERFACE ${SPOOL_SANITIZE_FLAGS})
-  target_link_options(spool_flags INTERFACE -fsanitize=${SPOOL_SANITIZE}
+  # With the trap option UBSan's runtime is left out, whose tables every leak check would scan.
+  target_link_options(spool_flags INTERFACE ${SPOOL_SANITIZE_FLAGS}
     $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
   target_compile_options(spool_flags INTERFACE

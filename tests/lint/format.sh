@@ -3,4 +3,5 @@
 set -eu
 . tests/lint/common.sh
 need clang-format-19
-files '*.cc' '*.h' | xargs -r clang-format-19 --dry-run -Werror
+salt=$(files '*.clang-format' | xargs cat | salt)
+files '*.cc' '*.h' | xargs -r -n 50 | python3 tests/lint/cached.py "$salt" clang-format-19 --dry-run -Werror

@@ -72,7 +72,9 @@ function layer(path) {
 	return part[1] "/" part[2]
 }
 function stands_below(target, path, to, from) {
-	if (split(target, to, "/") < 3 || split(path, from, "/") < 3 || to[2] == from[2]) return 1
+	if (split(path, from, "/") < 3) return 1
+	if (split(target, to, "/") < 3) return !(from[2] in rank)
+	if (to[2] == from[2]) return 1
 	if (path ~ /^cmd\/reset_offsets\// && target == "cmd/groups/group_view.h") return 1
 	return to[2] in rank && (!(from[2] in rank) || rank[to[2]] < rank[from[2]])
 }

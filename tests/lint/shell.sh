@@ -7,33 +7,23 @@ status=0
 check() {
 	"$@" || status=1
 }
-list=$(files | while IFS= read -r name; do
-	case $name in
-	completions/*) ;;
-	*.sh) printf '%s\n' "$name" ;;
-	*)
-		case $(head -c 64 "$name" | tr -d '\0' | head -n 1) in
-		'#!/bin/sh'* | '#!/bin/bash'* | '#!/usr/bin/env bash'*) printf '%s\n' "$name" ;;
-		esac
-		;;
-	esac
-done)
+list=$({
+	files '*.sh'
+	files | { LC_ALL=C xargs -r grep -HnI -m 1 -E '^#!(/bin/sh|/bin/bash|/usr/bin/env bash)' || true; } |
+		sed -n 's/:1:#!.*//p'
+} | grep -v '^completions/' | sort -u)
 # The salt covers the files that scripts source.
 salt=$({
 	shellcheck --version
 	files '*/common.sh' '*/examples.sh' .shellcheckrc | xargs cat
 } | salt)
-for name in $list; do
-	shell='sh'
-	case $(head -n 1 "$name") in
+# shellcheck disable=SC2016  # the inner shell expands them
+echo "$list" | python3 tests/lint/cached.py "$salt" sh -c '
+	shell=sh
+	case $(head -n 1 "$1") in
 	*bash*) shell=bash ;;
 	esac
-	check "$shell" -n "$name"
-	case $name in
-	*.sh) check python3 tests/lint/cached.py "$salt" shellcheck -x -P SCRIPTDIR -s "$shell" "$name" ;;
-	*) check shellcheck -x -P SCRIPTDIR -s "$shell" "$name" ;;
-	esac
-done
+	"$shell" -n "$1" && shellcheck -x -P SCRIPTDIR -s "$shell" "$1"' sh || status=1
 for name in $(files 'completions/*'); do
 	case $name in
 	*.bash)

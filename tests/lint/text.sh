@@ -31,7 +31,7 @@ banned() {
 	what=$1
 	regex=$2
 	shift 2
-	files "$@" | while IFS= read -r name; do
+	files "$@" | { xargs -r grep -lE "$regex" || true; } | while IFS= read -r name; do
 		sed 's,//.*,,' "$name" | { grep -nE "$regex" || true; } | sed "s|^|$name:|"
 	done | report "$what"
 }
@@ -42,25 +42,17 @@ banned 'not for the log' \
 	'(^|[^_[:alnum:].>:]|[^:]::|^::)((copy_file_range|splice|vmsplice)[[:blank:]]*\(|PROT_WRITE)' \
 	'lib/*.cc' 'lib/*.h'
 
-files | grep -v "^tests/fuzz/corpus/" | while IFS= read -r name; do
-	if [ -s "$name" ] && [ -n "$(tail -c1 "$name" | tr -d '\n')" ] && grep -qI '' "$name"; then
-		echo "$name: no newline at the end"
-	fi
-	case $name in
-	tests/golden/*) ;;
-	*)
-		if [ "$(wc -c <"$name")" -gt 262144 ]; then
-			echo "$name: over 256 KB"
-		fi
-		;;
-	esac
-	case $name in
-	lib/* | src/* | cmd/*)
-		if [ "$(wc -l <"$name")" -gt 800 ]; then
-			echo "$name: over 800 lines"
-		fi
-		;;
-	esac
+# With -z, a text file is one line.
+files | grep -v '^tests/fuzz/corpus/' | { xargs -r grep -lI '' || true; } |
+	{ LC_ALL=C xargs -r grep -lzP '[^\n]\z' || true; } | report 'no newline at the end'
+# over LIMIT: the files of wc's output with a larger count.
+over() {
+	awk -v limit="$1" '$1 > limit && $2 != "total" { print $2 }'
+}
+files | grep -vE '^tests/(fuzz/corpus|golden)/' | xargs -r wc -c | over 262144 | report 'over 256 KB'
+files 'lib/*' 'src/*' 'cmd/*' | xargs -r wc -l | over 800 | report 'over 800 lines'
+
+files | while IFS= read -r name; do
 	case $name in
 	CMakeLists.txt | CMakePresets.json | README.md | LICENSE | .*) ;;
 	src/* | cmd/* | lib/* | tests/* | man/* | completions/*) ;;

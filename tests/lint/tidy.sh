@@ -33,4 +33,4 @@ fi | awk '{
 	sub(/[^\/]*\.cc$/, "", unit)
 	line[unit] = line[unit] " " $0
 } END { for (unit in line) print line[unit] }' |
-	xargs -r -P2 -L1 python3 tests/lint/cached.py "$salt" sh -c "$check" sh
+	python3 tests/lint/cached.py "$salt" sh -c "$check" sh
