@@ -45,8 +45,9 @@ def test_pipelined_producers(leader):
 def test_too_few_replicas(cluster, leader):
     """The high watermark cannot advance, so acks=1 does not wait for it."""
     equal(create(cluster.servers[leader], "pair", assignment=[leader, leader % 3 + 1]), 0)
-    cluster.kill(leader % 3 + 1)
     client = Client(cluster.servers[leader])
+    eventually("the new partition is served", lambda: client.fetch("pair", 0)[0] == 0)
+    cluster.kill(leader % 3 + 1)
     for offset in range(2 * INITIAL_WINDOW):
         equal(client.produce("pair", RECORDS, acks=1), (0, offset))
 
