@@ -310,12 +310,14 @@ std::string StreamSink::uncommitted() const {
 }
 
 Error StreamSink::miscounted(const std::string& what) const {
-  return {Errc::kCancelled, 0,
-          fmt::format("--stream: {}; {}. {}", what, uncommitted(),
-                      options_.tagged
-                          ? "Answer each record with its number and a tab, then the result if any"
-                          : "Print one line for each record, an empty one for no result, or use "
-                            "--batch for a filter such as grep, or --tagged")};
+  return {
+      Errc::kCancelled, 0,
+      fmt::format("--stream: {}; {}. {}", what, uncommitted(),
+                  options_.tagged
+                      ? "Answer each record with its number and a tab, then the result if any"
+                      : "Print one line for each record, an empty one for no result, or use "
+                        "--batch for a filter such as grep, or --tagged. jq answers no blank line, "
+                        "and stops at a bad record only as jq -n 'inputs | ...'")};
 }
 
 /// Forgets the run and the window, whose records are read again.
@@ -513,7 +515,7 @@ Result<void> StreamSink::steer(bool delivered) {
   if (step == Step::kClose && seen.pressed && !seen.must_end &&
       !std::exchange(told_restarts_, true))
     context_.notice(
-        "--stream: the command holds back answers, so it is restarted for each commit; "
+        "--stream: the command holds back or omits answers, so it is restarted for each commit; "
         "to keep it running, make it flush each line, as jq --unbuffered does");
   if (step == Step::kClose) run_->close_input();
   if (step == Step::kTimeOut) run_->stop(true);

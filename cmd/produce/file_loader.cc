@@ -345,11 +345,11 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   f.stalled = !f.done && !timed;
   dirty_ = true;
   if (!f.done && (last_pass_ || !timed) && (settles || whole))
-    notice(f, fmt::format("'{}': the last {} bytes are held back, because it is still being "
+    notice(f, fmt::format("'{}': the {}-byte tail is held back, because the file is still being "
                           "written or has not settled",
                           f.path, r.text.position() - f.stored.bytes));
   if (!f.done && (last_pass_ || !timed))
-    notice(f, fmt::format("'{}': the last {} bytes are an unfinished record, which is held back "
+    notice(f, fmt::format("'{}': an unfinished {}-byte record at the end is held back "
                           "until it is complete or the file is rotated{}",
                           f.path, r.text.position() - f.stored.bytes,
                           options_.follow ? "; --settle DUR stores it once the file is finished"

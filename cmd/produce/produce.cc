@@ -508,7 +508,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
       say_counts(producer_, taken_ + rest + account_.totals().dead_lettered,
                  closing_failed || output_failed);
   } else if (program_ != nullptr && (run_.failure || program_->program_failed())) {
-    say("the results so far are stored; once the cause is fixed, a rerun goes on from there");
+    say("any earlier results are stored; once the cause is fixed, a rerun goes on from there");
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
     say("run the same command again to store the rest");
   }

@@ -120,7 +120,7 @@ constexpr Row kRows[] = {
     {ErrorCode::kOperationNotAttempted, "OPERATION_NOT_ATTEMPTED", false,
      "not attempted because another part of the request failed"},
     {ErrorCode::kKafkaStorageError, "KAFKA_STORAGE_ERROR", true,
-     "the disk could not be read or written"},
+     "the broker's disk is full or failing"},
     {ErrorCode::kLogDirNotFound, "LOG_DIR_NOT_FOUND", false, "there is no such log directory"},
     {ErrorCode::kSaslAuthenticationFailed, "SASL_AUTHENTICATION_FAILED", false,
      "SASL authentication failed"},
