@@ -158,7 +158,6 @@ class Producer {
     std::vector<std::pair<std::string, std::optional<std::string>>> headers;
     enum class Fate : std::uint8_t {
       kNotStored,
-      kRefused,
       /// While in a request. A purge that finds one half written closes the connection, and calls
       /// the earlier ones on it not persisted either.
       kPurged,

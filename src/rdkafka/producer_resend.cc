@@ -22,7 +22,7 @@ constexpr int kRefusedForAnotherRecord = -138;
 Producer::Kept::Fate Producer::fate_of(const rd_kafka_message_t& message) const {
   using enum Kept::Fate;
   if (rd_.message_status(&message) != RD_KAFKA_MSG_STATUS_NOT_PERSISTED) return kUnknown;
-  if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE) return kRefused;
+  if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE) return kNotStored;
   return rd_.message_broker_id(&message) < 0 ? kNotStored : kPurged;
 }
 
@@ -47,23 +47,16 @@ bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t num
 std::string_view Producer::reason_not_to_resend() const {
   using enum Kept::Fate;
   if (binary_header_names_) return "a header name contains a NUL byte";
-  const bool idempotent = fatal_error() == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE;
-  struct Returned {
-    const Kept* first;
-    std::uint32_t count;
-  };
-  std::map<std::pair<const Topic*, PartitionId>, Returned> partitions;
+  // By partition: where its queue ends if every record from the first returned one is back.
+  std::map<std::pair<const Topic*, std::int32_t>, std::uint32_t> ends;
   for (const auto& [number, r] : returned_) {
-    Returned& own = partitions.try_emplace({r.topic, r.partition}, Returned{&r, 0}).first->second;
-    ++own.count;
-    if (idempotent && own.first->fate == kRefused) continue;
     if (r.fate == kUnknown || (r.fate == kPurged && sent_.unanswered_produce != 0))
       return "the response for another batch was lost";
+    ++ends.try_emplace({r.topic, r.partition.value()}, r.position).first->second;
   }
-  for (const auto& [at, own] : partitions) {
-    const std::uint32_t since = at.first->queued.at(at.second.value()) - own.first->position;
-    if (((since - own.count) & RecordTag::kPositionMask) != 0) return "later records were stored";
-  }
+  for (const auto& [at, end] : ends)
+    if (((at.first->queued.at(at.second) - end) & RecordTag::kPositionMask) != 0)
+      return "later records were stored";
   return {};
 }
 

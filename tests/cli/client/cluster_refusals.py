@@ -20,7 +20,7 @@ from cluster_reading import BY_LIBRDKAFKA, lines, run
 from serve import SLOW, Server, equal, main, spool
 
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
-MESSAGE_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_FOR_MESSAGE_FORMAT = 10, 29, 43
+REQUEST_TIMED_OUT, MESSAGE_TOO_LARGE, TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_FOR_MESSAGE_FORMAT = 7, 10, 29, 43
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 
@@ -175,7 +175,7 @@ def test_a_batch_is_not_sent_again_after_a_broker_forgot_the_producer(root):
     """Such a broker accepts any sequence number, so the batch after a refused one can be stored."""
     proxy, _ = serve(root)
 
-    def attempt(topic, how):
+    def attempt(topic, how, answer):
         requests, refused, overtaken = itertools.count(), [], threading.Event()
 
         def fault(request):
@@ -189,18 +189,18 @@ def test_a_batch_is_not_sent_again_after_a_broker_forgot_the_producer(root):
                 refused.append(first)  # sent again
             if len(refused) == 1:
                 overtaken.set()
-                return faults.refuse_produce(request, 0)
+                return faults.drop_request(request) if answer is None else faults.refuse_produce(request, answer)
             return request.forward()
         proxy.fault = fault
         text = b"".join(b"<%d>%s\n" % (n, b"x" * 400) for n in range(40))
         status, _, err = run(proxy.address, "produce", topic, "-z", "none", "-Xbatch.size=1000", *how, stdin=text)
         if overtaken.is_set():
-            assert status == 5 and b"later records were stored" in err, (how, status, err)
+            assert status == 5 and b"was not sent again" in err, (how, answer, status, err)
             equal(spool(root, "consume", topic).splitlines(), text.splitlines()[:refused[0]])
         return overtaken.is_set()
-    for n, how in enumerate([BY_LIBRDKAFKA, [*BY_LIBRDKAFKA, "-k", "key"]]):
+    for n, (how, answer) in enumerate([([], 0), (["-k", "key"], 0), ([], None), ([], REQUEST_TIMED_OUT)]):
         # On a busy machine the next batch may not be in flight yet.
-        assert any(attempt(f"t{n}.{turn}", how) for turn in range(10)), how
+        assert any(attempt(f"t{n}.{turn}", BY_LIBRDKAFKA + how, answer) for turn in range(10)), n
 
 
 def test_a_broker_without_zstd_gets_gzip(root):
