@@ -316,8 +316,8 @@ Error StreamSink::miscounted(const std::string& what) const {
                   options_.tagged
                       ? "Answer each record with its number and a tab, then the result if any"
                       : "Print one line for each record, an empty one for no result, or use "
-                        "--batch for a filter such as grep, or --tagged. jq answers no blank line, "
-                        "and stops at a bad record only as jq -n 'inputs | ...'")};
+                        "--batch for a filter such as grep, or --tagged. jq prints nothing for "
+                        "a blank line, and to stop at a filter error it needs -n 'inputs | ...'")};
 }
 
 /// Forgets the run and the window, whose records are read again.

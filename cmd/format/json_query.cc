@@ -382,7 +382,7 @@ void JsonQuery::report_mistakes() const {
   if (p.compared_digits && !p.compared_numbers)
     say(
         fmt::format("{} compared a number with strings of digits, which always count as greater; "
-                    "convert the string, as in (.field | tonumber)",
+                    "use (.field | tonumber) if the field is the string, or else drop the quotes",
                     p.option));
 }
 
