@@ -82,7 +82,10 @@ int mtx_unlock(mtx_t* mutex) {
   return status(pthread_mutex_unlock(posix(mutex)));
 }
 
+/// librdkafka orders a mutex's last use before this call by atomics, such as its termination flag.
+/// Taking the mutex shows the sanitizer that order; one that is still held is still reported.
 void mtx_destroy(mtx_t* mutex) {
+  if (pthread_mutex_trylock(posix(mutex)) == 0) pthread_mutex_unlock(posix(mutex));
   pthread_mutex_destroy(posix(mutex));
 }
 
