@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: sample
 # Runs ../cli/client/differential.py with Apache Kafka as the cluster. SPOOL_SEEDS=A-B selects the seeds.
 . "$(dirname "$0")/common.sh"
 

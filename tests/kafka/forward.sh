@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: sample
 # replay -f into Kafka through kills and restarts, and a group that moves from Kafka through a backup
 # to a second Kafka cluster.
 # shellcheck disable=SC2119  # kafka_start without --keep begins a new cluster

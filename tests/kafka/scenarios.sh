@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: sample
 # What ../cli/client/scenarios.sh says of directories and of clusters of ours is true of a cluster of Apache
 # Kafka's too.
 . "$(dirname "$0")/common.sh"
