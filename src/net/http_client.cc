@@ -18,6 +18,7 @@
 #include "base/check.h"
 #include "base/shared_library.h"
 #include "net/bundled.h"
+#include "net/openssl.h"
 
 namespace spool::net {
 
@@ -53,6 +54,7 @@ struct Curl {
 };
 
 Result<Curl> load_curl() {
+  (void)load_openssl();  // before libcurl initializes it with an exit handler
   TRY_ASSIGN(auto library, SharedLibrary::open("libcurl.so.4", "libcurl", "libcurl4"));
   Curl out;
 #define SPOOL_CURL_FIND(name) library.find("curl_" #name, out.name);
@@ -174,7 +176,9 @@ class CurlTransfer {
   }
 
   void set_tls() {
-    static const std::string host_cas = ca_file_for(reinterpret_cast<void*>(curl_.easy_init));
+    // Never destroyed, because other threads may fetch a token while the process exits.
+    static const std::string& host_cas =
+        *new std::string(ca_file_for(reinterpret_cast<void*>(curl_.easy_init)));
     // libcurl does not read OpenSSL's variables. OpenSSL ignores a file that it cannot read.
     const char* file = std::getenv("SSL_CERT_FILE");  // NOLINT(concurrency-mt-unsafe): no setenv
     if (file == nullptr || ::access(file, R_OK) != 0) file = host_cas.c_str();

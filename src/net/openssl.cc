@@ -16,7 +16,14 @@ Result<OpenSsl> load() {
 #define SPOOL_OPENSSL_FIND(name) library.find(#name, out.name);
   SPOOL_OPENSSL_FUNCTIONS(SPOOL_OPENSSL_FIND)
 #undef SPOOL_OPENSSL_FIND
+  decltype(&::OPENSSL_init_crypto) init_crypto = nullptr;
+  library.find("OPENSSL_init_crypto", init_crypto);
   TRY(library.found_all());
+  // A group client that does not shut down in time keeps its threads while the process exits.
+  // OpenSSL's exit handler would free the locks and tables that they use, and lose their per-thread
+  // state. Only the first call into OpenSSL can turn the handler off.
+  if (init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr) != 1)
+    return fail(Errc::kUnsupported, "cannot initialize OpenSSL");
   return out;
 }
 

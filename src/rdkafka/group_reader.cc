@@ -85,7 +85,7 @@ GroupReader::~GroupReader() {
   // It waits a minute for a server that does not answer; and for ever, before 2.1, where a topic
   // was deleted that it read. What is not destroyed by then stays until the process ends.
   std::thread([ends, self = std::move(self_), client = std::move(client_)]() mutable {
-    // After a refused login it would go on connecting while the process exits and unloads OpenSSL.
+    // After a refused login it would go on connecting while the process exits.
     if (client->check_login()) (void)client->rd().consumer_close(client->handle());
     ends->left.set_value();
     client.reset();

@@ -4,6 +4,7 @@
 
 #include "base/shared_library.h"
 #include "net/bundled.h"
+#include "net/openssl.h"
 
 namespace spool::remote {
 
@@ -20,6 +21,7 @@ void set_sasl_plugin_path(SharedLibrary& library) {
 }
 
 Result<Rdkafka> load() {
+  (void)net::load_openssl();  // before librdkafka initializes it with an exit handler
   TRY_ASSIGN(
       auto library,
       SharedLibrary::open("librdkafka.so.1", "librdkafka, which is needed to connect to a cluster",

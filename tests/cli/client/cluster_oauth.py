@@ -30,6 +30,17 @@ MSK = ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=AWS_MSK_IAM\nsasl.oauth
        "sasl.jaas.config=software.amazon.msk.auth.iam.IAMLoginModule required;\n")
 NO_RETRIES = "sasl.login.retry.backoff.max.ms=0\n"
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
+# Prints whether OpenSSL still works after the exit handlers have run.
+EXIT_PROBE = r"""
+#include <dlfcn.h>
+#include <stdint.h>
+#include <stdio.h>
+__attribute__((destructor)) static void probe(void) {
+  void *library = dlopen("libcrypto.so.3", RTLD_NOW | RTLD_NOLOAD);
+  int (*init)(uint64_t, void *) = library ? dlsym(library, "OPENSSL_init_crypto") : NULL;
+  if (init) puts(init(0, NULL) ? "OpenSSL works" : "OpenSSL has shut down");
+}
+"""
 
 
 class IssuerHandler(BaseHTTPRequestHandler):
@@ -544,6 +555,25 @@ class OAuth(unittest.TestCase):
         self.assertIn("certificate", self.spool(tls, "topics", "list", "--connect-to", f"other.invalid={self.address}",
                                                 status=7))
         self.assertIn("ADVERTISED=ACTUAL", self.spool(tls, "topics", "list", "--connect-to", "one", status=2))
+
+    def test_openssl_outlasts_the_exit_handlers(self):
+        # The threads of a group client that is slow to shut down use it until the process is gone.
+        self.gate()
+        oauth = self.address
+        pem = certificate(str(self.root / "broker"))
+        broker = self.enterContext(Broker(str(self.root / "tls"), "--listen", "127.0.0.1:0",
+                                          "--tls-cert", pem + ".pem", "--tls-key", pem + ".key"))
+        secure, tls = f"127.0.0.1:{broker.port}", f"security.protocol=SSL\nssl.ca.location={pem}.pem\n"
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-o", self.root / "probe.so", "-", "-ldl"],
+                       input=EXIT_PROBE, text=True, check=True)
+        self.environ.update(LD_PRELOAD=str(self.root / "probe.so"),
+                            ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+        for first_user, self.address, config, native in (("spool", secure, tls, "auto"),
+                                                         ("librdkafka", secure, tls, "off"),
+                                                         ("libcurl", oauth, self.java(), "auto")):
+            with self.subTest(first_user):
+                self.environ["SPOOL_NATIVE_CLIENT"] = native
+                self.assertEqual(self.spool(config, "produce", "t", text="a\n"), "OpenSSL works\n")
 
     def test_an_advertised_name_that_does_not_exist_here(self):
         broker = self.enterContext(Broker(str(self.root / "log"), "--listen", "127.0.0.1:0", "--advertise",
