@@ -568,11 +568,11 @@ class OAuth(unittest.TestCase):
                        input=EXIT_PROBE, text=True, check=True)
         self.environ.update(LD_PRELOAD=str(self.root / "probe.so"),
                             ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
-        for first_user, self.address, config, native in (("spool", secure, tls, "auto"),
-                                                         ("librdkafka", secure, tls, "off"),
-                                                         ("libcurl", oauth, self.java(), "auto")):
+        for first_user, address, config, native in (("spool", secure, tls, "auto"),
+                                                    ("librdkafka", secure, tls, "off"),
+                                                    ("libcurl", oauth, self.java(), "auto")):
             with self.subTest(first_user):
-                self.environ["SPOOL_NATIVE_CLIENT"] = native
+                self.address, self.environ["SPOOL_NATIVE_CLIENT"] = address, native
                 self.assertEqual(self.spool(config, "produce", "t", text="a\n"), "OpenSSL works\n")
 
     def test_an_advertised_name_that_does_not_exist_here(self):
