@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds build/dist/spool-VERSION-linux-ARCH.tar.gz, which needs only glibc 2.28 where it runs.
 # Run it on Debian 12 or 13, as any user. The compiler and the libraries come from conda-forge, and
-# two libraries from Debian's source packages; a second run reuses them and compiles what changed.
+# libraft from Debian's source package; a second run reuses them and compiles what changed.
 set -eu
 umask 022
 source=$(cd "$(dirname "$0")/.." && pwd)
@@ -19,7 +19,7 @@ tool_packages="gxx_impl_$platform=12 sysroot_$platform=$glibc cmake=3 ninja=1 pa
 # Later versions of libcurl need ICU, and later versions of RE2 need Abseil. librdkafka is the
 # version of Debian 13; 2.14 drops the bootstrap connection and waits 50 ms before it opens another.
 # CRC32C is slower in ISA-L 2.32.
-library_packages='cli11=2.4 cpp-expected=1.1 fmt=10.1 howardhinnant_date=3 isa-l=2.31 jansson=2
+library_packages='cli11=2.4 cpp-expected=1.1 fmt=10.1 howardhinnant_date=3 isa-l=2.31
 	libcurl=8.20 libprotobuf=3.21 librdkafka=2.8 libuv=1 lz4-c=1 openssl=3.5 pcre2=10 re2=2023.03
 	simdjson=3 snappy=1.1.10 xxhash=0.8 zlib=1 zstd-static=1'
 # conda-forge's libraries look for configuration files and plugins below their prefix. They get one
@@ -48,8 +48,8 @@ install_packages() {
 	rm -f "$tools"/lib/gcc/*/*/specs
 }
 
-# conda-forge has neither libraft nor Avro C, and Debian's binaries need a newer glibc.
-build_debian_sources() (
+# conda-forge has no libraft, and Debian's binary needs a newer glibc.
+build_raft() (
 	mkdir -p "$work/debian/lists/partial"
 	cd "$work/debian"
 	echo "deb-src [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]" \
@@ -57,19 +57,10 @@ build_debian_sources() (
 	set -- -qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=- \
 		-o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD" -o APT::Sandbox::User=root
 	apt-get "$@" update
-	apt-get "$@" source --download-only raft avro-c
-	for name in raft avro-c; do
-		mkdir "$name"
-		tar -xf "$name"_*.orig.tar.gz -C "$name" --strip-components=1 --no-same-owner
-	done
+	apt-get "$@" source --download-only raft
+	mkdir raft
+	tar -xf raft_*.orig.tar.gz -C raft --strip-components=1 --no-same-owner
 	flags='-w -O2 -fPIC -D_FORTIFY_SOURCE=2 -fstack-protector-strong'
-
-	CFLAGS="$flags -fmacro-prefix-map=$PWD/=" cmake -S avro-c -B avro-c/build -G Ninja \
-		--log-level=ERROR -Wno-deprecated -DTHREADSAFE=ON -DCMAKE_SKIP_RPATH=ON \
-		-DCMAKE_DISABLE_FIND_PACKAGE_Snappy=ON
-	cmake --build avro-c/build --target avro-shared
-	cp -a avro-c/build/src/libavro.so.* "$libs/lib"
-	cp -r avro-c/src/avro.h avro-c/src/avro "$libs/include"
 
 	# spool uses libraft's core, without its libuv backend.
 	cd raft
@@ -129,7 +120,7 @@ if [ "$(cat "$work/packages" 2>/dev/null)" != "$tool_packages $library_packages"
 		die "micromamba was not found: install conda-forge's package manager and put it on PATH"
 	rm -rf "$tools" "$libs" "$work/debian" "$work/build"
 	install_packages
-	build_debian_sources
+	build_raft
 	make_libraries_private
 	echo "$tool_packages $library_packages" >"$work/packages"
 fi
@@ -182,7 +173,7 @@ bundle() (
 	[ ! -e "$bundled/$1" ] || exit 0
 	cp -L "$libs/lib/$1" "$bundled/$1"
 	[ "$1" != libgcc_s.so.1 ] || "$bin-strip" --strip-unneeded "$bundled/$1"
-	[ "$1" = libspool-avro.so.24 ] || package_notices "$(realpath --relative-to "$libs" "$libs/lib/$1")"
+	package_notices "$(realpath --relative-to "$libs" "$libs/lib/$1")"
 	bundle_needed "$bundled/$1"
 )
 
@@ -198,8 +189,8 @@ bundle_needed() {
 
 bundle_needed "$top/bin/spool"
 bundle_needed "$top/lib/libspool.so"
-bundle_needed "$work/build/cmd/schema/proto/libspool_protobuf.so"
-for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libavro.so.24 libpcre2-8.so.0; do
+bundle_needed "$work/build/src/schema/proto/libspool_protobuf.so"
+for library in librdkafka.so.1 libssl.so.3 libcurl.so.4 libpcre2-8.so.0; do
 	bundle "$(private_name "$library")"
 done
 bundle sasl2/libgssapiv2.so
@@ -207,7 +198,6 @@ bundle sasl2/libgssapiv2.so
 for header in CLI/CLI.hpp date/date.h tl/expected.hpp xxhash.h zlib.h zstd.h; do
 	package_notices "include/$header"
 done
-notices avro-c "$work"/debian/avro-c/LICENSE "$work"/debian/avro-c/NOTICE
 notices raft "$work"/debian/raft/LICENSE
 # The notices of libraft, libgcc and libstdc++ refer to these.
 notices gnu /usr/share/common-licenses/GPL-3 /usr/share/common-licenses/LGPL-3

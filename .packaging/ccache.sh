@@ -9,4 +9,21 @@ command -v ccache >/dev/null || exec "$@"
 # precompiled headers.
 export CCACHE_BASEDIR="$source_dir" CCACHE_NOHASHDIR=1 CCACHE_IGNOREOPTIONS='-fmacro-prefix-map=*'
 export CCACHE_SLOPPINESS=pch_defines,time_macros
-exec ccache "$@"
+
+# Clang's precompiled headers contain the paths of their clone. So they are cached for that clone
+# alone, and the files that use one depend on a checksum of its text instead.
+export CCACHE_PCH_EXTSUM=1
+case " $* " in
+*" -emit-pch "*) ;;
+*) exec ccache "$@" ;;
+esac
+unset CCACHE_BASEDIR CCACHE_IGNOREOPTIONS
+ccache "$@" || exit
+previous=
+for word; do
+	[ "$previous" != -o ] || output=$word
+	[ "$previous" != -MF ] || dependencies=$word
+	previous=$word
+done
+# The generated files in the build folder only list the headers.
+tr ' ' '\n' <"$dependencies" | grep '^/' | grep -v '/cmake_pch\.' | xargs cat | sha256sum >"$output.sum"

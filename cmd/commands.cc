@@ -8,14 +8,14 @@
 #include <fmt/format.h>
 
 #include "base/long_wait.h"
-#include "cli/child.h"
 #include "cli/context.h"
 #include "cli/help.h"
 #include "cli/hints.h"
 #include "cli/upkeep_process.h"
 #include "endpoint/complete.h"
 #include "endpoint/endpoint.h"
-#include "exec/job_guard.h"
+#include "pipeline/job_guard.h"
+#include "runtime/child.h"
 #include "version.h"
 
 namespace spool {

@@ -14,6 +14,8 @@ namespace spool {
 namespace {
 
 constexpr const char* kMissingLibrary = "missing";
+/// A library keeps its line, because scripts may read the lines by position.
+constexpr const char* kUnusedLibrary = "unused";
 
 /// Null if the library cannot be loaded.
 template <class Signature>
@@ -47,14 +49,6 @@ std::string libcurl_version() {
   return word.substr(word.find('/') + 1);
 }
 
-/// libavro does not tell its release.
-std::string libavro_version() {
-  for (const int abi : {24, 23})
-    if (SharedLibrary::open(fmt::format("libavro.so.{}", abi), "", ""))
-      return fmt::format("{} (soname)", abi);
-  return kMissingLibrary;
-}
-
 std::string pcre2_version() {
   constexpr unsigned kConfigVersion = 11;  // PCRE2_CONFIG_VERSION
   auto* const config = library_function<int(unsigned, void*)>("libpcre2-8.so.0", "pcre2_config_8");
@@ -70,7 +64,7 @@ std::string version_text(bool libraries) {
   if (libraries)
     out +=
         fmt::format("librdkafka {}\nOpenSSL {}\nlibcurl {}\nlibavro {}\nlibprotobuf {}\nPCRE2 {}\n",
-                    librdkafka_version(), openssl_version(), libcurl_version(), libavro_version(),
+                    librdkafka_version(), openssl_version(), libcurl_version(), kUnusedLibrary,
                     schema::protobuf_version().value_or(kMissingLibrary), pcre2_version());
   return out;
 }

@@ -1,4 +1,5 @@
 find_package(GTest REQUIRED)
+find_package(OpenSSL 3 REQUIRED)
 include(GoogleTest)
 
 if(SPOOL_SANITIZE)
@@ -7,10 +8,10 @@ if(SPOOL_SANITIZE)
   set(CMAKE_CROSSCOMPILING_EMULATOR ${runner})
 endif()
 
-if(SPOOL_SANITIZE STREQUAL "thread")
-  add_library(spool_tsan_librdkafka OBJECT sanitizers/librdkafka.cc)
-  target_link_libraries(spool_tsan_librdkafka PRIVATE spool_flags)
-  target_link_libraries(spool PRIVATE spool_tsan_librdkafka)
+if(SPOOL_SANITIZE)
+  add_library(spool_c11_threads OBJECT sanitizers/librdkafka.cc)
+  target_link_libraries(spool_c11_threads PRIVATE spool_flags)
+  target_link_libraries(spool PRIVATE spool_c11_threads)
 endif()
 
 # ctest starts the tests with the highest COST first, so that no long one runs alone at the end.
@@ -25,6 +26,20 @@ function(spool_test name)
   math(EXPR killed "${arg_TIMEOUT} + 10")
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" COST ${arg_COST} TIMEOUT ${killed}
     SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
+endfunction()
+
+# The tests' own code gains nothing from the optimizer.
+spool_header_set(gtest HEADERS ${SPOOL_HEADERS} <random> <gmock/gmock.h> <gtest/gtest.h>
+  OPTIONS -O0 -U_FORTIFY_SOURCE -DGTEST_HAS_PTHREAD=1)
+
+# Sets `out` to the words of a script's line `# ctest: WORD..`, which are labels of its test. `long`
+# starts it early, `threads` runs it under TSan too, and `sample` puts it in .ci/run's subsets.
+function(spool_script_labels script out)
+  file(STRINGS ${script} words REGEX "^# ctest: ")
+  string(REPLACE "# ctest: " "" words "${words}")
+  string(REPLACE " " ";" words "${words}")
+  set(${out} ${words} PARENT_SCOPE)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
 endfunction()
 
 # The golden data, unpacked once a build; nothing writes to it.
@@ -58,11 +73,9 @@ if(SPOOL_SANITIZE STREQUAL "thread")
   endforeach()
 endif()
 add_executable(spool_unit ${SPOOL_UNIT_SOURCES})
-# The tests' own code gains nothing from the optimizer.
-target_compile_options(spool_unit PRIVATE -O0 -U_FORTIFY_SOURCE)
+set_target_properties(spool_unit PROPERTIES UNITY_BUILD_BATCH_SIZE 12)
+spool_compile_as(gtest spool_unit)
 spool_fewer_checks(spool_unit)
-spool_precompile(spool_unit <algorithm> <functional> <map> <optional> <string> <vector>
-  <fmt/format.h> <tl/expected.hpp> <gmock/gmock.h> <gtest/gtest.h>)
 add_dependencies(spool_unit golden)
 target_include_directories(spool_unit PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(spool_unit PRIVATE spool_cmd spool_flags GTest::gtest_main
@@ -77,19 +90,19 @@ endif()
 gtest_discover_tests(spool_unit DISCOVERY_TIMEOUT 60 TEST_FILTER "-*Threads.*"
   TEST_LIST spool_unit_plain PROPERTIES LABELS unit TIMEOUT 120)
 gtest_discover_tests(spool_unit DISCOVERY_TIMEOUT 60 TEST_FILTER "${spool_threads}"
-  TEST_LIST spool_unit_threads PROPERTIES LABELS threads TIMEOUT 120)
+  TEST_LIST spool_unit_threads PROPERTIES LABELS unit_threads TIMEOUT 120)
 
 # libspool.so as a program uses it.
 add_executable(spool_api_unit api/api_test.cc)
 add_dependencies(spool_api_unit spool golden)
-target_compile_options(spool_api_unit PRIVATE -O0 -U_FORTIFY_SOURCE)
+spool_compile_as(gtest spool_api_unit)
 target_compile_definitions(spool_api_unit PRIVATE SPOOL_PROGRAM="$<TARGET_FILE:spool>")
 target_include_directories(spool_api_unit PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(spool_api_unit PRIVATE spool::spool spool_flags GTest::gtest_main
   GTest::gmock fmt::fmt)
 spool_fewer_checks(spool_api_unit)
 gtest_discover_tests(spool_api_unit DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES
-  PROPERTIES LABELS threads TIMEOUT 200)
+  PROPERTIES LABELS unit_threads TIMEOUT 200)
 add_executable(spool_library_consume api/consume.c)
 target_link_libraries(spool_library_consume PRIVATE spool::spool spool_flags)
 find_package(SQLite3)
@@ -102,17 +115,15 @@ endif()
 if(NOT SPOOL_SANITIZE STREQUAL "thread")
   file(GLOB SPOOL_WIRE_CASES CONFIGURE_DEPENDS wire/support/*.cc)
   add_library(spool_wire_cases STATIC ${SPOOL_WIRE_CASES})
-  target_compile_options(spool_wire_cases PRIVATE -O0 -U_FORTIFY_SOURCE)
+  spool_compile_as(gtest spool_wire_cases)
   spool_fewer_checks(spool_wire_cases)
   target_include_directories(spool_wire_cases PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-  target_link_libraries(spool_wire_cases PUBLIC spool_wire PRIVATE spool_flags fmt::fmt)
+  target_link_libraries(spool_wire_cases PUBLIC spool_kafka PRIVATE spool_flags fmt::fmt)
   file(GLOB SPOOL_WIRE_TESTS CONFIGURE_DEPENDS wire/*_test.cc)
   add_executable(spool_wire_unit ${SPOOL_WIRE_TESTS})
-  target_compile_options(spool_wire_unit PRIVATE -O0 -U_FORTIFY_SOURCE)
+  spool_compile_as(gtest spool_wire_unit)
   spool_fewer_checks(spool_wire_unit)
   target_include_directories(spool_wire_unit PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-  spool_precompile(spool_wire_unit <deque> <memory> <optional> <random> <string> <variant> <vector>
-    <fmt/format.h> <tl/expected.hpp> <gtest/gtest.h>)
   set_source_files_properties(wire/golden_test.cc PROPERTIES COMPILE_DEFINITIONS
     SPOOL_WIRE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden/kafka-4.3.1-messages.zst")
   target_link_libraries(spool_wire_unit PRIVATE spool_wire_cases spool_flags GTest::gtest_main fmt::fmt
@@ -127,6 +138,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   file(GLOB SPOOL_FAULT_SOURCES CONFIGURE_DEPENDS fault/*.cc)
   add_executable(spool_fault ${SPOOL_FAULT_SOURCES})
   target_include_directories(spool_fault PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+  spool_compile_as(backend_cold spool_fault)
   spool_fewer_checks(spool_fault)
   target_link_libraries(spool_fault PRIVATE spool_cmd spool_flags GTest::gtest_main fmt::fmt)
   gtest_discover_tests(spool_fault DISCOVERY_TIMEOUT 60 PROPERTIES LABELS fault COST 10 TIMEOUT 600)
@@ -136,7 +148,7 @@ endif()
 # longer, and `spool_sim --trace SEED` for what a seed does.
 file(GLOB SPOOL_SIM_SOURCES CONFIGURE_DEPENDS sim/*.cc)
 add_executable(spool_sim ${SPOOL_SIM_SOURCES})
-target_compile_options(spool_sim PRIVATE -O2)
+spool_compile_as(storage_hot spool_sim)
 target_link_libraries(spool_sim PRIVATE spool_controller spool_flags fmt::fmt)
 set(spool_schedules 10000)
 if(SPOOL_SANITIZE)
@@ -152,7 +164,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   add_executable(spool_writer_sim ${SPOOL_WRITER_SIM_SOURCES} fault/mem_disk.cc
     fault/mem_disk_crash.cc)
   target_include_directories(spool_writer_sim PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-  target_compile_options(spool_writer_sim PRIVATE -O1)
+  spool_compile_as(backend_cold spool_writer_sim)
   spool_fewer_checks(spool_writer_sim)
   target_link_libraries(spool_writer_sim PRIVATE spool_cmd spool_flags fmt::fmt)
   set(spool_schedules 2000)
@@ -179,6 +191,7 @@ endif()
 if(NOT SPOOL_SANITIZE STREQUAL "thread")
   add_executable(spool_fuzz fuzz/main.cc fuzz/targets.cc fault/mem_disk.cc fault/mem_disk_crash.cc)
   target_sources(spool_fuzz PRIVATE fuzz/framing.cc fuzz/json_stream.cc fuzz/sasl.cc)
+  spool_compile_as(backend_cold spool_fuzz)
   target_link_libraries(spool_fuzz PRIVATE spool_cmd spool_wire_cases spool_flags fmt::fmt)
   foreach(name batch catalogue checkpoint csv_input format frame framing index json json_input
       json_stream offsets peer properties sasl values)
@@ -187,16 +200,13 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   endforeach()
 endif()
 
-# The program as a user calls it: one script, one behaviour. A line `# ctest: WORD..` in a script
-# adds labels to its test; the label `long` starts it early.
+# The program as a user calls it: one script, one behaviour.
 file(GLOB cli_scripts CONFIGURE_DEPENDS cli/*/*.sh cli/*/*.py)
 list(FILTER cli_scripts EXCLUDE REGEX "/(examples\\.sh|search_path\\.py)$")
 foreach(script IN LISTS cli_scripts)
   get_filename_component(name ${script} NAME_WE)
   file(STRINGS ${script} first_line LIMIT_COUNT 1)
-  file(STRINGS ${script} words REGEX "^# ctest: ")
-  string(REPLACE "# ctest: " "" words "${words}")
-  string(REPLACE " " ";" words "${words}")
+  spool_script_labels(${script} words)
   string(REGEX REPLACE "^#!(/usr/bin/env )?" "" shell "${first_line}")
   set(cost 5)
   if(long IN_LIST words)
@@ -211,6 +221,7 @@ add_executable(spool_figure8 quorum/figure8.c)
 target_link_libraries(spool_figure8 PRIVATE ${RAFT_ARCHIVE})
 spool_test(quorum.figure8 COMMAND $<TARGET_FILE:spool_figure8> LABELS quorum COST 1 TIMEOUT 60)
 add_executable(spool_quorum_node quorum/node.cc)
+spool_compile_as(storage_cold spool_quorum_node)
 target_link_libraries(spool_quorum_node PRIVATE spool_quorum spool_flags fmt::fmt)
 spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.py
   LABELS quorum threads COST 30 TIMEOUT 600 ENVIRONMENT QUORUM_NODE=$<TARGET_FILE:spool_quorum_node>)
@@ -225,18 +236,28 @@ foreach(name writers topics verify members swap force transactions dead_letters 
 endforeach()
 
 # Against a real Apache Kafka, where SPOOL_KAFKA says how to run one; otherwise skipped.
-foreach(name append clone compact differential dump forward groups import metadata scenarios transactions
-    write_only)
-  spool_test(kafka.${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/kafka/${name}.sh
-    LABELS kafka COST 1 TIMEOUT 600)
+file(GLOB kafka_scripts CONFIGURE_DEPENDS kafka/*.sh)
+list(FILTER kafka_scripts EXCLUDE REGEX "/common\\.sh$")
+foreach(script IN LISTS kafka_scripts)
+  get_filename_component(name ${script} NAME_WE)
+  spool_script_labels(${script} words)
+  spool_test(kafka.${name} COMMAND sh ${script} LABELS kafka ${words} COST 1 TIMEOUT 600)
 endforeach()
 
 if(SPOOL_SANITIZE)
   add_executable(spool_planted ${PROJECT_SOURCE_DIR}/cmd/main.cc sanitizers/planted.cc)
+  spool_compile_as(backend_cold spool_planted)
   target_link_libraries(spool_planted PRIVATE spool_cmd spool_flags)
   spool_test(sanitizers.reports COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/sanitizers/reports.sh
-    LABELS threads COST 5 TIMEOUT 120 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_planted>)
+    LABELS threads sample COST 5 TIMEOUT 120 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_planted>)
 else()
+  # The program as it is built without libprotobuf: its own empty image hides the library's.
+  add_executable(spool_without_protobuf ${PROJECT_SOURCE_DIR}/cmd/main.cc
+    ${PROJECT_SOURCE_DIR}/src/schema/proto/image.c)
+  set_target_properties(spool_without_protobuf PROPERTIES UNITY_BUILD OFF)
+  target_link_libraries(spool_without_protobuf PRIVATE spool_cmd spool_flags)
+  spool_test(package.without_protobuf COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/without_protobuf.sh
+    LABELS package COST 5 TIMEOUT 200 ENVIRONMENT SPOOL=$<TARGET_FILE:spool_without_protobuf>)
   # That the bench works; whether spool is fast, `bench/run.py --check` says on a quiet machine.
   spool_test(bench.quick COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/bench/run.py --quick
     LABELS bench COST 30 TIMEOUT 300)

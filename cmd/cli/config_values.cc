@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/values.h"
+#include "format/values.h"
 #include "store/topic_config.h"
 
 namespace spool {

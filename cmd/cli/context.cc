@@ -7,9 +7,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <mutex>
-#include <poll.h>
 #include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <climits>
@@ -18,11 +16,11 @@
 #include "backend/store_rules.h"
 #include "base/clock.h"
 #include "cli/crew.h"
-#include "cli/output.h"
 #include "cli/progress.h"
 #include "cli/upkeep_process.h"
-#include "cli/values.h"
+#include "format/values.h"
 #include "io/posix_fs.h"
+#include "runtime/output.h"
 
 namespace spool {
 
@@ -136,14 +134,8 @@ int usage_error(std::string_view command, const Error& error) {
   return status::kUsage;
 }
 
-std::optional<std::string> environment(const char* name) {
-  const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): nobody calls setenv
-  if (value == nullptr || *value == '\0') return std::nullopt;
-  return std::string(value);
-}
-
 Result<Common> read_common(const Args& args) {
-  Common common;
+  Common common(say);
   common.quiet = args.has("quiet");
   common.verbose = args.has("verbose");
   if (const auto text = args.value("timeout")) {
@@ -168,6 +160,18 @@ Result<Common> read_common(const Args& args) {
     return fail(Errc::kUsage, "no log directory: use --dir, or set SPOOL_DIR or HOME");
   }
   return common;
+}
+
+void begin_account(Account& account, const Args& args) {
+  const auto print_summary = [](std::string_view line) {
+    show_status("");
+    (void)write_all(STDERR_FILENO, line);
+  };
+  account.begin({.strict = args.has("strict"),
+                 .quiet = args.has("quiet"),
+                 .verbose = args.has("verbose"),
+                 .has_program = args.has("exec"),
+                 .print_summary = args.has("summary") ? Notice(print_summary) : Notice()});
 }
 
 namespace {
@@ -226,88 +230,9 @@ int report_open_error(const Error& error, const std::string& dir) {
   return report_error(explain_open_error(error, dir));
 }
 
-namespace {
-
-/// After a signal a reader of our output that takes nothing for so long is given up.
-constexpr std::int64_t kStalledMs = 250;
-/// A pipe that polls as writable takes so much without waiting.
-constexpr std::size_t kPieceBytes = PIPE_BUF;
-
-bool is_file(int fd) {
-  struct stat st{};
-  return ::fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
-}
-
-/// Up to the last line end within one piece, where there is one.
-std::string_view whole_lines(std::string_view text) {
-  if (text.size() <= kPieceBytes) return text;
-  const std::size_t end = text.rfind('\n', kPieceBytes - 1);
-  return text.substr(0, end == std::string_view::npos ? kPieceBytes : end + 1);
-}
-
-/// Waits until `fd` takes bytes, or `until_ms`.
-bool wait_writable(int fd, std::int64_t until_ms) {
-  for (;;) {
-    const std::int64_t left = until_ms - steady_ms();
-    pollfd p{fd, POLLOUT, 0};
-    const int n = ::poll(&p, 1, static_cast<int>(std::max<std::int64_t>(left, 0)));
-    if (n > 0) return true;  // or an error, which write will tell
-    if (left <= 0) return false;
-  }
-}
-
-/// What is left to write when a signal came: as long as it is taken, and not for long. Where it
-/// stops between two lines it does.
-bool write_rest(int fd, std::string_view text, std::atomic<std::int64_t>* written) {
-  const std::int64_t end_ms = steady_ms() + kSignalGraceMs - ms_since_signal();
-  std::int64_t taken_ms = steady_ms();
-  while (!text.empty()) {
-    if (!wait_writable(fd, std::min(taken_ms + kStalledMs, end_ms)) || signal_overdue()) {
-      errno = EINTR;
-      return false;
-    }
-    const std::string_view piece = whole_lines(text);
-    const ssize_t n = ::write(fd, piece.data(), piece.size());
-    if (n < 0) {
-      if (errno == EINTR || errno == EAGAIN) continue;
-      return false;
-    }
-    text.remove_prefix(static_cast<std::size_t>(n));
-    if (written != nullptr) *written += n;
-    taken_ms = steady_ms();
-  }
-  return true;
-}
-
-}  // namespace
-
-bool write_all(int fd, std::string_view text, std::atomic<std::int64_t>* written) {
-  while (!text.empty()) {
-    if (pending_signal() != 0 && !is_file(fd)) return write_rest(fd, text, written);
-    const ssize_t n = ::write(fd, text.data(), text.size());
-    if (n >= 0) {
-      text.remove_prefix(static_cast<std::size_t>(n));
-      if (written != nullptr) *written += n;
-    } else if (errno == EAGAIN) {
-      // Somebody, mostly at the other end, made our output non-blocking.
-      pollfd p{fd, POLLOUT, 0};
-      (void)::poll(&p, 1, -1);
-    } else if (errno != EINTR) {
-      return false;
-    }
-  }
-  return true;
-}
-
 int report_unwritten(int problem) {
   if (problem == EPIPE) die_of(SIGPIPE);
   return report_error(system_error(problem, "cannot write to stdout"));
-}
-
-bool write_shown(std::string_view text) {
-  static const bool terminal = ::isatty(STDOUT_FILENO) == 1;
-  return terminal ? write_all(STDOUT_FILENO, escape_for_terminal(text))
-                  : write_all(STDOUT_FILENO, text);
 }
 
 int print_out(const std::string& text) {

@@ -234,12 +234,6 @@ std::string command_hint(std::string_view word) {
   return nearest.question();
 }
 
-std::string time_hint(std::int64_t offset) {
-  const std::size_t digits = std::to_string(offset).size();
-  return digits == 10 || digits == 13 ? fmt::format(" (for a time write @{})", offset)
-                                      : std::string();
-}
-
 std::string action_hint(const CommandDef& command, std::string_view word) {
   if (std::string foreign = foreign_hint(command, word); !foreign.empty()) return foreign;
   if (const auto guess = guessed_command(word); guess.starts_with(command.name))

@@ -21,7 +21,4 @@ namespace spool {
 /// For `consume TOPIC -f json` where a topic was not found: a message of its own, or nothing.
 [[nodiscard]] std::string format_word_hint(const Args& args);
 
-/// For an offset that looks like a time in seconds or milliseconds since 1970.
-[[nodiscard]] std::string time_hint(std::int64_t offset);
-
 }  // namespace spool

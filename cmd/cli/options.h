@@ -11,11 +11,9 @@
 #include <vector>
 
 #include "base/result.h"
+#include "format/values.h"
 
 namespace spool {
-
-/// Behind a message about a value that begins with '=', for those who wrote -w=1.
-inline constexpr std::string_view kNoEqualSign = " (an option's letter takes no '=')";
 
 enum class OptionKind : std::uint8_t {
   kFlag,
@@ -104,8 +102,6 @@ struct OptionWord {
 /// Against the options of one command, or of all when there is none.
 [[nodiscard]] OptionWord read_option_word(const CommandDef* command, const std::string& word);
 
-/// The parts between the separators; of an empty text none.
-[[nodiscard]] std::vector<std::string_view> split(std::string_view text, char separator);
 /// "-" is a word, not an option.
 [[nodiscard]] bool is_option(std::string_view word);
 

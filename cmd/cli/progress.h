@@ -8,6 +8,7 @@
 
 #include "base/human_time.h"
 #include "cli/options.h"
+#include "format/human_numbers.h"
 
 namespace spool {
 
@@ -46,10 +47,6 @@ class Progress {
   std::int64_t next_ms_ = 0;
 };
 
-/// "12.3 MiB".
-[[nodiscard]] std::string human_bytes(std::int64_t bytes);
-/// "30,000".
-[[nodiscard]] std::string human_count(std::int64_t count);
 /// The line after `elapsed_ms`. Without bytes, its rate is in records.
 [[nodiscard]] std::string progress_line(std::int64_t bytes, std::int64_t records,
                                         const Progress::Part& part, std::int64_t elapsed_ms);

@@ -13,10 +13,10 @@
 #include <fmt/format.h>
 
 #include "backend/signals.h"
-#include "cli/child.h"
 #include "cli/context.h"
 #include "io/posix_fs.h"
 #include "log/appender.h"
+#include "runtime/child.h"
 #include "store/upkeep.h"
 
 namespace spool {
@@ -45,7 +45,7 @@ struct Partition {
   }
 };
 
-std::mutex mutex;
+std::mutex upkeep_mutex;
 std::map<Partition, Asked>& asked() {
   static std::map<Partition, Asked> all;
   return all;
@@ -96,7 +96,7 @@ bool runs(Asked& a) {
 }  // namespace
 
 void compact_in_background(const LogEnv& env, const PartitionPlace& place) {
-  const std::lock_guard guard(mutex);
+  const std::lock_guard guard(upkeep_mutex);
   const auto [at, first] = asked().try_emplace({env.root, place.topic, place.partition.value()});
   Asked& a = at->second;
   if (first) {
@@ -117,7 +117,7 @@ void compact_in_background(const LogEnv& env, const PartitionPlace& place) {
 }
 
 void compact_what_was_kept() {
-  const std::lock_guard guard(mutex);
+  const std::lock_guard guard(upkeep_mutex);
   const auto waits = [](const Asked& a) { return a.killed_before || children_die_with_us(); };
   const auto await = [](Asked& a) {
     while (pending_signal() == 0 && runs(a))

@@ -9,16 +9,18 @@
 #include <fmt/format.h>
 
 #include "backend/time_merge.h"
-#include "cli/child.h"
 #include "cli/progress.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
-#include "exec/command.h"
+#include "pipeline/command.h"
+#include "reader/consume_args.h"
+#include "reader/group_args.h"
+#include "reader/read_end.h"
 #include "reading/last_per_key.h"
-#include "reading/read_end.h"
 #include "reading/read_range.h"
 #include "reading/record_decoder.h"
 #include "reading/sink.h"
+#include "runtime/child.h"
 
 namespace spool {
 namespace {
@@ -301,7 +303,7 @@ Result<void> ConsumeLoop::run(Backend& backend) {
     committer_.on_tick = [this] { report_blocked(); };
   }
   if (group_.name && !group_.offsets_file && group_.commit != CommitRule::kNever)
-    subscription_.undo.emplace(backend, *group_.name);
+    subscription_.undo.emplace(backend, *group_.name, say);
   TRY(subscription_.discover());
   if (!subscription_.partitions().empty()) TRY(sink_->settle());
   output_.text() += context_.printer.heading();
@@ -509,15 +511,15 @@ void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions
 int consume_at(const Endpoint& endpoint, const Args& args) {
   auto options = read_consume_options(args, SystemClock().now());
   if (!options) return usage_error("consume", options.error());
-  endpoint.common.account->begin(args);
+  begin_account(*endpoint.common.account, args);
   options->read_committed = endpoint.read_committed;
   apply_offset_reset(args, endpoint, options->group);
   if (const auto* const id =
           endpoint.cluster ? endpoint.cluster->find("group.instance.id") : nullptr)
     options->group.instance_id = *id;
-  const auto printer = Printer::make(*options);
+  const auto printer = Printer::make(*options, say);
   if (!printer) return usage_error("consume", printer.error());
-  auto serdes = schema::open_serdes(endpoint.schemas);
+  auto serdes = schema::open_serdes(endpoint.schemas, say);
   if (!serdes) return report_failure("consume", serdes.error());
 
   if (options->group.exec)

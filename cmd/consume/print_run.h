@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "cli/output.h"
 #include "group/offset_store.h"
 #include "log/record_stream.h"
 #include "reading/printer.h"
+#include "runtime/output.h"
 
 namespace spool {
 

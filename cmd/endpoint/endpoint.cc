@@ -1,6 +1,7 @@
 #include "endpoint/endpoint.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -8,9 +9,9 @@
 
 #include "backend/directory/directory_backend.h"
 #include "backend/kafka/kafka_backend.h"
-#include "cli/values.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
+#include "format/values.h"
 #include "schema/protobuf.h"
 
 namespace spool {
@@ -195,6 +196,34 @@ Result<Endpoint> schema_endpoint(const Args& args, bool on_cluster, bool writing
   return out;
 }
 
+/// Errc::kUsage for an option that no schema could use.
+Result<> read_protobuf_options(const Args& args) {
+  const auto is_file = [&](std::string_view option) {
+    const std::string schema = args.value(option).value_or("");
+    return schema.ends_with(".proto") || schema.find(".proto:") != std::string::npos;
+  };
+  const auto may_be_protobuf = [&](std::string_view option) {
+    return args.has(option) && !args.value(option).value_or("").ends_with(".avsc");
+  };
+  for (const std::string_view option : {"proto-defaults", "proto-names"})
+    if (args.has(option) && !may_be_protobuf("key-schema") && !may_be_protobuf("value-schema"))
+      return fail(Errc::kUsage, fmt::format("--{} needs a Protobuf schema or registry in "
+                                            "--value-schema or --key-schema",
+                                            option));
+  const std::vector<std::string> import_dirs = args.list("proto-path");
+  for (const std::string& dir : import_dirs) {
+    if (!is_file("key-schema") && !is_file("value-schema") && !is_file("to-value-schema"))
+      return fail(Errc::kUsage, "--proto-path needs a .proto file as a schema");
+    if (std::error_code ignored; !std::filesystem::is_directory(dir, ignored))
+      return fail(Errc::kUsage, fmt::format("--proto-path: '{}' is not a directory", dir));
+  }
+  schema::configure_protobuf({.import_dirs = import_dirs,
+                              .print_defaults = args.has("proto-defaults"),
+                              .declared_names = args.has("proto-names"),
+                              .warn = args.has("quiet") ? nullptr : say});
+  return {};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
@@ -267,7 +296,7 @@ Result<bool> asks_for_cluster(std::string_view command, const Args& args) {
 
 Result<Endpoint> read_endpoint(std::string_view command, const Args& args) {
   TRY_ASSIGN(const bool on_cluster, asks_for_cluster(command, args));
-  TRY(schema::configure_protobuf(args));
+  TRY(read_protobuf_options(args));
   if (args.has("connect-to") && !on_cluster && !names_target_cluster(args))
     return fail(Errc::kUsage, "--connect-to applies only to a cluster: give -b HOST:PORT");
   for (const std::string_view name : {"subject", "schema-id"})

@@ -14,8 +14,8 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
-#include "cli/child.h"
 #include "cli/context.h"
+#include "runtime/child.h"
 
 namespace spool {
 namespace {

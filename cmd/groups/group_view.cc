@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "cli/context.h"
-#include "cli/values.h"
+#include "format/values.h"
 
 namespace spool {
 

@@ -12,11 +12,11 @@
 #include "base/human_time.h"
 #include "base/printable.h"
 #include "cli/hints.h"
-#include "cli/values.h"
+#include "cli/table.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "format/pattern.h"
-#include "format/table.h"
+#include "format/values.h"
 #include "groups/group_change.h"
 #include "groups/offsets_page.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "format/table.h"
+#include "cli/table.h"
 #include "groups/group_view.h"
 
 namespace spool {

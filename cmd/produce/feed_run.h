@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "backend/producer.h"
-#include "produce/input.h"
+#include "files/input.h"
 
 namespace spool {
 

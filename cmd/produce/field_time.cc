@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/values.h"
+#include "format/values.h"
 
 namespace spool {
 

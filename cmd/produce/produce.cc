@@ -34,6 +34,21 @@ constexpr TopicProducer::Hints kProduceHints{
     " (-K DELIM or -k KEY gives keys)",
     ", as --partitions N does for a new topic; --partitioner repartitions the records"};
 
+FileLoader::Settings load_settings(const Args& args) {
+  const auto text = [&](std::initializer_list<std::string_view> names) {
+    std::string out;
+    for (const std::string_view name : names)
+      if (args.has(name)) out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
+    return out;
+  };
+  return {text({"delimiter", "null", "whole", "json", "format", "input", "no-header"}),
+          text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
+                "key-schema", "null-marker", "on-bad", "partition", "partitioner", "columns",
+                "source-key", "dead-letter"}),
+          text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
+                "source-header", "subject", "schema-id", "columns", "source-key"})};
+}
+
 }  // namespace
 
 /// Whether an earlier attempt has counted this bad record.
@@ -371,8 +386,7 @@ Result<void> ProduceLoop::pump() {
   if (!options_.read_input) return send_given();
   last_input_ms_ = steady_ms();
   if (count_reached()) return {};
-  if (loader_)
-    return loader_->run(FileLoader::Settings::of(args_), numbers_ ? &*numbers_ : nullptr);
+  if (loader_) return loader_->run(load_settings(args_), numbers_ ? &*numbers_ : nullptr);
   TRY(input_.open_next());
   begin_file(input_.name(), input_.name(), false);
   if (options_.framing.mode == FramingOptions::Mode::kWhole && input_.size_hint() > 0)
@@ -559,7 +573,8 @@ int ProduceLoop::run() {
                                   options_.framing.mode == FramingOptions::Mode::kWhole,
                                   options_.follow,
                                   common_.quiet,
-                                  &account_};
+                                  &account_,
+                                  say};
     TRY_ASSIGN(loader_, FileLoader::open(options_, std::move(tracking), framer_, *this, producer_,
                                          run_.handles));
     return {};
@@ -627,13 +642,13 @@ int produce_at(const Endpoint& given, const Args& args) {
     return usage_error(
         "produce",
         {Errc::kUsage, 0, "--at-least-once is for clusters: a directory needs no transactions"});
-  endpoint.common.account->begin(args);
+  begin_account(*endpoint.common.account, args);
   options->producer.on_created = endpoint.common.on_created;
   options->producer.default_partitioner = endpoint.partitioner;
   options->framing.padded = true;  // by take_records()
   auto framer = Framer::make(options->framing);
   if (!framer) return usage_error("produce", framer.error());
-  auto serdes = schema::open_serdes(endpoint.schemas);
+  auto serdes = schema::open_serdes(endpoint.schemas, say);
   if (!serdes) return report_failure("produce", serdes.error());
   std::unique_ptr<Reporter> reporter;
   if (options->report) {
@@ -680,7 +695,7 @@ int produce_at(const Endpoint& given, const Args& args) {
     }
     if (std::exchange(used, true)) {
       framer = Framer::make(options->framing);
-      serdes = schema::open_serdes(endpoint.schemas);
+      serdes = schema::open_serdes(endpoint.schemas, say);
     }
     if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
     return ProduceLoop(**producer, program, run, *options, endpoint.common, args,

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "files/unpacker.h"
 #include "format/json_check.h"
-#include "produce/unpacker.h"
 
 namespace spool {
 

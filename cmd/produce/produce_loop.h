@@ -9,16 +9,16 @@
 
 #include "base/clock.h"
 #include "base/json_transcoder.h"
-#include "cli/child.h"
 #include "cli/progress.h"
 #include "endpoint/restarts.h"
-#include "produce/file_loader.h"
-#include "produce/input.h"
+#include "files/file_loader.h"
+#include "files/input.h"
+#include "pipeline/program_stage.h"
 #include "produce/produce_options.h"
 #include "produce/record_fields.h"
 #include "produce/reporter.h"
+#include "runtime/child.h"
 #include "schema/record_encoder.h"
-#include "stage/program_stage.h"
 
 namespace spool {
 

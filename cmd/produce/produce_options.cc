@@ -11,11 +11,12 @@
 #include "backend/record_limit.h"
 #include "cli/config_values.h"
 #include "cli/context.h"
-#include "cli/escapes.h"
-#include "cli/offset_spec.h"
-#include "cli/utf8.h"
 #include "endpoint/restarts.h"
+#include "format/escapes.h"
+#include "format/utf8.h"
 #include "log/lookup.h"
+#include "reader/group_args.h"
+#include "reading/offset_spec.h"
 #include "store/store.h"
 
 namespace spool {
@@ -115,7 +116,7 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   out.json_lines = out.mode == FramingOptions::Mode::kDelimiter && out.delimiter == "\n" &&
                    !args.has("exec") &&
                    (args.has("key-from") || args.has("timestamp-from") || args.has("value-schema"));
-  out.warns = !args.has("quiet");
+  if (!args.has("quiet")) out.warn = say;
   return {};
 }
 
@@ -228,7 +229,7 @@ Result<void> read_placing(const Args& args, TimestampMs now, ProduceOptions& out
     out.producer.partitioner = partitioner_from_name(*p);
   if (const auto t = args.value("timestamp")) {
     TRY_ASSIGN(const Bound time, parse_time_bound(*t, now));
-    if (!args.has("quiet")) report_time(time);
+    if (!args.has("quiet")) report_time(say, time);
     out.timestamp = TimestampMs(time.value);
   }
   return {};

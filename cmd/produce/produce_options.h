@@ -10,29 +10,22 @@
 #include "backend/producer.h"
 #include "base/ids.h"
 #include "cli/options.h"
-#include "cli/values.h"
+#include "files/file_options.h"
 #include "format/framing.h"
 #include "format/json_query.h"
+#include "format/values.h"
 #include "reading/group_options.h"
 #include "store/partitioner.h"
 #include "store/topic_config.h"
 
 namespace spool {
 
-struct ProduceOptions {
+struct ProduceOptions : FileOptions {
   std::optional<std::string> topic;
-  std::vector<std::string> files;
-  std::optional<std::string> resume;  ///< the state file
-  /// By --settle or --complete: a file without writers is finished after so long without a change.
-  std::optional<std::int64_t> settle_ms;
-  std::optional<std::string> after;  ///< the folder for finished files; empty to delete them
-  bool skip_existing = false;
   std::optional<std::string> dead_letter;
   bool source_key = false;
-  bool follow = false;
   bool live_pipe = false;  ///< -f on standard input: a pause ends a record of --record-start
   std::optional<std::string> source_header;  ///< the name of the header
-  FramingOptions framing;
   std::optional<std::string> key;
   std::optional<JsonQuery> key_from;
   std::vector<std::string> values;  ///< records that are given by --value
@@ -42,7 +35,6 @@ struct ProduceOptions {
   std::optional<TimestampMs> timestamp;
   std::optional<JsonQuery> timestamp_from;
   std::optional<std::int64_t> count;
-  std::optional<double> rate;  ///< records a second
   bool tee = false;
   bool report = false;
   std::string report_format = "%p %o";

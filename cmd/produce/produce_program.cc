@@ -33,7 +33,7 @@ Result<void> start_program(ProgramStage& program, const ProduceOptions& options,
   text.follow = options.follow || options.files.empty();
   text.delimiter =
       options.framing.mode == FramingOptions::Mode::kWhole ? "" : options.framing.delimiter;
-  TRY_ASSIGN(Printer printer, Printer::make(text));
+  TRY_ASSIGN(Printer printer, Printer::make(text, say));
   Upstream upstream;
   upstream.routes[topic] = {topic, ResultPartition::kNamed};
   upstream.framing = framing_of_results(options.framing);

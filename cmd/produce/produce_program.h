@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "pipeline/program_stage.h"
 #include "produce/record_fields.h"
-#include "stage/program_stage.h"
 
 namespace spool {
 

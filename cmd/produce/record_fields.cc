@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/context.h"
-#include "cli/escapes.h"
+#include "format/escapes.h"
 #include "produce/field_time.h"
 
 namespace spool {

@@ -23,7 +23,7 @@ Result<std::unique_ptr<Reporter>> Reporter::make(std::string format,
   reporter->simple_ = format == "%p %o\\n";
   TRY_ASSIGN(reporter->format_, OutputFormat::compile(format, ""));
   if (reporter->simple_) return reporter;
-  TRY_ASSIGN(reporter->serdes_, schema::open_serdes(schemas));
+  TRY_ASSIGN(reporter->serdes_, schema::open_serdes(schemas, say));
   return reporter;
 }
 

@@ -9,7 +9,7 @@
 
 #include "backend/admin.h"
 #include "backend/backend.h"
-#include "replay/offset_translator.h"
+#include "mirror/offset_translator.h"
 #include "replay/replay_options.h"
 
 namespace spool {

@@ -8,10 +8,10 @@
 #include "backend/producer.h"
 #include "backend/time_merge.h"
 #include "base/check.h"
-#include "reading/read_end.h"
+#include "mirror/replay_verbatim.h"
+#include "reader/read_end.h"
 #include "reading/read_range.h"
 #include "reading/record_output.h"
-#include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
 
 namespace spool {

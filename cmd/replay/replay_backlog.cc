@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "cli/table.h"
 #include "endpoint/endpoint.h"
-#include "format/table.h"
 #include "io/posix_fs.h"
 
 namespace spool {

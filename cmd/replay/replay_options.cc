@@ -8,6 +8,7 @@
 
 #include "base/crc32c.h"
 #include "endpoint/restarts.h"
+#include "reader/consume_args.h"
 #include "store/store.h"
 
 namespace spool {

@@ -9,7 +9,7 @@
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "io/posix_fs.h"
-#include "reading/read_end.h"
+#include "reader/read_end.h"
 #include "reading/read_range.h"
 #include "replay/replay_backlog.h"
 #include "replay/replayer.h"
@@ -201,7 +201,7 @@ Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnd
 }
 
 Result<Replayer::Outcome> ReplayCommand::attempt() {
-  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas));
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(from_.schemas, say));
   // The source is checked before anything is created at the destination.
   Source source;
   TRY(open(source));
@@ -241,7 +241,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
   schema::Serdes for_program;
   if (read.group.exec) for_program = std::exchange(serdes, {});
   if (read.group.exec && (printer_.filters() || read.skip_undecodable)) {
-    TRY_ASSIGN(serdes, schema::open_serdes(from_.schemas));
+    TRY_ASSIGN(serdes, schema::open_serdes(from_.schemas, say));
   }
   Replayer::Outcome outcome;
   {
@@ -316,10 +316,10 @@ int ReplayCommand::run() {
 int replay_at(const Endpoint& from, const Args& args) {
   auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
-  from.common.account->begin(args);
+  begin_account(*from.common.account, args);
   // A clone of a cluster ends before an open transaction, which may still be aborted.
   options->read.read_committed = options->verbatim ? from.cluster.has_value() : from.read_committed;
-  const auto printer = Printer::make(options->read);
+  const auto printer = Printer::make(options->read, say);
   if (!printer) return usage_error("replay", printer.error());
   ReplayCommand command(args, from, *options, *printer);
   if (const auto ready = command.prepare(args); !ready)

@@ -5,8 +5,9 @@
 
 #include "base/clock.h"
 #include "base/human_time.h"
+#include "mirror/replay_verbatim.h"
+#include "reader/group_args.h"
 #include "reading/read_range.h"
-#include "replay/replay_verbatim.h"
 #include "replay/replayer.h"
 #include "store/shared_id.h"
 
@@ -327,7 +328,7 @@ Result<void> Replayer::start_program() {
       record.timestamp = clock_.now();
       return Result<void>();
     };
-  TRY_ASSIGN(Printer printer, Printer::make(text));
+  TRY_ASSIGN(Printer printer, Printer::make(text, say));
   return program_->start({std::move(text), std::move(printer), std::move(inputs),
                           std::move(upstream), std::move(program_serdes), dead_letters_.get(),
                           std::bind_front(&Replayer::sync_source, this)});

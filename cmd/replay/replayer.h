@@ -20,16 +20,16 @@
 #include "backend/producer.h"
 #include "base/clock.h"
 #include "cli/context.h"
-#include "cli/output.h"
 #include "cli/progress.h"
 #include "endpoint/restarts.h"
+#include "mirror/pacer.h"
+#include "pipeline/program_stage.h"
 #include "reading/printer.h"
 #include "reading/record_decoder.h"
 #include "reading/topic_finder.h"
 #include "replay/group_mover.h"
-#include "replay/pacer.h"
 #include "replay/replay_options.h"
-#include "stage/program_stage.h"
+#include "runtime/output.h"
 
 namespace spool {
 

@@ -6,7 +6,7 @@
 
 #include "base/csv.h"
 #include "base/text_file.h"
-#include "cli/escapes.h"
+#include "format/escapes.h"
 #include "reset_offsets/offsets_rows.h"
 
 namespace spool {

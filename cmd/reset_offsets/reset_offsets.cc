@@ -314,7 +314,7 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
   }
   const auto groups = groups_to_reset(admin, options, file);
   if (!groups) return report_error(groups.error());
-  if (!common.quiet) report_time(options.bound, "the reset time");
+  if (!common.quiet) report_time(say, options.bound, "the reset time");
   LogEnds ends(admin, options.topics);
   std::vector<GroupPlan> plans;
   int result = status::kOk;
@@ -365,7 +365,7 @@ int run_reset_offsets(const Args& args) {
     const bool previewing = !options.execute && format == TableFormat::kText;
     if (!endpoint.common.quiet && (previewing || !admin->features().stores_undo))
       options.on_undo_point = [](const std::string& group, TimestampMs time) {
-        report_time(Bound{Bound::Kind::kTime, time.value()},
+        report_time(say, Bound{Bound::Kind::kTime, time.value()},
                     fmt::format("group '{}': the time of the undo point", group));
       };
     return run_resets(*admin, options, endpoint.common, format);

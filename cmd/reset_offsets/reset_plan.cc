@@ -8,7 +8,7 @@
 
 #include "backend/undo_point.h"
 #include "cli/hints.h"
-#include "cli/values.h"
+#include "format/values.h"
 
 namespace spool {
 

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "cli/offset_spec.h"
 #include "cli/options.h"
-#include "format/table.h"
+#include "cli/table.h"
 #include "group/undo_file.h"
 #include "groups/group_view.h"
+#include "reading/offset_spec.h"
 #include "reading/offsets_file.h"
 
 namespace spool {

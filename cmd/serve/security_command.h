@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "backend/security_admin.h"
+#include "cli/table.h"
 #include "endpoint/endpoint.h"
-#include "format/table.h"
 
 namespace spool {
 

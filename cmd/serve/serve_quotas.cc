@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/text_file.h"
-#include "cli/values.h"
+#include "format/values.h"
 #include "security/quotas.h"
 #include "serve/security_command.h"
 

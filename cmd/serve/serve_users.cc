@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.h"
-#include "cli/values.h"
+#include "format/values.h"
 #include "security/scram.h"
 #include "serve/password.h"
 #include "serve/security_command.h"

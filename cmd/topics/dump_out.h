@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "format/table.h"
+#include "cli/table.h"
 #include "record/known_records.h"
 
 namespace spool {

@@ -8,7 +8,7 @@
 
 #include "base/text_file.h"
 #include "cli/progress.h"
-#include "cli/values.h"
+#include "format/values.h"
 
 namespace spool::reassign {
 namespace {

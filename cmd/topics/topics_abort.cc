@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "cli/confirm.h"
-#include "cli/values.h"
+#include "format/values.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
 

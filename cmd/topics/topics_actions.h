@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "backend/admin.h"
+#include "cli/table.h"
 #include "endpoint/endpoint.h"
-#include "format/table.h"
 
 namespace spool {
 

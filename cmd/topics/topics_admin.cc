@@ -6,8 +6,8 @@
 
 #include "cli/config_values.h"
 #include "cli/confirm.h"
-#include "cli/escapes.h"
-#include "cli/values.h"
+#include "format/escapes.h"
+#include "format/values.h"
 #include "topics/reassignment.h"
 #include "topics/topics_actions.h"
 

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "backend/partition_reader.h"
-#include "cli/values.h"
+#include "format/values.h"
 #include "topics/topics_actions.h"
 
 namespace spool {

@@ -4,8 +4,8 @@
 
 #include <fmt/format.h>
 
-#include "cli/offset_spec.h"
-#include "cli/values.h"
+#include "format/values.h"
+#include "reading/offset_spec.h"
 
 namespace spool {
 

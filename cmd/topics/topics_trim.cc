@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "cli/confirm.h"
-#include "cli/escapes.h"
-#include "cli/offset_spec.h"
+#include "format/escapes.h"
+#include "reading/offset_spec.h"
 #include "store/internal_topics.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
@@ -179,7 +179,7 @@ Result<int> topics_trim(TopicsCall& call) {
   TRY(may_ask(call.args, "trim"));
   TRY(call.open(call.args.has("dry-run") ? Intent::kRead : Intent::kWrite));
   TRY_ASSIGN(auto topics, choose_each(*call.admin, call, call.result));
-  if (!call.common.quiet) report_time(bound, "the trim time");
+  if (!call.common.quiet) report_time(say, bound, "the trim time");
   return Trimmer(call, bound).run(topics);
 }
 
@@ -189,7 +189,7 @@ Result<int> topics_offsets(TopicsCall& call) {
   TRY(check_partitions_option(call));
   TRY(call.open(Intent::kRead));
   TRY_ASSIGN(const auto topics, choose_each(*call.admin, call, call.result));
-  if (!call.common.quiet) report_time(at);
+  if (!call.common.quiet) report_time(say, at);
   Table table{{"topic", "partition", "offset"}, {}};
   std::string text;
   for (const TopicInfo& topic : topics) {

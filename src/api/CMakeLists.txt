@@ -10,13 +10,13 @@ set_target_properties(spool_shared PROPERTIES OUTPUT_NAME spool EXPORT_NAME spoo
 configure_file(spool/spool.h include/spool/spool.h COPYONLY)
 target_include_directories(spool_shared INTERFACE
   $<BUILD_INTERFACE:${CMAKE_CURRENT_BINARY_DIR}/include>)
-target_compile_options(spool_shared PRIVATE -fno-semantic-interposition)
 target_compile_definitions(spool_shared PRIVATE SPOOL_VERSION="${PROJECT_VERSION}")
 target_link_libraries(spool_shared PRIVATE
   $<BUILD_INTERFACE:spool_directory> $<BUILD_INTERFACE:spool_flags> $<BUILD_INTERFACE:fmt::fmt>)
 # nodelete: threads and thread-local strings may outlive a dlclose().
 target_link_options(spool_shared PRIVATE
   LINKER:--version-script=${exports},--as-needed,-z,nodelete)
+spool_compile_as(backend_hot spool_shared)
 spool_fewer_checks(spool_shared)
 
 set(package ${CMAKE_INSTALL_LIBDIR}/cmake/spool)

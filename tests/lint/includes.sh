@@ -10,6 +10,10 @@ if files 'cmd/*' | xargs grep -n 'rd_kafka_\|librdkafka/'; then
 	echo "cmd must not use librdkafka"
 	exit 1
 fi
+if files 'lib/*.cc' 'lib/*.h' 'src/*.cc' 'src/*.h' | xargs grep -nE '\bArgs\b[&;]'; then
+	echo "only cmd may know the command line"
+	exit 1
+fi
 if files 'cmd/*' 'src/*' | sed 's,/[^/]*$,,' | sort | uniq -c | awk '$1 > 60' | grep .; then
 	echo "a folder may have 60 files at most"
 	exit 1
@@ -49,22 +53,28 @@ BEGIN {
 	may["src/backend/security"] = clients quorum "src/rdkafka src/backend/directory src/backend/kafka "
 	may["src/backend/replica_admin"] = may["src/backend/security"]
 	may["src/api"] = lib "src/backend src/backend/directory "
-	cmd = lib "src/backend cmd cmd/endpoint cmd/files cmd/schema "
+	# The engine. It knows backends by their interfaces, and nothing of the command line.
+	may["src/runtime"] = lib "src/backend "
+	may["src/format"] = may["src/runtime"] "src/runtime "
+	may["src/schema"] = may["src/format"] "src/format src/registry "
+	may["src/reading"] = may["src/format"] "src/format src/schema "
+	may["src/pipeline"] = may["src/reading"] "src/reading "
+	may["src/files"] = may["src/format"] "src/format "
+	may["src/mirror"] = lib "src/backend src/backend/directory "
+	cmd = may["src/pipeline"] "src/pipeline src/files src/mirror cmd cmd/endpoint cmd/files "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory src/tier "
 	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/client src/rdkafka src/net "
-	may["cmd/schema"] = cmd "src/registry "
 	may["cmd/serve"] = cmd quorum "src/net src/security src/broker "
 	# The folders of cmd, from the bottom up. The subcommands stand on top, and include no other one.
-	shared = split("cli format schema endpoint reading exec stage", folder, " ")
+	shared = split("cli endpoint reader", folder, " ")
 	for (i = 1; i <= shared; i++) rank[folder[i]] = i
 	never_in_lib = "^(CLI/|librdkafka/|uv\\.h|uv/|openssl/|sys/socket\\.h|sys/un\\.h|netinet/|netdb\\.h|iostream$)"
 }
 function layer(path) {
 	if (path ~ /^cmd\/(endpoint\/(endpoint|secret_process)|version)\./) return "cmd/endpoint"
-	if (path ~ /^cmd\/schema\//) return "cmd/schema"
 	if (path ~ /^cmd\/serve\//) return "cmd/serve"
-	if (path ~ /^cmd\/(topics\/topics_(compact|repair|tier|verify)|replay\/replay_verbatim)\./) return "cmd/files"
+	if (path ~ /^cmd\/topics\/topics_(compact|repair|tier|verify)\./) return "cmd/files"
 	if (path ~ /^cmd\//) return "cmd"
 	if (path == "src/backend/reassign/replica_admin.cc") return "src/backend/replica_admin"
 	if (match(path, /^src\/(backend\/(directory|kafka|security)|replication\/[a-z]+)\//)) return substr(path, 1, RLENGTH - 1)

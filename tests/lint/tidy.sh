@@ -6,14 +6,14 @@ set -eu
 need clang-tidy-19
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
-cmake -S . -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_EXPORT_COMPILE_COMMANDS=ON >/dev/null
+cmake -S . -B "$build" -DCMAKE_BUILD_TYPE=Release -DCMAKE_DISABLE_PRECOMPILE_HEADERS=ON >/dev/null
 salt=$({
 	cat .clang-tidy
 	sed -n "s,$build,,g; s,$PWD,,g; s/^ *\"command\"\(.*\) -o .*/\1/p" "$build/compile_commands.json" | sort -u
 } | salt)
 export build
-# The compile commands are GCC's; clang lacks some of its warnings, and calls what libstdc++ uses itself
-# deprecated.
+# The compile commands may be GCC's; clang lacks some of its warnings, and calls what libstdc++ uses
+# itself deprecated.
 # Findings go to stdout; stderr only counts the warnings that are not shown.
 # shellcheck disable=SC2016  # the inner shell expands them
 check='first=$1

@@ -85,7 +85,7 @@ def check_contents(archive, work):
     for name in (*pages, "share/bash-completion/completions/spool", "share/zsh/site-functions/_spool",
                  "share/fish/vendor_completions.d/spool.fish", "share/doc/spool/copyright"):
         assert (top / name).is_file(), name
-    for name in ("avro-c", "libcurl", "libprotobuf", "librdkafka", "libstdcxx", "openssl", "pcre2", "raft", "xxhash",
+    for name in ("libcurl", "libprotobuf", "librdkafka", "libstdcxx", "openssl", "pcre2", "raft", "xxhash",
                  "zlib", "zstd"):
         assert any(top.glob(f"share/doc/spool/licenses/{name}*/*")), f"no licence of {name}"
     for file in filter(Path.is_file, top.rglob("*")):

@@ -17,8 +17,8 @@ TEST(AvroCodecTest, ResolvesNamesAndDefaultsAcrossReferences) {
       {"name":"own","type":{"type":"enum","name":"Unit","symbols":["X","Y","Z"]},"default":"Y"},
       {"name":"again","type":"Unit"},
       {"name":"weight","type":"a.Weight","default":{"unit":"LB"}}]})"};
-  EXPECT_FALSE(open_avro(parcel, {}));
-  const auto codec = open_avro(parcel, references);
+  EXPECT_FALSE(open_avro(parcel, {}, {}));
+  const auto codec = open_avro(parcel, references, {});
   ASSERT_TRUE(codec) << codec.error().message();
 
   std::string out = ">";

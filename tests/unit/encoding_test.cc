@@ -7,8 +7,8 @@
 #include <gtest/gtest.h>
 
 #include "base/uuid.h"
-#include "cli/escapes.h"
-#include "cli/utf8.h"
+#include "format/escapes.h"
+#include "format/utf8.h"
 
 namespace spool {
 namespace {

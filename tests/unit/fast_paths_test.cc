@@ -1,4 +1,4 @@
-/// Compares the vectorized paths of cmd/format with general ones, on seeded random input.
+/// Compares the vectorized paths of src/format with general ones, on seeded random input.
 
 #include <cstdint>
 #include <random>

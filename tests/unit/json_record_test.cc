@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cli/utf8.h"
 #include "format/json_check.h"
+#include "format/utf8.h"
 
 namespace spool {
 namespace {

@@ -23,7 +23,7 @@ TEST(JsonTypeTest, OrdersDecimalsExactly) {
 TEST(JsonTypeTest, TypeBelongsToTheDecodedBuffer) {
   const auto query = JsonQuery::expression(". == 0.49", "--where");
   auto codec = schema::open_avro(
-      {"test", R"({"type":"bytes","logicalType":"decimal","precision":4,"scale":2})"}, {});
+      {"test", R"({"type":"bytes","logicalType":"decimal","precision":4,"scale":2})"}, {}, {});
   ASSERT_TRUE(query && codec);
   std::string json;
   ASSERT_TRUE((*codec)->decode("\x02\x31", json));

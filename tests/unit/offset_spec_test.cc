@@ -1,9 +1,9 @@
-#include "cli/offset_spec.h"
+#include "reading/offset_spec.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "cli/values.h"
+#include "format/values.h"
 
 namespace spool {
 namespace {

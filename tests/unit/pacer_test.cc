@@ -1,4 +1,4 @@
-#include "replay/pacer.h"
+#include "mirror/pacer.h"
 
 #include <limits>
 

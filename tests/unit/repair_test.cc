@@ -196,7 +196,7 @@ class RepairBlocks : public Repair {
     const auto [other, from] = any_place(batch);
     const Part& part = parts_[below(parts_.size())];
     std::string& log = logs[file];
-    const std::size_t wanted = batch ? (part.to - part.from) * (1 + below(3)) : 512 << below(4);
+    const std::size_t wanted = batch ? (part.to - part.from) * (1 + below(3)) : 512U << below(4);
     std::size_t size =
         std::min({wanted, contents_[file].size() - at, contents_[other].size() - from});
     if (file == other) size = std::min(size, std::max(at, from) - std::min(at, from));

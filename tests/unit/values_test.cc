@@ -1,4 +1,4 @@
-#include "cli/values.h"
+#include "format/values.h"
 
 #include <cstdlib>
 #include <ctime>

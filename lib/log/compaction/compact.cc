@@ -20,7 +20,7 @@ namespace spool {
 
 namespace {
 
-constexpr int kAttempts = 5;
+constexpr int kCompactAttempts = 5;
 
 /// Sizes of the segments whose place in the list is in [from, to).
 Result<std::int64_t> bytes_of(const LogEnv& env, const PartitionPlace& place,
@@ -190,7 +190,7 @@ Result<Compacted> Compaction::run() {
       // Trimmed, expired or repaired under it.
       const bool changed = !passed && (passed.error().code == Errc::kNotFound ||
                                        passed.error().code == Errc::kOutOfRange);
-      if (changed && attempt++ < kAttempts) continue;
+      if (changed && attempt++ < kCompactAttempts) continue;
       if (changed)
         return fail(Errc::kConflict,
                     fmt::format("{}: the segments keep changing during compaction; try again",

@@ -12,8 +12,8 @@ expect_eq "spool $(sed -n '1s/.*(\(.*\)).*/\1/p' "${script%/*}/../../../.packagi
 run spool --version -v
 expect_ok
 cp out all
-sed -E '1!s/ [0-9]+(\.[0-9]+)*( \(soname\))?$//' all >names
-expect_file names "$first\nlibrdkafka\nOpenSSL\nlibcurl\nlibavro\nlibprotobuf\nPCRE2\n"
+sed -E '1!s/ [0-9]+(\.[0-9]+)*$//' all >names
+expect_file names "$first\nlibrdkafka\nOpenSSL\nlibcurl\nlibavro unused\nlibprotobuf\nPCRE2\n"
 for library in librdkafka:rdkafka OpenSSL:libssl libcurl:libcurl libprotobuf:protobuf; do
 	want="${library%:*} $(pkg-config --modversion "${library#*:}")"
 	grep -qxF "$want" all || fail "no line '$want' in: $(cat all)"
@@ -25,9 +25,9 @@ done
 
 # An empty file hides the library of its name.
 mkdir hidden
-for name in rdkafka.so.1 ssl.so.3 curl.so.4 avro.so.23 avro.so.24 protobuf.so.32 pcre2-8.so.0; do
+for name in rdkafka.so.1 ssl.so.3 curl.so.4 protobuf.so.32 pcre2-8.so.0; do
 	: >"hidden/lib$name"
 done
 run env LD_LIBRARY_PATH="$T/hidden" spool --version -v
 expect_ok
-expect_out "$(sed '1!s/$/ missing/' names)\n"
+expect_out "$(sed '1b; /unused$/!s/$/ missing/' names)\n"

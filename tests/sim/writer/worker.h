@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "exec/process.h"
+#include "pipeline/process.h"
 #include "world.h"
 
 namespace spool::sim {

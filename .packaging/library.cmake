@@ -1,0 +1,108 @@
+# spool_library(), and what keeps the build short: code that no record passes through is optimized
+# for size, which compiles faster, and the common headers are parsed once for each level.
+
+# Ninja runs no more compilers than memory allows, whatever -j says.
+cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+foreach(limit_file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)
+  if(EXISTS ${limit_file})
+    file(STRINGS ${limit_file} limit REGEX "^[0-9]+$")
+    if(limit)
+      math(EXPR limit "${limit} / 1048576")
+      if(limit LESS memory_mb)
+        set(memory_mb ${limit})
+      endif()
+    endif()
+  endif()
+endforeach()
+math(EXPR jobs "${memory_mb} / 1800")
+if(jobs LESS 1)
+  set(jobs 1)
+endif()
+set_property(GLOBAL APPEND PROPERTY JOB_POOLS spool_jobs=${jobs})
+set(CMAKE_JOB_POOL_COMPILE spool_jobs)
+set(CMAKE_JOB_POOL_LINK spool_jobs)
+
+# spool_header_set(NAME HEADERS HEADER... [OPTIONS FLAG...])
+# A set of compiler options with its precompiled header, for spool_compile_as().
+function(spool_header_set name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "HEADERS;OPTIONS")
+  # A header that is precompiled with -fPIC cannot be used with -fPIE, so CMake adds neither.
+  add_library(spool_${name}_options INTERFACE)
+  target_compile_options(spool_${name}_options INTERFACE -fPIC -fno-semantic-interposition ${SPOOL_PCH_FLAGS} ${arg_OPTIONS})
+  target_link_libraries(spool_${name}_options INTERFACE spool_flags fmt::fmt tl::expected)
+  target_include_directories(spool_${name}_options INTERFACE ${PROJECT_SOURCE_DIR}/lib ${PROJECT_SOURCE_DIR}/src)
+  file(CONFIGURE OUTPUT ${name}_headers.cc CONTENT "")
+  add_library(spool_${name}_headers OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${name}_headers.cc)
+  set_target_properties(spool_${name}_headers PROPERTIES POSITION_INDEPENDENT_CODE OFF UNITY_BUILD OFF)
+  target_link_libraries(spool_${name}_headers PRIVATE spool_${name}_options)
+  target_precompile_headers(spool_${name}_headers PRIVATE ${arg_HEADERS})
+endfunction()
+
+# spool_compile_as(SET TARGET...)
+function(spool_compile_as set)
+  foreach(target IN LISTS ARGN)
+    set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
+    target_link_libraries(${target} PRIVATE $<BUILD_INTERFACE:spool_${set}_options>)
+    if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
+      target_precompile_headers(${target} REUSE_FROM spool_${set}_headers)
+    endif()
+  endforeach()
+endfunction()
+
+# spool_precompile(NAME HEADER...)
+# Adds to the precompiled headers of the libraries that are defined from here on. The sets are
+# NAME_hot and NAME_cold.
+set(SPOOL_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque>
+  <filesystem> <functional> <future> <list> <map> <memory> <mutex> <optional> <set> <span> <string>
+  <thread> <unordered_map> <variant> <vector> <fmt/format.h> <fmt/ranges.h>)
+macro(spool_precompile name)
+  list(APPEND SPOOL_HEADERS ${ARGN})
+  set(SPOOL_SET ${name})
+  spool_header_set(${name}_hot HEADERS ${SPOOL_HEADERS})
+  spool_header_set(${name}_cold HEADERS ${SPOOL_HEADERS} OPTIONS ${SPOOL_SMALL_CODE})
+endmacro()
+
+# spool_library(TARGET [SOURCES GLOB...] [HOT GLOB...] [FEWER_CHECKS]
+#               [PUBLIC LIBRARY...] [PRIVATE LIBRARY...])
+# A static library of SOURCES, by default of all .cc files in and below the folder. Those that HOT
+# matches are on the path of a record, and keep -O3. For FEWER_CHECKS see spool_fewer_checks().
+function(spool_library target)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "FEWER_CHECKS" "" "SOURCES;HOT;PUBLIC;PRIVATE")
+  if(arg_SOURCES)
+    file(GLOB cold CONFIGURE_DEPENDS ${arg_SOURCES})
+  else()
+    file(GLOB_RECURSE cold CONFIGURE_DEPENDS *.cc)
+  endif()
+  list(FILTER cold EXCLUDE REGEX "/main\\.cc$")
+  set(hot)
+  foreach(pattern IN LISTS arg_HOT)
+    file(GLOB matches CONFIGURE_DEPENDS ${pattern})
+    if(NOT matches)
+      message(FATAL_ERROR "${target}: HOT ${pattern} matches no file")
+    endif()
+    list(APPEND hot ${matches})
+    list(REMOVE_ITEM cold ${matches})
+  endforeach()
+
+  add_library(${target} STATIC)
+  target_link_libraries(${target} PUBLIC ${arg_PUBLIC} PRIVATE ${arg_PRIVATE} spool_flags fmt::fmt)
+  # The linker takes the first copy of an inline function, so the hot objects come first.
+  foreach(set hot cold)
+    if(${set})
+      add_library(${target}_${set} OBJECT ${${set}})
+      spool_compile_as(${SPOOL_SET}_${set} ${target}_${set})
+      if(arg_FEWER_CHECKS)
+        spool_fewer_checks(${target}_${set})
+      endif()
+      target_link_libraries(${target}_${set} PRIVATE ${arg_PUBLIC} ${arg_PRIVATE})
+      target_sources(${target} PRIVATE $<TARGET_OBJECTS:${target}_${set}>)
+    endif()
+  endforeach()
+endfunction()
+
+# spool_headers(TARGET DIRECTORY): the headers of a library that is loaded at run time.
+function(spool_headers target directory)
+  add_library(${target} INTERFACE)
+  target_include_directories(${target} SYSTEM INTERFACE ${directory})
+  target_link_libraries(${target} INTERFACE ${CMAKE_DL_LIBS})
+endfunction()

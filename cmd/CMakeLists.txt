@@ -1,0 +1,22 @@
+find_package(CLI11 REQUIRED)
+add_library(spool_cmd_headers INTERFACE)
+target_include_directories(spool_cmd_headers INTERFACE .)
+
+# Everything but main.cc is a library, so that the tests reach it.
+spool_library(spool_cmd
+  HOT consume/*.cc produce/feed_run.cc produce/field_time.cc produce/produce.cc
+      produce/record_fields.cc replay/replay.cc
+  FEWER_CHECKS
+  PUBLIC spool_cmd_headers spool_files spool_pipeline spool_mirror spool_backend spool_broker
+  PRIVATE CLI11::CLI11 simdjson::simdjson PkgConfig::XXHASH)
+set_source_files_properties(version.cc PROPERTIES
+  COMPILE_DEFINITIONS SPOOL_VERSION="${PROJECT_VERSION}")
+if(SPOOL_SANITIZE)  # a parser, so it keeps all checks
+  set_source_files_properties(reset_offsets/offsets_text.cc PROPERTIES
+    COMPILE_OPTIONS "${SPOOL_SANITIZE_FLAGS}")
+endif()
+
+add_executable(spool main.cc)
+target_link_libraries(spool PRIVATE spool_cmd)
+spool_compile_as(backend_cold spool)
+add_dependencies(spool spool_shared)  # so that this target is enough for `cmake --install`

@@ -1,0 +1,210 @@
+#include "reader/consume_args.h"
+
+#include <algorithm>
+#include <limits>
+#include <set>
+#include <string>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "cli/context.h"
+#include "format/pattern.h"
+#include "format/values.h"
+#include "reader/group_args.h"
+#include "store/store.h"
+
+namespace spool {
+
+namespace {
+
+constexpr std::int64_t kInt64Max = std::numeric_limits<std::int64_t>::max();
+
+/// The last one counts for each of both ends.
+void override_by(const OffsetSpec& spec, std::optional<Bound>& from, std::optional<Bound>& until) {
+  if (spec.from || spec.stored) from = spec.from;
+  if (spec.until) until = spec.until;
+}
+
+OffsetSpec& for_partition(PartitionId partition, ConsumeOptions& out) {
+  for (OffsetSpec& known : out.for_partition)
+    if (*known.partition == partition) return known;
+  OffsetSpec& fresh = out.for_partition.emplace_back();
+  fresh.partition = partition;
+  return fresh;
+}
+
+Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
+  TRY(exclusive(args, {"tail", "offset", "from", "from-beginning"}));
+  TRY(exclusive(args, {"tail", "until"}));
+  if (const auto n = args.value("tail")) {
+    const bool from_nth = n->starts_with('+');
+    TRY_ASSIGN(const std::int64_t value,
+               read_number("tail", from_nth ? n->substr(1) : *n, 0, kInt64Max));
+    (from_nth ? out.from_nth : out.tail) = value;
+  }
+  for (const std::string& text : args.list("offset")) {
+    TRY_ASSIGN(const OffsetSpec spec, parse_offset_spec(text, now));
+    if (spec.stored) out.group.stored = true;
+    if (spec.partition) {
+      OffsetSpec& known = for_partition(*spec.partition, out);
+      override_by(spec, known.from, known.until);
+    } else {
+      override_by(spec, out.from, out.until);
+    }
+  }
+  if (const auto from = args.value("from")) {
+    TRY_ASSIGN(out.from, parse_bound(*from, now));
+  }
+  if (const auto until = args.value("until")) {
+    if (out.until) return fail(Errc::kUsage, "-o and --until both set an end; use only one");
+    TRY_ASSIGN(out.until, parse_bound(*until, now));
+  }
+  if (!args.has("quiet")) {
+    report_time(say, out.from);
+    report_time(say, out.until);
+    for (const OffsetSpec& spec : out.for_partition) {
+      report_time(say, spec.from);
+      report_time(say, spec.until);
+    }
+  }
+  if (const auto list = args.value("partition")) {
+    TRY_ASSIGN(out.partitions, parse_partitions(*list));
+    for (const OffsetSpec& spec : out.for_partition)
+      if (!std::binary_search(out.partitions->begin(), out.partitions->end(), *spec.partition))
+        return fail(Errc::kUsage, fmt::format("-o names partition {}, which -p leaves out",
+                                              spec.partition->value()));
+  }
+  return {};
+}
+
+/// Turns the time bounds into filters. The start stays, because no earlier record is late enough.
+Result<void> read_exact_times(const Args& args, ConsumeOptions& out) {
+  if (!args.has("exact-times")) return {};
+  TRY(exclusive(args, {"exact-times", "verbatim"}));
+  const auto time_of = [](const std::optional<Bound>& bound) {
+    return bound && bound->kind == Bound::Kind::kTime ? std::optional(TimestampMs(bound->value))
+                                                      : std::nullopt;
+  };
+  out.not_before = time_of(out.from);
+  out.before = time_of(out.until);
+  if ((!out.not_before && !out.before) || !out.for_partition.empty())
+    return fail(Errc::kUsage,
+                "--exact-times requires a time in --from or --until, for all partitions");
+  if (!out.before) return {};
+  out.until.reset();
+  if (args.has("follow"))
+    return fail(Errc::kUsage,
+                "--exact-times with --until cannot follow, because a late record may always come");
+  for (const std::string_view name : {"group", "offsets-file", "resume"})
+    if (args.has(name))
+      return fail(Errc::kUsage, fmt::format("--exact-times with --until reads past later records, "
+                                            "so --{} would skip them for good",
+                                            name));
+  return {};
+}
+
+Result<void> read_shape(const Args& args, ConsumeOptions& out) {
+  TRY(exclusive(args, {"format", "json", "delimiter", "null"}));
+  TRY(exclusive(args, {"format", "json", "key-delimiter"}));
+  TRY(exclusive(args, {"json", "null-marker"}));
+  out.format = args.value("format");
+  out.json = args.has("json");
+  out.embed_json = args.has("embed-json");
+  if (out.embed_json && !out.json) return fail(Errc::kUsage, "--embed-json requires -J");
+  for (const std::string_view name :
+       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "exec", "to"})
+    TRY(exclusive(args, {"pretty", "csv", name}));
+  TRY(exclusive(args, {"pretty", "raw"}));
+  out.pretty = args.has("pretty");
+  out.color = wants_color(args.value("color").value_or("auto"), STDOUT_FILENO);
+  out.csv = args.value("csv");
+  out.formula_guard = !args.has("no-formula-guard");
+  if (!out.formula_guard && !out.csv)
+    return fail(Errc::kUsage, "--no-formula-guard requires --csv");
+  if (args.has("null")) out.delimiter = std::string(1, '\0');
+  if (const auto d = args.value("delimiter")) {
+    TRY_ASSIGN(out.delimiter, parse_delimiter(*d));
+  }
+  if (const auto k = args.value("key-delimiter")) {
+    TRY_ASSIGN(out.key_delimiter, parse_delimiter(*k));
+  }
+  out.null_marker = args.value("null-marker").value_or("");
+  return {};
+}
+
+Result<void> read_filters(const Args& args, ConsumeOptions& out) {
+  out.key_globs = args.list("key");
+  for (const std::string& h : args.list("header")) {
+    const std::size_t equals = h.find('=');
+    if (equals == std::string::npos || equals == 0)
+      return fail(Errc::kUsage, fmt::format("--header takes NAME=GLOB, not '{}'", h));
+    out.headers.push_back({h.substr(0, equals), h.substr(equals + 1)});
+  }
+  out.greps = args.list("grep");
+  for (const std::string_view name : {"ignore-case", "invert-match", "fixed-strings"})
+    if (args.has(name) && out.greps.empty())
+      return fail(Errc::kUsage, fmt::format("--{} requires --grep", name));
+  out.ignore_case = args.has("ignore-case");
+  out.fixed_strings = args.has("fixed-strings");
+  out.invert_match = args.has("invert-match");
+  for (const std::string_view name : {"tail", "group", "offsets-file", "control"})
+    TRY(exclusive(args, {"last-per-key", name}));
+  out.last_per_key = args.has("last-per-key");
+  out.where = args.list("where");
+  out.read_committed = args.value("isolation-level") != "read_uncommitted";
+  out.control = args.has("control");
+  return {};
+}
+
+}  // namespace
+
+Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now) {
+  ConsumeOptions out;
+  out.topics = args.list("topic");
+  out.topics.insert(out.topics.end(), args.words().begin(), args.words().end());
+  out.include = args.value("include");
+  if (out.include) TRY(Regex::compile_whole(*out.include, "--include"));
+  if (out.topics.empty() && !out.include) return fail(Errc::kUsage, "no topic");
+  std::set<std::string> seen;  // each is read once, as by the members of a group
+  std::erase_if(out.topics, [&](const std::string& topic) { return !seen.insert(topic).second; });
+  for (const std::string& topic : out.topics) {
+    const auto legal = check_topic_name(topic);
+    if (!legal && topic.find('%') != std::string::npos)
+      return fail(Errc::kUsage,
+                  fmt::format("'{}' is not a topic name (for a format, use -F FMT)", topic));
+    if (!legal && topic.starts_with('^'))
+      return fail(
+          Errc::kUsage,
+          fmt::format("'{}' is not a topic name (for a pattern, use --include REGEX)", topic));
+    TRY(legal);
+  }
+  TRY(exclusive(args, {"follow", "exit"}));
+  out.follow = args.has("follow");
+  out.retry = args.has("retry");
+  for (const std::string_view name : {"retry", "pid"})
+    if (args.has(name) && !out.follow)
+      return fail(Errc::kUsage, fmt::format("--{} requires -f", name));
+  if (const auto p = args.value("pid")) {
+    TRY_ASSIGN(const std::int64_t pid,
+               read_number("pid", *p, 1, std::numeric_limits<std::int32_t>::max()));
+    out.pid = static_cast<std::int32_t>(pid);
+  }
+  if (const auto c = args.value("count")) {
+    TRY_ASSIGN(out.count, read_number("count", *c, 0, kInt64Max));
+  }
+  TRY(read_span(args, now, out));
+  TRY(read_exact_times(args, out));
+  TRY(read_shape(args, out));
+  TRY(read_filters(args, out));
+  out.unbuffered = args.has("unbuffered");
+  out.fail_empty = args.has("fail-empty");
+  out.skip_damaged = args.has("skip-damaged");
+  out.schemas = {args.has("key-schema"), args.has("value-schema")};
+  out.skip_undecodable = args.has("skip-undecodable");
+  out.raw = args.has("raw");
+  TRY(read_group_options(args, now, out.group));
+  return out;
+}
+
+}  // namespace spool

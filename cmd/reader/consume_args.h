@@ -1,0 +1,12 @@
+#pragma once
+/// Reads the options that consume and replay share.
+
+#include "cli/options.h"
+#include "reading/consume_options.h"
+
+namespace spool {
+
+/// Errc::kUsage.
+[[nodiscard]] Result<ConsumeOptions> read_consume_options(const Args& args, TimestampMs now);
+
+}  // namespace spool

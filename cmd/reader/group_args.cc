@@ -1,0 +1,298 @@
+#include "reader/group_args.h"
+
+#include <algorithm>
+#include <fcntl.h>
+
+#include <fmt/format.h>
+
+#include "cli/context.h"
+#include "endpoint/endpoint.h"
+#include "format/values.h"
+#include "group/offset_records.h"
+#include "reading/offset_spec.h"
+
+namespace spool {
+
+namespace {
+
+constexpr std::int64_t kBatchMax = 1'000'000;
+constexpr std::int64_t kJobsMax = 1024;
+constexpr std::int64_t kFailuresMax = 10'000;
+constexpr std::int64_t kStatusMax = 255;
+constexpr std::int64_t kFdMax = 1 << 20;
+constexpr std::int64_t kExecRetriesMax = INT32_MAX;
+constexpr std::int64_t kExecDurationMaxMs = std::int64_t{365} * 24 * 3600 * 1000;
+
+Result<std::int64_t> read_exec_duration(std::string_view name, const std::string& text,
+                                        std::int64_t min_ms) {
+  auto ms = parse_duration_ms(text);
+  if (!ms) return fail(Errc::kUsage, fmt::format("--{}: {}", name, ms.error().context));
+  if (*ms < min_ms || *ms > kExecDurationMaxMs)
+    return fail(Errc::kUsage, fmt::format("--{} takes a duration from {}ms to 365d, not '{}'", name,
+                                          min_ms, text));
+  return ms;
+}
+
+bool names_replay_target(const Args& args) {
+  return args.has("to-topic") || args.has("to-dir") || names_target_cluster(args);
+}
+
+Result<void> read_to(const Args& args, GroupOptions& out) {
+  out.to = args.value("to");
+  const bool stores = out.to || names_replay_target(args);
+  if (out.keep_metadata && !stores) return fail(Errc::kUsage, "--keep-metadata requires --to");
+  if (args.has("to-value-schema") && !(stores && out.exec))
+    return fail(Errc::kUsage, "--to-value-schema requires --exec and --to");
+  if (!out.to) return {};
+  if (const auto bound = parse_bound(*out.to, SystemClock().now())) {
+    if (!out.name || !check_topic_name(*out.to))
+      return fail(Errc::kUsage, std::string(kUntilAdvice));
+    out.to_may_be_time =
+        args.has("from") || args.has("offset") || (bound->kind == Bound::Kind::kTime && !out.exec);
+  }
+  if (!out.name) return fail(Errc::kUsage, "--to requires -g");
+  for (const std::string_view other : {"offsets-file", "ack-fd", "offsets-from"})
+    TRY(exclusive(args, {"to", other}));
+  if (!out.commits_each) TRY(exclusive(args, {"to", "commit"}));
+  for (const std::string& name : args.list("to")) {
+    TRY(check_topic_name(name));
+    if (name != out.to) out.other_outputs.insert(name);
+  }
+  if (!out.other_outputs.empty() && !(out.exec && args.has("json"))) {
+    out.other_outputs.clear();
+    if (!args.has("quiet"))
+      say(
+          fmt::format("warning: only the last --to, '{}', gets records; several need --exec and "
+                      "-J, so that each result can name its topic",
+                      *out.to));
+  }
+  const auto is_input = [&](const std::string& name) {
+    return std::ranges::count(args.words(), name) + std::ranges::count(args.list("topic"), name) >
+           0;
+  };
+  if (out.exec && args.has("follow") && is_input(*out.to) && !args.has("quiet"))
+    say(fmt::format("warning: --to '{}' is also an input, so each result is processed again",
+                    *out.to));
+  if (out.exec) return {};
+  for (const std::string_view name :
+       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "control"})
+    if (args.has(name))
+      return fail(
+          Errc::kUsage,
+          fmt::format("--to without --exec copies records unchanged, so --{} does not apply",
+                      name));
+  if (is_input(*out.to))
+    return fail(Errc::kUsage, fmt::format("--to: topic '{}' would be copied into itself", *out.to));
+  return {};
+}
+
+Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out) {
+  for (const std::string_view name :
+       {"batch", "linger", "stream", "jobs", "keep-metadata", "grace", "retries", "retry-delay",
+        "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures",
+        "offsets-from"})
+    if (args.has(name) && !out.exec && !(produce && (name == "linger" || name == "rate")))
+      return fail(Errc::kUsage, fmt::format("--{} requires --exec", name));
+  if (const auto n = args.value("batch")) {
+    TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
+  }
+  if (const auto n = args.value("jobs")) {
+    TRY_ASSIGN(out.jobs, read_number("jobs", *n, 1, kJobsMax));
+  }
+  if (const auto linger = args.value("linger"); linger && out.exec) {
+    if (!args.has("batch")) return fail(Errc::kUsage, "--linger requires --batch");
+    TRY_ASSIGN(out.linger_ms, read_exec_duration("linger", *linger, 0));
+  }
+  if (const auto grace = args.value("grace")) {
+    TRY_ASSIGN(out.grace_ms, read_exec_duration("grace", *grace, 1));
+  }
+  if (auto rate = args.value("rate"); rate && !produce) {
+    if (rate->ends_with("/s")) rate->resize(rate->size() - 2);
+    TRY_ASSIGN(out.rate, read_number("rate", *rate, 1, kBatchMax));
+  }
+  out.joblog = args.value("joblog");
+  out.stream = args.has("stream");
+  out.tagged = args.has("tagged");
+  if (out.tagged && !out.stream) return fail(Errc::kUsage, "--tagged requires --stream");
+  if (!produce) TRY(exclusive(args, {"stream", "rate"}));
+  TRY(exclusive(args, {"stream", "offsets-from"}));
+  out.offsets_from = args.value("offsets-from");
+  if (out.commits_each && (!out.exec || out.stream))
+    return fail(Errc::kUsage, "--commit each requires --exec, without --stream");
+  if (out.offsets_from && out.jobs > 1 && !out.commits_each)
+    return fail(
+        Errc::kUsage,
+        "--offsets-from needs the commands of a partition in order: with -j, add --commit each");
+  TRY(exclusive(args, {"stream", "batch"}));
+  TRY(exclusive(args, {"stream", "tail"}));
+  if (out.stream && args.value("delimiter") == "")
+    return fail(Errc::kUsage, "--stream needs a delimiter, but -D is empty");
+  out.keep_metadata = args.has("keep-metadata");
+  if (out.keep_metadata && out.batch > 1)
+    return fail(Errc::kUsage,
+                "--keep-metadata cannot tell which record of a --batch a result is for; use "
+                "--stream or -J");
+  return produce ? Result<void>() : read_to(args, out);
+}
+
+Result<std::set<int>> read_statuses(const Args& args, std::string_view name) {
+  std::set<int> out;
+  for (const std::string& list : args.list(name))
+    for (const std::string_view item :
+         list.empty() ? std::vector<std::string_view>{""} : split(list, ',')) {
+      TRY_ASSIGN(const std::int64_t status, read_number(name, item, 1, kStatusMax));
+      out.insert(static_cast<int>(status));
+    }
+  return out;
+}
+
+Result<void> read_exec_failure_options(const Args& args, GroupOptions& out) {
+  TRY_ASSIGN(out.retry_on, read_statuses(args, "retry-on"));
+  TRY_ASSIGN(out.reject_on, read_statuses(args, "reject-on"));
+  for (const int status : out.retry_on)
+    if (out.reject_on.contains(status))
+      return fail(Errc::kUsage,
+                  fmt::format("--retry-on and --reject-on both have status {}", status));
+  for (const std::string_view name : {"reject-on", "max-failures"})
+    if (args.has(name) && !args.has("dead-letter"))
+      return fail(
+          Errc::kUsage,
+          fmt::format(
+              "--{} requires --dead-letter; without it, the first failed record stops spool",
+              name));
+  if (const auto n = args.value("max-failures")) {
+    TRY_ASSIGN(out.max_failures, read_number("max-failures", *n, 1, kFailuresMax));
+  }
+  if (const auto n = args.value("retries")) {
+    TRY_ASSIGN(out.retries, read_number("retries", *n, 0, kExecRetriesMax));
+  }
+  if (const auto delay = args.value("retry-delay")) {
+    if (!args.has("retries") && !args.has("retry-on"))
+      return fail(Errc::kUsage, "--retry-delay requires --retries or --retry-on");
+    TRY_ASSIGN(out.retry_delay_ms, read_exec_duration("retry-delay", *delay, 0));
+  }
+  if (const auto limit = args.value("exec-timeout")) {
+    TRY_ASSIGN(out.exec_timeout_ms, read_exec_duration("exec-timeout", *limit, 1));
+  }
+  out.dead_letter = args.value("dead-letter");
+  return {};
+}
+
+Result<void> check_dead_letter(const Args& args, const GroupOptions& out) {
+  if (!out.dead_letter) return {};
+  const std::string& topic = *out.dead_letter;
+  if ((!out.exec || !out.name) && !names_replay_target(args))
+    return fail(Errc::kUsage, "--dead-letter requires -g and --exec, or the target of a replay");
+  TRY(exclusive(args, {"dead-letter", "offsets-file"}));
+  TRY(check_topic_name(topic));
+  if (topic == out.to || out.other_outputs.contains(topic))
+    return fail(Errc::kUsage, "--dead-letter and --to need different topics");
+  if (std::ranges::count(args.words(), topic) + std::ranges::count(args.list("topic"), topic) > 0)
+    return fail(Errc::kUsage, fmt::format("--dead-letter: topic '{}' is also being consumed, so "
+                                          "failed records would loop; use another topic",
+                                          topic));
+  return {};
+}
+
+Result<void> read_state(const Args& args, GroupOptions& out) {
+  out.state = args.value("state");
+  if (!out.state) return {};
+  if (!out.exec || !out.to || !args.has("json"))
+    return fail(Errc::kUsage, "--state requires -g, --exec, --to and -J");
+  TRY(check_topic_name(*out.state));
+  std::set<std::string> inputs(args.words().begin(), args.words().end());
+  for (const std::string& topic : args.list("topic"))
+    inputs.insert(topic);
+  if (inputs.size() > 1 || args.has("include"))
+    return fail(
+        Errc::kUsage,
+        "--state belongs to the partitions of one input topic; copy several into one first");
+  const char* const shared = out.tagged              ? "--tagged"
+                             : out.jobs > 1          ? "-j"
+                             : args.has("partition") ? "-p"
+                                                     : nullptr;
+  if (shared != nullptr)
+    return fail(Errc::kUsage, fmt::format("--state cannot be used with {}, which would let two "
+                                          "updates of a key overtake each other",
+                                          shared));
+  if (inputs.contains(*out.state) || out.state == out.to || out.state == out.dead_letter ||
+      out.other_outputs.contains(*out.state))
+    return fail(Errc::kUsage, "--state needs a topic of its own");
+  if (out.stream) return {};
+  out.commits_each = true;
+  out.jobs = 1;
+  return {};
+}
+
+}  // namespace
+
+Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out) {
+  out.exec = args.value("exec");
+  out.run = args.list("run");
+  TRY(read_exec_options(args, produce, out));
+  return read_exec_failure_options(args, out);
+}
+
+Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions& out) {
+  out.name = args.value("group");
+  if (out.name && (out.name->empty() || out.name->size() > kClassicStringMax))
+    return fail(Errc::kUsage, fmt::format("--group needs a name of 1 to {} bytes, not '{}'",
+                                          kClassicStringMax, out.name->substr(0, 40)));
+  out.offsets_file = args.value("offsets-file");
+  if (out.offsets_file && out.offsets_file->empty())
+    return fail(Errc::kUsage, "--offsets-file needs a file");
+  for (const std::string_view name : {"reset", "commit", "ack-fd"})
+    if (args.has(name) && !out.commits())
+      return fail(Errc::kUsage, fmt::format("--{} requires -g or --offsets-file", name));
+  if (out.stored && !out.commits())
+    return fail(Errc::kUsage, "-o stored requires -g or --offsets-file");
+  if (out.commits()) TRY(exclusive(args, {"group", "tail"}));
+  if (out.commits()) TRY(exclusive(args, {"offsets-file", "tail"}));
+  TRY(exclusive(args, {"exec", "ack-fd"}));
+  out.commits_each = args.value("commit") == "each";
+  if (!out.commits_each) TRY(exclusive(args, {"exec", "commit"}));
+  TRY(exclusive(args, {"ack-fd", "commit"}));
+  const std::string reset = args.value("reset").value_or("earliest");
+  out.reset = reset == "earliest" ? ResetPolicy::kEarliest
+              : reset == "error"  ? ResetPolicy::kError
+                                  : ResetPolicy::kLatest;
+  if (out.reset == ResetPolicy::kLatest && reset != "latest") {
+    const auto time = parse_bound(reset, now);
+    if (!time || time->kind != Bound::Kind::kTime)
+      return fail(Errc::kUsage,
+                  fmt::format("--reset takes earliest, latest, error or a time such as 1h, "
+                              "2026-01-31 or @1769860800, not '{}'",
+                              reset));
+    if (!args.has("quiet")) report_time(say, *time);
+    out.reset_time = TimestampMs(time->value);
+  }
+  const std::string commit = args.value("commit").value_or("written");
+  out.commit = commit == "end"     ? CommitRule::kEnd
+               : commit == "never" ? CommitRule::kNever
+                                   : CommitRule::kWritten;
+  TRY(read_program_options(args, false, out));
+  TRY(check_dead_letter(args, out));
+  TRY(read_state(args, out));
+  if (const auto fd = args.value("ack-fd")) {
+    TRY_ASSIGN(const std::int64_t n, read_number("ack-fd", *fd, 0, kFdMax));
+    out.ack_fd = static_cast<int>(n);
+    const int flags = ::fcntl(*out.ack_fd, F_GETFL);
+    if (flags < 0 || (flags & O_ACCMODE) == O_WRONLY)
+      return fail(Errc::kUsage,
+                  fmt::format("--ack-fd {}: no such descriptor is open for reading", n));
+  }
+  if (out.exec || out.ack_fd || out.to) out.commit = CommitRule::kReported;
+  return {};
+}
+
+Result<void> open_result_encoder(const schema::SerdeOptions& schemas, bool json_records,
+                                 GroupOptions& out) {
+  if (!schemas.value_schema || !out.to) return {};
+  TRY_ASSIGN(schema::Serdes serdes, schema::open_serdes(schemas, say));
+  out.encoder = std::make_shared<RecordEncoder>(std::move(serdes), json_records);
+  for (const std::string& topic : out.other_outputs)
+    TRY(out.encoder->prepare(topic));
+  return out.encoder->prepare(*out.to);
+}
+
+}  // namespace spool

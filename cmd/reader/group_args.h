@@ -1,0 +1,19 @@
+#pragma once
+/// Reads the options about groups, commits and programs.
+
+#include "cli/options.h"
+#include "reading/group_options.h"
+
+namespace spool {
+
+/// Errc::kUsage for what contradicts itself.
+[[nodiscard]] Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions& out);
+/// The part of that which is about --exec. In `produce`, --rate is not about the program, nor is
+/// --linger without --batch.
+[[nodiscard]] Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out);
+/// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails
+/// before any command runs.
+[[nodiscard]] Result<void> open_result_encoder(const schema::SerdeOptions& schemas,
+                                               bool json_records, GroupOptions& out);
+
+}  // namespace spool

@@ -1,0 +1,162 @@
+#include "files/file_names.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <dirent.h>
+#include <filesystem>
+#include <fnmatch.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+namespace spool {
+namespace {
+
+/// Removes the first part of a path and the slashes after it.
+std::string take_path_part(std::string_view& path) {
+  const std::string part(path.substr(0, path.find('/')));
+  path.remove_prefix(std::min(path.find_first_not_of('/', part.size()), path.size()));
+  return part;
+}
+
+/// `folder` is empty or ends in a slash.
+void walk_glob(const std::string& folder, std::string_view glob, GlobMatches& out) {
+  std::string_view rest = glob;
+  const std::string part = take_path_part(rest);
+  const auto go_to = [&](const std::string& path) {
+    if (rest.empty()) return out.names.push_back(path);
+    walk_glob(path + '/', rest, out);
+  };
+  const bool literal = part.find_first_of("*?[\\") == std::string::npos;
+  if (literal && !rest.empty() && ::access((folder + part + '/').c_str(), F_OK) == 0)
+    return go_to(folder + part);
+  DIR* const dir = ::opendir(folder.empty() ? "." : folder.c_str());
+  if (dir == nullptr && literal && ::access((folder + part).c_str(), F_OK) == 0)
+    return go_to(folder + part);
+  if (dir == nullptr) {
+    if (const int e = errno; e != ENOENT && e != ENOTDIR && e != ELOOP)
+      out.unreadable.push_back({Errc::kIo, e, "cannot list the folder '" + folder + "'"});
+    return;
+  }
+  out.folders.push_back(absolute_name(folder.empty() ? "./" : folder));
+  std::vector<std::string> found;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's own
+  while (const dirent* entry = ::readdir(dir))
+    if (const std::string name = static_cast<const char*>(entry->d_name);
+        name != "." && name != ".." && ::fnmatch(part.c_str(), name.c_str(), FNM_PERIOD) == 0)
+      found.push_back(folder + name);
+  ::closedir(dir);
+  if (part == "**" && !rest.empty()) walk_glob(folder, rest, out);
+  for (const std::string& path : found) {
+    struct stat st{};
+    if (part == "**" && ::lstat(path.c_str(), &st) == 0 && S_ISDIR(st.st_mode)) {
+      walk_glob(path + '/', glob, out);
+    } else if (part != "**" || rest.empty()) {
+      go_to(path);
+    }
+  }
+}
+
+}  // namespace
+
+std::string absolute_name(const std::string& name) {
+  std::error_code error;
+  const auto path = std::filesystem::absolute(name, error);
+  return error ? name : path.lexically_normal().string();
+}
+
+std::string real_name(const std::string& name) {
+  std::error_code error;
+  const auto path = std::filesystem::weakly_canonical(name, error);
+  return absolute_name(error ? name : path.string());
+}
+
+std::string folder_name(const std::string& path) {
+  return path.substr(0, path.rfind('/') + 1);
+}
+
+bool is_file_glob(const std::string& argument) {
+  return argument.find_first_of("*?[") != std::string::npos &&
+         ::access(argument.c_str(), F_OK) != 0;
+}
+
+GlobMatches expand_file_glob(const std::string& glob) {
+  GlobMatches out;
+  const std::size_t root = std::min(glob.find_first_not_of('/'), glob.size());
+  walk_glob(glob.substr(0, root), std::string_view(glob).substr(root), out);
+  std::ranges::sort(out.names);
+  out.names.erase(std::unique(out.names.begin(), out.names.end()), out.names.end());
+  return out;
+}
+
+bool file_glob_matches(std::string_view glob, std::string_view path) {
+  while (!glob.empty() && !path.empty()) {
+    const std::string part = take_path_part(glob);
+    if (part == "**") {
+      while (!glob.empty() && !path.empty() && !file_glob_matches(glob, path))
+        (void)take_path_part(path);
+      return !path.empty();
+    }
+    if (::fnmatch(part.c_str(), take_path_part(path).c_str(), 0) != 0) return false;
+  }
+  return glob.empty() && path.empty();
+}
+
+std::string_view unpacked_name(std::string_view path) {
+  for (const std::string_view suffix : {".gz", ".zst"})
+    if (path.ends_with(suffix)) return path.substr(0, path.size() - suffix.size());
+  return path;
+}
+
+std::vector<std::string> rotation_bases(std::string_view path) {
+  std::vector<std::string> out;
+  const std::string_view plain = unpacked_name(path);
+  if (plain != path) out.emplace_back(plain);
+  constexpr std::size_t kDateDigits = 8;
+  const std::size_t suffix = plain.find_last_not_of("0123456789.-_:T") + 1;
+  for (std::size_t at = plain.size(); at-- > std::max<std::size_t>(suffix, 1);) {
+    const std::string_view number = plain.substr(at + 1);
+    // `part-2` is a file of its own, so a dash must be followed by a date.
+    const bool dash = (plain[at] == '-' || plain[at] == '_') && number.size() >= kDateDigits;
+    if ((dash || plain[at] == '.') && number.find_first_of("0123456789") == 0)
+      out.emplace_back(plain.substr(0, at));
+  }
+  return out;
+}
+
+bool is_rotation_of(std::string_view path, std::string_view base) {
+  return path.starts_with(base) && std::ranges::count(rotation_bases(path), base) > 0;
+}
+
+bool is_rotation_with_extension(std::string_view path, std::string_view base) {
+  const std::size_t dot = base.rfind('.');
+  path = unpacked_name(path);
+  return dot != std::string_view::npos && dot > base.rfind('/') + 1 &&
+         path.ends_with(base.substr(dot)) &&
+         is_rotation_of(path.substr(0, path.size() - (base.size() - dot)), base.substr(0, dot));
+}
+
+bool is_backup_of(std::string_view path, std::string_view base) {
+  if (!path.starts_with(base)) return false;
+  path.remove_prefix(base.size());
+  return path.ends_with('~') || path == ".bak" || path == ".orig";
+}
+
+bool is_named_like(std::string_view path, std::string_view base) {
+  const std::size_t name = base.rfind('/') + 1;
+  const std::size_t dot = base.rfind('.');
+  const std::string_view stem = base.substr(0, dot > name ? dot : base.size());
+  return path.starts_with(stem) && path.rfind('/') + 1 == name;
+}
+
+std::map<std::string, std::uint64_t> list_folder(const std::string& folder) {
+  std::map<std::string, std::uint64_t> out;
+  DIR* const dir = ::opendir(folder.c_str());
+  if (dir == nullptr) return out;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's own
+  while (const dirent* entry = ::readdir(dir))
+    out.emplace(folder + static_cast<const char*>(entry->d_name), entry->d_ino);
+  ::closedir(dir);
+  return out;
+}
+
+}  // namespace spool

@@ -1,0 +1,25 @@
+#pragma once
+/// The options of produce that say which files are loaded, and how.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "format/framing.h"
+
+namespace spool {
+
+struct FileOptions {
+  std::vector<std::string> files;
+  std::optional<std::string> resume;  ///< the state file
+  /// By --settle or --complete: a file without writers is finished after so long without a change.
+  std::optional<std::int64_t> settle_ms;
+  std::optional<std::string> after;  ///< the folder for finished files; empty to delete them
+  bool skip_existing = false;
+  bool follow = false;
+  FramingOptions framing;
+  std::optional<double> rate;  ///< records a second
+};
+
+}  // namespace spool

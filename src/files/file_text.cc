@@ -1,0 +1,186 @@
+#include "files/file_text.h"
+
+#include <cerrno>
+#include <csignal>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "backend/signals.h"
+#include "base/crc32c.h"
+#include "io/owner.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kTextPieceBytes = std::size_t{128} << 10;
+constexpr std::size_t kMagicBytes = 16;
+
+tl::unexpected<Error> file_error(Errc missing, const std::string& path) {
+  const int e = errno;
+  return fail(Error{e == ENOENT || e == ENOTDIR ? missing : Errc::kIo, e,
+                    fmt::format("cannot open '{}'{}", path, e == EACCES ? owner_note(path) : "")});
+}
+
+Result<FileVersion> version_at(int fd, const char* relative, const std::string& path) {
+  struct statx st{};
+  if (::statx(fd, relative, AT_EMPTY_PATH, STATX_BASIC_STATS | STATX_BTIME, &st) != 0)
+    return file_error(Errc::kNotFound, path);
+  if (!S_ISREG(st.stx_mode))
+    return fail(Errc::kUnsupported,
+                fmt::format("'{}' is not a regular file, which --resume and -f require", path));
+  const auto nanos = [](const statx_timestamp& t) {
+    constexpr std::int64_t kSecondsMax = 9'000'000'000;
+    return std::clamp<std::int64_t>(t.tv_sec, 0, kSecondsMax) * 1'000'000'000 + t.tv_nsec;
+  };
+  const std::int64_t birth =
+      (st.stx_mask & STATX_BTIME) != 0
+          ? nanos(st.stx_btime)
+          : static_cast<std::int64_t>(makedev(st.stx_dev_major, st.stx_dev_minor));
+  return FileVersion{
+      {st.stx_ino, birth}, static_cast<std::int64_t>(st.stx_size), nanos(st.stx_mtime)};
+}
+
+}  // namespace
+
+Result<FileVersion> version_of(const std::string& path) {
+  return version_at(AT_FDCWD, path.c_str(), path);
+}
+
+Result<std::shared_ptr<OpenFile>> OpenFile::open(const std::string& path, FileId id) {
+  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  if (fd < 0) return file_error(Errc::kDeleted, path);
+  auto file = std::make_shared<OpenFile>(fd, path);
+  const auto version = file->version();
+  if (version && version->id == id) return file;
+  return fail(Errc::kDeleted, fmt::format("'{}' was replaced", path));
+}
+
+OpenFile::~OpenFile() {
+  ::close(fd_);
+}
+
+Result<FileVersion> OpenFile::version() const {
+  return version_at(fd_, "", path_);
+}
+
+Result<std::size_t> OpenFile::read(std::int64_t at, std::size_t bytes, Buffer& out) const {
+  out.make_room(bytes);
+  std::size_t done = 0;
+  while (done < bytes) {
+    const ssize_t n = ::pread(fd_, out.end(), bytes - done, at + static_cast<off_t>(done));
+    if (n == 0) break;
+    if (n < 0 && errno == EINTR) continue;
+    if (n < 0) return fail(Error{Errc::kIo, errno, fmt::format("cannot read '{}'", path_)});
+    done += static_cast<std::size_t>(n);
+    out.resize(out.size() + static_cast<std::size_t>(n));
+  }
+  return done;
+}
+
+OpenFile::Writers OpenFile::writers() const {
+  // A writer that opens the file during the lease causes a signal; SIGURG is ignored by default.
+  if (::fcntl(fd_, F_SETSIG, SIGURG) != 0) return Writers::kUnknown;
+  if (::fcntl(fd_, F_SETLEASE, F_RDLCK) != 0)
+    return errno == EAGAIN ? Writers::kSome : Writers::kUnknown;
+  (void)::fcntl(fd_, F_SETLEASE, F_UNLCK);
+  return Writers::kNone;
+}
+
+Sample Sample::of(std::string_view text) {
+  return {std::ssize(text), crc32c(as_bytes(text))};
+}
+
+void Sample::extend(std::string_view text) {
+  bytes += std::ssize(text);
+  crc = crc32c_extend(crc, as_bytes(text));
+}
+
+bool Sample::begins(std::string_view text) const {
+  return of(text.substr(0, static_cast<std::size_t>(bytes))) == *this;
+}
+
+Result<FileText> FileText::open(const OpenFile& file, Decoding decoding, std::int64_t size) {
+  FileText text(file, size);
+  Buffer magic;
+  TRY(file.read(0, kMagicBytes, magic));
+  if (decoding.unpack) text.unpacker_ = Unpacker::open(magic.text(), file.path());
+  if (!decoding.transcode) {
+    if (decoding.marked && (text.unpacker_ || JsonTranscoder::has_mark(magic.text())))
+      text.transcoder_.emplace(true);
+    return text;
+  }
+  const std::string before(magic.text());
+  JsonTranscoder().convert(magic, 0, false);
+  if (text.unpacker_ || magic.text() != before) text.transcoder_.emplace();
+  return text;
+}
+
+Result<std::size_t> FileText::read_file(Buffer& out, std::size_t bytes) {
+  const auto left = static_cast<std::size_t>(std::max<std::int64_t>(size_ - read_, 0));
+  TRY_ASSIGN(const std::size_t got, file_->read(read_, std::min(bytes, left), out));
+  read_ += static_cast<std::int64_t>(got);
+  return got;
+}
+
+Result<std::size_t> FileText::read_unpacked(Buffer& out, std::size_t bytes) {
+  if (!unpacker_) return read_file(out, bytes);
+  const std::size_t before = out.size();
+  while (out.size() == before) {
+    if (unpacker_->hungry()) {
+      TRY_ASSIGN(const std::size_t got, read_file(unpacker_->input(), kTextPieceBytes));
+      if (got == 0) break;
+    }
+    TRY(unpacker_->drain(out, bytes));
+  }
+  return out.size() - before;
+}
+
+Result<std::size_t> FileText::read(Buffer& out, std::size_t bytes) {
+  if (bytes == 0) return bytes;
+  std::size_t got = 0;
+  if (transcoder_ && !(transcoder_->passes_unchanged() && transcoded_.empty())) {
+    while (transcoded_.empty()) {
+      TRY_ASSIGN(got, read_unpacked(transcoded_, std::max(bytes, kMagicBytes)));
+      transcoder_->convert(transcoded_, 0, got == 0 && unpacker_ && end());
+      if (got == 0) break;
+    }
+    got = std::min(bytes, transcoded_.size());
+    out.append(transcoded_.bytes().first(got));
+    transcoded_.consume_front(got);
+  } else {
+    TRY_ASSIGN(got, read_unpacked(out, bytes));
+  }
+  position_ += static_cast<std::int64_t>(got);
+  return got;
+}
+
+Result<std::string> FileText::start(std::size_t bytes) {
+  Buffer out;
+  for (;;) {
+    const auto got = read(out, bytes - out.size());
+    if (!got && got.error().code != Errc::kInvalid) return fail(got.error());
+    if (!got || *got == 0) return std::string(out.text());
+  }
+}
+
+Result<std::string> FileText::skip_to(std::int64_t position, Sample* all) {
+  if (plain() && all == nullptr)
+    read_ = position_ = std::max(position_, position - std::int64_t{kTailBytes});
+  Buffer piece;
+  for (;;) {
+    piece.consume_front(piece.size() - std::min(piece.size(), kTailBytes));
+    const std::size_t before = piece.size();
+    TRY_ASSIGN(
+        const std::size_t got,
+        read(piece, std::min(kTextPieceBytes, static_cast<std::size_t>(position - position_))));
+    if (got == 0) return std::string(piece.text());
+    if (all != nullptr) all->extend(piece.text().substr(before));
+    if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
+  }
+}
+
+}  // namespace spool

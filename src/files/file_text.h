@@ -1,0 +1,109 @@
+#pragma once
+/// A regular file that may change while it is read, and its text: unpacked, and UTF-8 if it is
+/// UTF-16. Positions count bytes of the text.
+
+#include <compare>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/json_transcoder.h"
+#include "files/unpacker.h"
+
+namespace spool {
+
+/// Survives a rename, and a reboot that renumbers the devices. All zero for no file.
+struct FileId {
+  std::uint64_t inode = 0;
+  std::int64_t birth = 0;  ///< nanoseconds, or the device where the file system does not say
+  auto operator<=>(const FileId&) const = default;
+};
+
+struct FileVersion {
+  FileId id;
+  std::int64_t size = 0;
+  std::int64_t modified_ns = 0;
+  auto operator<=>(const FileVersion&) const = default;
+};
+
+/// Follows symbolic links. Errc::kNotFound, or Errc::kUnsupported for what is not a regular file.
+[[nodiscard]] Result<FileVersion> version_of(const std::string& path);
+
+class OpenFile {
+ public:
+  /// Errc::kDeleted if `path` does not lead to the file `id` any more.
+  [[nodiscard]] static Result<std::shared_ptr<OpenFile>> open(const std::string& path, FileId id);
+  OpenFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+  ~OpenFile();
+  OpenFile(const OpenFile&) = delete;
+  OpenFile& operator=(const OpenFile&) = delete;
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] Result<FileVersion> version() const;
+  /// Appends up to `bytes`; fewer only at the end of the file.
+  [[nodiscard]] Result<std::size_t> read(std::int64_t at, std::size_t bytes, Buffer& out) const;
+  enum class Writers : std::uint8_t { kNone, kSome, kUnknown };
+  /// Whether a process has it open for writing. The kernel tells only the owner and root.
+  [[nodiscard]] Writers writers() const;
+
+ private:
+  const int fd_;
+  const std::string path_;
+};
+
+/// The CRC-32C of so many bytes.
+struct Sample {
+  std::int64_t bytes = 0;
+  std::uint32_t crc = 0;
+
+  [[nodiscard]] static Sample of(std::string_view text);
+  void extend(std::string_view text);
+  [[nodiscard]] bool begins(std::string_view text) const;
+  auto operator<=>(const Sample&) const = default;
+};
+
+class FileText {
+ public:
+  struct Decoding {
+    bool unpack = false;
+    bool transcode = false;
+    bool marked = false;  ///< else UTF-16 is still transcoded if it has a byte order mark
+  };
+  static constexpr std::size_t kTailBytes = 1024;
+
+  /// Reads no further than `size` bytes of the file, which must outlive the result.
+  [[nodiscard]] static Result<FileText> open(const OpenFile& file, Decoding decoding,
+                                             std::int64_t size = INT64_MAX);
+
+  [[nodiscard]] bool packed() const { return unpacker_ != nullptr; }
+  /// Whether positions are those of the file.
+  [[nodiscard]] bool plain() const { return !unpacker_ && !transcoder_; }
+  [[nodiscard]] std::int64_t position() const { return position_; }
+  [[nodiscard]] std::int64_t file_position() const { return read_; }
+
+  /// Appends up to `bytes`, and returns their number: 0 at the end.
+  [[nodiscard]] Result<std::size_t> read(Buffer& out, std::size_t bytes);
+  /// The first `bytes`, or as many as can be decoded. Only as the first call.
+  [[nodiscard]] Result<std::string> start(std::size_t bytes);
+  /// Moves forward to `position`, or to the end if that comes first. Returns the last kTailBytes
+  /// passed. With `all`, reads every byte on the way and adds it to that sample.
+  [[nodiscard]] Result<std::string> skip_to(std::int64_t position, Sample* all = nullptr);
+  /// After read() has returned 0: an error if the text is cut off inside a compressed block.
+  [[nodiscard]] Result<void> end() const { return unpacker_ ? unpacker_->end() : Result<void>(); }
+
+ private:
+  FileText(const OpenFile& file, std::int64_t size) : file_(&file), size_(size) {}
+  [[nodiscard]] Result<std::size_t> read_file(Buffer& out, std::size_t bytes);
+  [[nodiscard]] Result<std::size_t> read_unpacked(Buffer& out, std::size_t bytes);
+
+  const OpenFile* file_;
+  std::int64_t size_;
+  std::int64_t read_ = 0;
+  std::int64_t position_ = 0;
+  std::unique_ptr<Unpacker> unpacker_;
+  std::optional<JsonTranscoder> transcoder_;
+  Buffer transcoded_;  ///< not returned yet
+};
+
+}  // namespace spool

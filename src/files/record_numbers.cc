@@ -1,0 +1,96 @@
+#include "files/record_numbers.h"
+
+#include <algorithm>
+
+namespace spool {
+namespace {
+
+/// So many records of a source share a seed of the partitioner, and a partition if they lack keys.
+constexpr std::int64_t kSeedRun = 4096;
+constexpr std::string_view kFilesTopic = "file";
+
+std::size_t partitions_to_use(ResumeFile& file, const TopicProducer& topic) {
+  const auto rule = file.pin_rule(topic.name(), {false, topic.info().partitions});
+  // On a cluster an interrupted run has left nothing that a rerun must match.
+  return file.state.transactional_id.empty() ? rule.partitions.size() : topic.partition_count();
+}
+
+}  // namespace
+
+RecordNumbers::RecordNumbers(ResumeFile& file, TopicProducer& topic)
+    : file_(file), topic_(topic), partitions_(partitions_to_use(file, topic)) {
+  std::int32_t source = 0;
+  for (const ResumePoint::Source& known : file.next.sources) {
+    if (known.at.topic != kFilesTopic) {
+      ++source;
+      continue;
+    }
+    const auto number = static_cast<std::size_t>(known.at.partition.value());
+    sources_.resize(std::max(sources_.size(), number + 1), -1);
+    sources_[number] = source++;
+  }
+}
+
+void RecordNumbers::add(std::int32_t file) {
+  const auto number = static_cast<std::size_t>(file);
+  sources_.resize(std::max(sources_.size(), number + 1), -1);
+  if (sources_[number] >= 0) return;
+  sources_[number] = static_cast<std::int32_t>(file_.next.sources.size());
+  file_.next.sources.emplace_back().at = {std::string(kFilesTopic), PartitionId(file)};
+  file_.restart_source(sources_[number], Offset(0));
+}
+
+void RecordNumbers::select(std::int32_t file) {
+  selected_ = source_of(file);
+  seed();
+  for (std::int64_t i = 0; i < next().value() % kSeedRun; ++i)
+    (void)topic_.partition_for(std::nullopt);  // round robin and random depend on the calls before
+}
+
+Offset RecordNumbers::stored_end(std::int32_t source) const {
+  return topic_.stored_ahead(source, std::nullopt).value_or(Offset(-1)) + 1;
+}
+
+bool RecordNumbers::is_ahead(std::int32_t file) {
+  return stored_end(source_of(file)) > file_.source(source_of(file)).next;
+}
+
+void RecordNumbers::abandon(std::int32_t file) {
+  Offset& offset = file_.source(source_of(file)).next;
+  offset = std::max(offset, stored_end(source_of(file)));
+}
+
+void RecordNumbers::seed() {
+  topic_.reseed((static_cast<std::uint64_t>(selected_) << 40) +
+                    static_cast<std::uint64_t>(next().value() / kSeedRun),
+                partitions_);
+}
+
+void RecordNumbers::advance(std::int64_t records) {
+  next() = next() + records;
+  if (records > 0 && next().value() % kSeedRun == 0) seed();
+}
+
+bool RecordNumbers::send(TopicProducer& topic, PartitionId partition, ProducerRecord& record) {
+  record.origin = {selected_, next()};
+  const bool sent = topic.send(partition, record);
+  advance(1);
+  return sent;
+}
+
+std::optional<BatchBuilder::Taken> RecordNumbers::send_delimited(
+    std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
+    std::size_t value_max) {
+  if (partitions_ > 1) {  // up to the next seed
+    std::size_t end = 0;
+    for (std::int64_t n = next().value() % kSeedRun; n < kSeedRun && end != text.size(); ++n)
+      end = std::min(text.find(delimiter, end), text.size() - 1) + 1;
+    text = text.substr(0, end);
+  }
+  const auto taken =
+      topic_.send_delimited(timestamp, text, delimiter, value_max, {selected_, next()});
+  if (taken) advance(taken->records);
+  return taken;
+}
+
+}  // namespace spool

@@ -1,0 +1,40 @@
+#include "format/format_names.h"
+
+#include <array>
+#include <filesystem>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "format/escapes.h"
+
+namespace spool {
+
+Result<void> refuse_format_name(std::string_view format) {
+  static constexpr auto kNames = std::to_array<std::pair<std::string_view, std::string_view>>({
+      {"json", "use -J for JSON"},
+      {"jsonl", "use -J for JSON"},
+      {"ndjson", "use -J for JSON"},
+      {"csv", "columns are written as '%o,%k,%v\\n'"},
+      {"tsv", "columns are written as '%o\\t%k\\t%v\\n'"},
+      {"text", "one value per line is the default"},
+      {"raw", "one value per line is the default"},
+      {"plain", "one value per line is the default"},
+      {"table", "columns are written as '%o %k %v\\n'"},
+  });
+  for (const auto& [name, instead] : kNames)
+    if (format == name)
+      return fail(Errc::kUsage,
+                  fmt::format("--format {} is not a format string: {}", name, instead));
+  if (format.size() < 2 || format.find_first_of("%\\") != std::string_view::npos) return {};
+  std::error_code ignored;
+  if (format.ends_with(".conf") || format.ends_with(".config") || format.ends_with(".properties") ||
+      format.starts_with("/dev/fd/") || std::filesystem::is_regular_file(format, ignored))
+    return fail(Errc::kUsage, fmt::format("-F takes a format, but {} is a file name; use "
+                                          "--command-config FILE for client properties",
+                                          in_quotes(format)));
+  return {};
+}
+
+}  // namespace spool

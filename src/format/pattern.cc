@@ -1,0 +1,296 @@
+#include "format/pattern.h"
+
+#include <algorithm>
+#include <array>
+#include <clocale>
+#include <fnmatch.h>
+#include <langinfo.h>
+#include <locale.h>
+#include <tuple>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "format/byte_scan.h"
+#include "format/utf8.h"
+
+namespace spool {
+
+namespace {
+
+/// Letters and digits that mean something behind a backslash, to the C library.
+constexpr std::string_view kKnown = "wWsSbB123456789";
+
+/// What other languages write, and how it is said here; in brackets where those differ.
+struct Foreign {
+  char letter;
+  std::string_view instead;
+  std::string_view in_brackets;
+};
+constexpr auto kForeign = std::to_array<Foreign>({
+    {'d', "[0-9]", "0-9"},
+    {'D', "[^0-9]", ""},
+    {'w', "", "[:alnum:]_"},
+    {'s', "", "[:space:]"},
+    {'h', "[[:blank:]]", "[:blank:]"},
+    {'t', "[[:blank:]], or a tab as the shell's $'\\t'", "[:blank:]"},
+    {'n', "a line end as the shell's $'\\n'", ""},
+    {'A', "^", ""},
+    {'z', "$", ""},
+    {'Z', "$", ""},
+});
+
+bool is_word(char c) {
+  return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z');
+}
+
+/// Where the bracket expression ends that begins at `at`: its closing bracket. One right at the
+/// front is a character, and [:class:] has brackets of its own.
+std::size_t bracket_end(std::string_view text, std::size_t at) {
+  std::size_t i = at + 1;
+  if (i < text.size() && text[i] == '^') ++i;
+  if (i < text.size() && text[i] == ']') ++i;
+  for (; i < text.size() && text[i] != ']'; ++i) {
+    if (text[i] != '[' || i + 1 == text.size()) continue;
+    const char kind = text[i + 1];
+    if (kind != ':' && kind != '.' && kind != '=') continue;
+    const std::size_t end = text.find(std::string{kind, ']'}, i + 2);
+    if (end != std::string_view::npos) i = end + 1;
+  }
+  return i;
+}
+
+std::string advice(char letter, bool in_brackets) {
+  for (const Foreign& f : kForeign) {
+    const std::string_view instead = in_brackets ? f.in_brackets : f.instead;
+    if (f.letter == letter && !instead.empty()) return fmt::format("; write {}", instead);
+  }
+  return {};
+}
+
+/// Errc::kUsage for a backslash that would not mean what its writer thinks.
+Result<void> check_escapes(std::string_view text, std::string_view option) {
+  const auto refuse = [&](std::size_t at, bool in_brackets) {
+    return fail(
+        Errc::kUsage,
+        fmt::format("{} '{}': POSIX regular expressions do not support \\{}{}{}", option, text,
+                    text[at], in_brackets ? " in brackets" : "", advice(text[at], in_brackets)));
+  };
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '[') {
+      // There a backslash is a character. Only what is plainly meant as a class is refused.
+      const std::size_t end = std::min(bracket_end(text, i), text.size());
+      for (; i + 1 < end; ++i)
+        if (text[i] == '\\' && std::string_view("dDwWsS").find(text[i + 1]) != std::string::npos)
+          return refuse(i + 1, true);
+      i = end;
+    } else if (text[i] == '\\' && i + 1 < text.size()) {
+      ++i;
+      if (is_word(text[i]) && kKnown.find(text[i]) == std::string_view::npos)
+        return refuse(i, false);
+    }
+  }
+  return {};
+}
+
+/// As in grep -E, a brace that begins no repetition is an ordinary character.
+std::string with_literal_braces(std::string_view text) {
+  std::string out;
+  for (std::size_t i = 0; i < text.size();) {
+    std::size_t end = text[i] == '[' ? bracket_end(text, i) + 1 : i + (text[i] == '\\' ? 2 : 1);
+    if (text[i] == '{') {
+      const std::size_t close = text.find_first_not_of("0123456789,", i + 1);
+      const bool repeats = i > 0 && close != std::string_view::npos && close > i + 1 &&
+                           text[close] == '}' &&
+                           std::ranges::count(text.substr(i, close - i), ',') < 2;
+      if (!repeats) out += '\\';
+    }
+    end = std::min(end, text.size());
+    out += text.substr(i, end - i);
+    i = end;
+  }
+  return out;
+}
+
+/// The characters that the user writes; of his locale nothing else is taken.
+struct UserLocale {
+  locale_t characters = nullptr;  ///< null where each byte is one, and only ASCII has letters
+  bool utf8 = false;
+};
+
+const UserLocale& user_locale() {
+  static const UserLocale found = [] {
+    UserLocale l;
+    l.characters = ::newlocale(LC_CTYPE_MASK, "", nullptr);
+    if (l.characters == nullptr) return l;  // not installed: as if none was set
+    const std::string_view codeset = ::nl_langinfo_l(CODESET, l.characters);
+    l.utf8 = codeset == "UTF-8";
+    if (codeset == "ANSI_X3.4-1968") ::freelocale(std::exchange(l.characters, nullptr));
+    return l;
+  }();
+  return found;
+}
+
+/// The calling thread has the user's characters as long as this lives.
+class WithCharacters {
+ public:
+  WithCharacters() : before_(::uselocale(user_locale().characters)) {}
+  ~WithCharacters() { ::uselocale(before_); }
+  WithCharacters(const WithCharacters&) = delete;
+  WithCharacters& operator=(const WithCharacters&) = delete;
+
+ private:
+  const locale_t before_;
+};
+
+/// Whether an expression finds the same in UTF-8 when each byte is a character: it has nothing but
+/// ASCII, and nothing that looks at a character outside of it or stands for one; for any number of
+/// them it may, as in `.*`.
+bool same_by_bytes(std::string_view text) {
+  if (!is_ascii(text)) return false;
+  const auto any_number = [&](std::size_t end) { return text.substr(end).starts_with('*'); };
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text[i] == '.' && !any_number(i + 1)) return false;
+    if (text[i] == '\\' && i + 1 < text.size()) {
+      ++i;
+      if (is_word(text[i]) || std::string_view("<>`'").find(text[i]) != std::string_view::npos)
+        return false;
+    } else if (text[i] == '[') {
+      const std::size_t end = std::min(bracket_end(text, i), text.size());
+      const std::string_view inside = text.substr(i + 1, end - i - 1);
+      if (inside.find('[') != std::string_view::npos) return false;
+      if (inside.starts_with('^') && !any_number(std::min(end + 1, text.size()))) return false;
+      i = end;
+    }
+  }
+  return true;
+}
+
+/// To the C library a text ends at a NUL byte, or nothing but a negated bracket matches one. So a
+/// control character stands for it, one that the pattern does not name.
+char stand_in_for_nul(std::string_view pattern) {
+  return pattern.find('\x01') == std::string_view::npos ? '\x01' : '\x7f';
+}
+
+std::string without_nul(std::string_view text, char stand_in) {
+  std::string out(text);
+  std::replace(out.begin(), out.end(), '\0', stand_in);
+  return out;
+}
+
+/// The longest literal part of an expression, and whether that is all of it. Empty if the
+/// expression has operators other than `.`, `.*`, `^` and `$`, or may name the stand-in for NUL.
+std::pair<std::string, bool> longest_literal(std::string_view text) {
+  constexpr std::string_view kOperators = R"(.^$*+?|()[]{}\)";
+  std::string longest;
+  std::string part;
+  bool whole = true;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '.' || c == '^' || c == '$') {
+      if (text.substr(i).starts_with(".*")) ++i;
+      if (part.size() > longest.size()) longest = part;
+      part.clear();
+      whole = false;
+    } else if (c == '\\' && text.find_first_of(kOperators, i + 1) == i + 1) {
+      part += text[++i];
+    } else if (c == '\0' || c == '\x01' ||
+               (c != '}' && c != ']' && kOperators.find(c) != text.npos)) {
+      return {};
+    } else {
+      part += c;
+    }
+  }
+  return {part.size() > longest.size() ? part : longest, whole};
+}
+
+}  // namespace
+
+/// `shown`: as the user wrote it.
+Result<Regex::Compiled> Regex::compile_now(const std::string& text, std::string_view option,
+                                           const std::string& shown, bool ignore_case) {
+  auto regex = std::make_unique<regex_t>();
+  const int problem = ::regcomp(regex.get(), text.c_str(),
+                                REG_EXTENDED | REG_NOSUB | (ignore_case ? REG_ICASE : 0));
+  if (problem == 0) return Compiled(regex.release());
+  std::array<char, 256> why{};
+  ::regerror(problem, regex.get(), why.data(), why.size());
+  return fail(Errc::kUsage, fmt::format("{} '{}': {}", option, shown, why.data()));
+}
+
+Result<Regex> Regex::compile_both(const std::string& text, std::string_view option,
+                                  const std::string& shown, bool ignore_case) {
+  const UserLocale& locale = user_locale();
+  Regex out;
+  out.ascii_ = is_ascii(text);
+  out.nul_ = stand_in_for_nul(text);
+  // In other multibyte encodings, the bytes of one character can occur inside another.
+  if (!ignore_case && (locale.characters == nullptr || locale.utf8))
+    std::tie(out.required_, out.literal_) = longest_literal(text);
+  const bool bytewise = same_by_bytes(text) && (out.ascii_ || !ignore_case);
+  if (locale.characters != nullptr && !(locale.utf8 && (bytewise || !is_utf8(text)))) {
+    const WithCharacters with;
+    TRY_ASSIGN(out.chars_, compile_now(text, option, shown, ignore_case));
+  }
+  auto bytes = compile_now(text, option, shown, ignore_case);
+  if (bytes) {
+    out.bytes_ = std::move(*bytes);
+  } else if (!out.chars_) {
+    return fail(bytes.error());
+  }
+  return out;
+}
+
+Result<Regex> Regex::compile(const std::string& text, std::string_view option, bool ignore_case) {
+  TRY(check_escapes(text, option));
+  return compile_both(with_literal_braces(text), option, text, ignore_case);
+}
+
+std::string Regex::quote(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    if (std::string_view(R"(.^$*+?|()[{\)").find(c) != std::string_view::npos) out += '\\';
+    out += c;
+  }
+  return out;
+}
+
+Result<Regex> Regex::compile_whole(const std::string& text, std::string_view option) {
+  TRY(compile(text, option));  // alone first: "a)(b" is none
+  return compile_both("^(" + with_literal_braces(text) + ")$", option, text, false);
+}
+
+bool Regex::matches(std::string_view text) const {
+  if (find_literal(text, required_) == std::string_view::npos) return false;
+  if (literal_) return true;
+  if (text.find('\0') != std::string_view::npos) return matches(without_nul(text, nul_));
+#ifdef __SANITIZE_ADDRESS__
+  // The sanitizer's regexec() ignores REG_STARTEND and reads up to a NUL.
+  const std::string terminated(text);
+  text = terminated;
+#endif
+  std::array<regmatch_t, 1> span{};
+  span[0].rm_so = 0;
+  span[0].rm_eo = static_cast<regoff_t>(text.size());
+  const auto found = [&](const Compiled& regex) {
+    return ::regexec(regex.get(), text.data(), 1, span.data(), REG_STARTEND) == 0;
+  };
+  const bool by_bytes =
+      !chars_ || (bytes_ && ((ascii_ && is_ascii(text)) || (user_locale().utf8 && !is_utf8(text))));
+  if (by_bytes) return found(bytes_);
+  const WithCharacters with;
+  return found(chars_);
+}
+
+bool glob_matches(const std::string& glob, std::string_view text) {
+  const std::string terminated = without_nul(text, stand_in_for_nul(glob));
+  const auto found = [&] { return ::fnmatch(glob.c_str(), terminated.c_str(), 0) == 0; };
+  if (is_ascii(glob) && is_ascii(text)) return found();
+  const UserLocale& locale = user_locale();
+  if (locale.characters == nullptr || (locale.utf8 && !(is_utf8(glob) && is_utf8(text))))
+    return found();
+  const WithCharacters with;
+  return found();
+}
+
+}  // namespace spool

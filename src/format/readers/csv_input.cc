@@ -1,0 +1,513 @@
+#include "format/readers/csv_input.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/buffer.h"
+#include "base/csv.h"
+#include "format/escapes.h"
+#include "format/json_record.h"
+#include "format/utf8.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kCsvSeparators = "\t,;|";
+constexpr std::string_view kEndOfDump = "\\.";
+constexpr std::string_view kEscapedAdvice =
+    "; if quotes are ordinary characters, as in a database's dump, use --input tsv-escaped";
+
+bool is_csv_number(std::string_view text) {
+  return text.find_first_of("0123456789") != text.npos &&
+         text.find_first_not_of("0123456789+-.,:/ ") == text.npos;
+}
+
+/// The size of the LF, CR or CRLF at the start of `text`.
+std::size_t csv_line_end(std::string_view text) {
+  return text.starts_with("\r\n") ? 2 : text.starts_with('\n') || text.starts_with('\r') ? 1 : 0;
+}
+
+std::int64_t count_csv_lines(std::string_view text) {
+  std::int64_t lines = 0;
+  for (const char end : {'\r', '\n'})
+    for (std::size_t at = text.find(end); at != text.npos; at = text.find(end, at + 1))
+      if (end == '\r' || at == 0 || text[at - 1] != '\r') ++lines;
+  return lines;
+}
+
+std::string_view csv_encoding_problem(std::string_view row) {
+  if (row.find('\0') != row.npos) return "found a NUL byte or invalid UTF-16, so this is not text";
+  if (is_utf8(row)) return {};
+  return "invalid UTF-8; convert the file, for example with iconv -f WINDOWS-1252 -t UTF-8";
+}
+
+/// Takes the escape after a backslash, by the rules of PostgreSQL, which include those of MySQL.
+char take_tsv_escape(std::string_view& text) {
+  constexpr std::string_view kLetters = "bfnrtv";
+  const char first = text.front();
+  const bool hex = first == 'x' && text.find_first_of("0123456789abcdefABCDEF", 1) == 1;
+  if (!hex && (first < '0' || first > '7')) {
+    text.remove_prefix(1);
+    return kLetters.find(first) != kLetters.npos ? "\b\f\n\r\t\v"[kLetters.find(first)] : first;
+  }
+  const std::string_view digits = text.substr(hex ? 1 : 0, hex ? 2 : 3);
+  unsigned value = 0;
+  const char* const end = std::from_chars(digits.begin(), digits.end(), value, hex ? 16 : 8).ptr;
+  text.remove_prefix(static_cast<std::size_t>(end - text.data()));
+  return static_cast<char>(value);
+}
+
+bool is_total_label(std::string_view text) {
+  constexpr auto kLabels =
+      std::to_array<std::string_view>({"total", "totals", "subtotal", "grand total", "sum"});
+  if (text.ends_with(':')) text.remove_suffix(1);
+  return std::ranges::any_of(kLabels, [&](std::string_view label) {
+    return std::ranges::equal(label, text, [](char a, char b) { return a == (b | ' '); });
+  });
+}
+
+class CsvObjectReader final : public RecordReader {
+ public:
+  CsvObjectReader(CsvOptions options, InputMark from, std::string_view dialect)
+      : options_(std::move(options)), lines_(from.number), after_cr_((from.context & 1) != 0) {
+    // The caller may have taken the dialect later than the mark.
+    const std::size_t end = dialect.find('\n');
+    if ((from.context & 2) != 0 && end != dialect.npos)
+      (void)set_header(dialect.substr(0, end), dialect.substr(end + 1));
+  }
+
+  [[nodiscard]] InputMark mark() const override {
+    return {lines_, (header_.empty() ? 0 : 2) | (after_cr_ ? 1 : 0)};
+  }
+  [[nodiscard]] std::string dialect() const override {
+    return header_.empty() ? std::string() : separators_ + '\n' + header_;
+  }
+
+  Piece next(std::string_view buffer, bool eof) override {
+    line = lines_ + 1;
+    if (buffer.empty()) return {eof ? Kind::kEnd : Kind::kNeedMore, 0, {}};
+    // In a dump of one column, an empty line is an empty string.
+    const std::size_t columns = options_.has_header ? names_.size() : options_.columns.size();
+    if (csv_line_end(buffer) > 0 && !(options_.escaped && columns == 1 && !after_cr_)) {
+      if (after_cr_ && buffer[0] == '\n') --lines_;
+      return consume(Kind::kSkipped, buffer, 0, 0);
+    }
+    if (header_.empty() && buffer.starts_with(kUtf8Bom)) {
+      searched_ = 0;
+      return {Kind::kSkipped, kUtf8Bom.size(), {}};
+    }
+    const bool over = buffer.size() > kCsvInputBytesMax;
+    buffer = buffer.substr(0, kCsvInputBytesMax + 1);
+    const bool last = eof && !over;
+    Piece piece;
+    // Only a line end can complete a row, so a long one is not scanned after every read.
+    if (last || searched_ == 0 || buffer.find_first_of("\r\n", searched_) != buffer.npos)
+      piece = header_.empty() ? begin_table(buffer, last) : row(buffer, last);
+    searched_ = piece.kind == Kind::kNeedMore ? buffer.size() : 0;
+    if (piece.kind != Kind::kNeedMore || !over) return piece;
+    return fatal(fmt::format("the row exceeds the limit of {} bytes, or a quote is not closed",
+                             kCsvInputBytesMax));
+  }
+
+ private:
+  /// A row that is not empty, split at every possible separator.
+  struct Candidate {
+    std::size_t start = 0;
+    std::string_view text;
+    std::int64_t line = 0;
+    std::string separators;  ///< each one outside quotes, in order
+    bool lone_cell = false;  ///< only the first cell has text
+  };
+
+  Piece fatal(std::string why) { return {Kind::kFatal, 0, problem_ = std::move(why)}; }
+
+  /// As CsvScanner::scan(). A row with escapes is rewritten with quotes first.
+  std::size_t scan(std::string_view text) {
+    nulls_.clear();
+    if (!options_.escaped) return scanner_.scan(text);
+    const std::size_t special = text.find_first_of("\\\"\r\n");
+    if (special == text.npos || text[special] == '\n') return scanner_.scan(text);
+    requoted_ = '"';
+    std::size_t cell = 0;
+    std::string_view rest = text;
+    for (bool first = true;
+         !rest.empty() && !rest.starts_with('\n') && !rest.starts_with("\r\n");) {
+      char c = rest.front();
+      rest.remove_prefix(1);
+      if (c == '\t') {
+        requoted_ += "\"\t\"";
+        ++cell;
+        first = true;
+        continue;
+      }
+      if (c == '\\' && !rest.empty()) {
+        if (first && rest.starts_with('N') && rest.substr(1, 1).find_first_not_of("\t\r\n") != 0)
+          nulls_.push_back(cell);
+        c = take_tsv_escape(rest);
+      }
+      requoted_.append(c == '"' ? 2 : 1, c);
+      first = false;
+    }
+    (void)scanner_.scan(requoted_ += '"');
+    return text.size() - rest.size();
+  }
+
+  /// Before the first row: finds the header, unless the options or a rotation supply it.
+  Piece begin_table(std::string_view buffer, bool eof) {
+    if (!options_.has_header) {
+      const std::string separator(1, options_.separator != '\0' ? options_.separator : ',');
+      std::string header;
+      for (const CsvOptions::Column& column : options_.columns)
+        header += (header.empty() ? "" : separator) +
+                  (options_.escaped ? column.name : '"' + column.name + '"');
+      return begin_with(separator, header, buffer, eof);
+    }
+    const std::size_t end = options_.inherited.find('\n');
+    if (end == std::string::npos) return find_header(buffer, eof);
+    const std::string separators = options_.inherited.substr(0, end);
+    const std::string header = options_.inherited.substr(end + 1);
+    scanner_ = CsvScanner(separators, kCsvInputColumnsMax);
+    (void)scan(header);
+    std::set<std::string, std::less<>> names;
+    for (const CsvCell& cell : scanner_.cells())
+      names.emplace(cell.text);
+    const std::size_t count = scanner_.cells().size();
+    if (scan(buffer) == buffer.size() && !eof) return {};
+    // A header that has changed keeps some of its names, or their number changes too.
+    if (scanner_.malformed() || scanner_.cells().size() != count ||
+        std::ranges::any_of(scanner_.cells(),
+                            [&](auto& c) { return !c.text.empty() && names.contains(c.text); }))
+      return find_header(buffer, eof);
+    const Piece piece = begin_with(separators, header, buffer, eof);
+    warning = fmt::format("storing this line as data, with the columns of the rotated file: {}",
+                          in_quotes(header));
+    return piece;
+  }
+
+  Piece begin_with(const std::string& separators, const std::string& header,
+                   std::string_view buffer, bool eof) {
+    if (const std::string problem = set_header(separators, header); !problem.empty())
+      return fatal(problem);
+    return row(buffer, eof);
+  }
+
+  /// Consumes `bytes`, which hold `inner_lines` line ends, and the line end after them.
+  Piece consume(Kind kind, std::string_view buffer, std::size_t bytes, std::int64_t inner_lines) {
+    const std::size_t end = csv_line_end(buffer.substr(bytes));
+    lines_ += inner_lines + (end > 0 ? 1 : 0);
+    after_cr_ = buffer[bytes + end - 1] == '\r';
+    searched_ = 0;
+    return {kind, bytes + end, kind == Kind::kRecord ? object_.text() : problem_};
+  }
+
+  static bool is_empty_row(const CsvScanner& scanner) {
+    return !scanner.malformed() &&
+           std::ranges::all_of(scanner.cells(), [](const CsvCell& c) { return c.text.empty(); });
+  }
+
+  /// Reads the next row from `at` that is not empty; `out.text` is empty at the end of the input.
+  /// False if more input is needed.
+  bool look_ahead(std::string_view buffer, bool eof, std::size_t& at, Candidate& out) {
+    for (out = {}; at < buffer.size() && out.text.empty();) {
+      const std::string_view text = buffer.substr(at, scan(buffer.substr(at)));
+      if (at + text.size() == buffer.size() && !eof) return false;
+      if (!is_empty_row(scanner_) && text.find_first_not_of(' ') != text.npos) {
+        out = {at, text, line + count_csv_lines(buffer.substr(0, at)), {}, true};
+        for (const CsvCell& cell : scanner_.cells()) {
+          if (!out.separators.empty() && !cell.text.empty()) out.lone_cell = false;
+          if (cell.separator != '\0') out.separators += cell.separator;
+        }
+      }
+      at += text.size();
+      at += csv_line_end(buffer.substr(at));
+    }
+    return eof || !out.text.empty();
+  }
+
+  /// Consumes everything up to the end of the header at once, so that no mark lies in between.
+  Piece find_header(std::string_view buffer, bool eof) {
+    std::string separators(options_.separator != '\0' ? std::string_view(&options_.separator, 1)
+                                                      : kCsvSeparators);
+    std::size_t at = 0;
+    const std::string_view first_line = buffer.substr(0, buffer.find_first_of("\r\n"));
+    const std::size_t quotes = first_line.starts_with('"') && first_line.ends_with('"') ? 1 : 0;
+    if (first_line.size() == 5 + 2 * quotes && first_line.substr(quotes, 4) == "sep=" &&
+        is_ascii(first_line)) {
+      if (options_.separator == '\0') separators = first_line[4 + quotes];
+      at = first_line.size();
+    }
+    scanner_ = CsvScanner(separators, kCsvInputColumnsMax);
+    Candidate first;
+    if (!look_ahead(buffer, eof, at, first)) return {};
+    Candidate header = first;
+    Candidate next;
+    while (options_.titles && header.lone_cell && header.line - line <= kCsvTitleLinesMax) {
+      if (!look_ahead(buffer, eof, at, next)) return {};
+      const bool one_column = header.start == first.start && first.separators.empty() &&
+                              next.separators.empty() && !first.text.starts_with("# ");
+      if (one_column || (next.text.empty() && header.start == first.start)) break;
+      header = next;
+    }
+    if (first.text.empty()) return consume(Kind::kSkipped, buffer, buffer.size(), 0);
+    const bool titled = header.line != first.line;
+    const auto unclear = [&](std::string_view why) {
+      line = first.line;
+      return fatal(fmt::format(
+          "cannot tell whether {} is a title or the header: {}; give the number of lines above the "
+          "header with --skip-lines N",
+          in_quotes(first.text), why));
+    };
+    if (titled && (header.text.empty() || header.lone_cell))
+      return unclear("no row near it has several cells");
+    if (!header.separators.empty()) {
+      if (header.separators.find_first_not_of(header.separators[0]) == std::string::npos)
+        next = header;
+      else if (!look_ahead(buffer, eof, at, next))
+        return {};
+      separators = agreeing_separators(header, next.text.empty() ? header : next);
+    }
+    if (titled) {
+      (void)scan(header.text);
+      const std::vector<CsvCell>& cells = scanner_.cells();
+      if (is_csv_number(cells[0].text) || (cells.size() == 2 && cells[1].text.starts_with(' ')))
+        return unclear(fmt::format("line {} looks like data", header.line));
+    }
+    line = header.line;
+    if (!header.separators.empty() && separators.size() != 1)
+      return fatal(fmt::format(
+          "cannot tell which separator {} uses; give it with --separator, or use --skip-lines {} "
+          "if the line is a title",
+          in_quotes(header.text), line));
+    if (const std::string problem = set_header(separators, header.text); !problem.empty())
+      return fatal(problem);
+    header_line_ = line;
+    warning = doubt_about_header(titled ? first.text : std::string_view());
+    const std::size_t end = header.start + header.text.size();
+    return consume(Kind::kSkipped, buffer, end, count_csv_lines(buffer.substr(0, end)));
+  }
+
+  /// A warning about the header that was just scanned, or empty.
+  [[nodiscard]] std::string doubt_about_header(std::string_view title) const {
+    if (!title.empty())
+      return fmt::format(
+          "using this line as the header, and skipping the title {}; --skip-lines {} confirms that",
+          in_quotes(title), line - 1);
+    if (options_.titles && has_number())
+      return fmt::format(
+          "using {} as the header, although it looks like data; --skip-lines {} confirms that",
+          in_quotes(header_), line - 1);
+    for (const CsvCell& cell : scanner_.cells())
+      if (cell.text.starts_with(' ') || cell.text.ends_with(' '))
+        return fmt::format("the column name {} keeps its blanks, and so do all values",
+                           in_quotes(cell.text));
+    return {};
+  }
+
+  /// The separators that split both rows into the same number of cells. A tab is rarely text.
+  static std::string agreeing_separators(const Candidate& a, const Candidate& b) {
+    std::string out;
+    for (const char c : std::set(a.separators.begin(), a.separators.end()))
+      if (std::ranges::count(a.separators, c) == std::ranges::count(b.separators, c)) out += c;
+    return out.starts_with('\t') ? "\t" : out;
+  }
+
+  [[nodiscard]] bool has_number() const {
+    return std::ranges::any_of(scanner_.cells(),
+                               [](const CsvCell& c) { return is_csv_number(c.text); });
+  }
+
+  /// Returns what is wrong with the header, if anything.
+  std::string set_header(std::string_view separators, std::string_view text) {
+    scanner_ = CsvScanner(separators, kCsvInputColumnsMax);
+    const bool whole = scan(text) == text.size();
+    const auto problem = [&](std::string_view what) {
+      return fmt::format("{}; if this line is not the header, use --skip-lines N", what);
+    };
+    if (const auto what = csv_encoding_problem(text); !what.empty()) return std::string(what);
+    if (scanner_.malformed()) return problem(scanner_.problem());
+    if (!whole) return "cannot tell where the header ends; give the separator with --separator";
+    std::set<std::string> seen;
+    names_.clear();
+    types_.clear();
+    for (const CsvCell& cell : scanner_.cells()) {
+      std::string& prefix = names_.emplace_back();
+      CellType& type = types_.emplace_back();
+      if (cell.text.empty()) continue;
+      const std::string name(cell.value(scratch_));
+      if (!seen.insert(name).second)
+        return problem(fmt::format("the header has two columns named {}", in_quotes(name)));
+      const auto column = std::ranges::find(options_.columns, name, &CsvOptions::Column::name);
+      if (options_.type_of) type = options_.type_of(name);
+      if (column != options_.columns.end()) type = column->type.value_or(type);
+      append_json_bytes(name, prefix);
+      prefix += ':';
+      named_columns_ = names_.size();
+    }
+    for (const CsvOptions::Column& column : options_.columns)
+      if (!seen.contains(column.name))
+        return fmt::format(
+            "--columns names {}, which the header lacks; for a file without a "
+            "header, add --no-header",
+            in_quotes(column.name));
+    separators_ = separators;
+    header_ = text;
+    return {};
+  }
+
+  Piece row(std::string_view buffer, bool eof) {
+    std::string_view text = buffer.substr(0, scan(buffer));
+    if (text.size() == buffer.size() && !eof) return {};
+    // After a stray quote the end of the row is unknown, so only its first line is dropped.
+    if (scanner_.malformed()) text = text.substr(0, text.find_first_of("\r\n"));
+    Kind kind = Kind::kSkipped;
+    const bool blank_line = names_.size() > 1 && scanner_.cells().size() == 1 &&
+                            text.find_first_not_of(" \t") == text.npos;
+    if (!blank_line && (options_.escaped ? text != kEndOfDump : !is_empty_row(scanner_))) {
+      kind = convert(text) ? Kind::kRecord : Kind::kBad;
+      if (kind == Kind::kRecord) check_first_row();
+      if (kind == Kind::kRecord) check_row(text);
+      header_line_ = 0;
+    }
+    return consume(kind, buffer, text.size(), count_csv_lines(text));
+  }
+
+  /// A title with as many cells as the header shows only by the empty row below it.
+  void check_first_row() {
+    if (header_line_ == 0 || !options_.titles || has_number()) return;
+    if (line > header_line_ + count_csv_lines(header_) + 1)
+      warning = fmt::format(
+          "storing this row as data; if it is the header and {} is a title, use "
+          "--skip-lines {}",
+          in_quotes(header_), line - 1);
+  }
+
+  /// Warns once of a total, and once of rows of a TSV file that quotes have joined.
+  void check_row(std::string_view text) {
+    const std::vector<CsvCell>& cells = scanner_.cells();
+    if (!warned_of_total_ && cells.size() > 1 && is_total_label(cells[0].text)) {
+      warned_of_total_ = true;
+      warning = fmt::format("storing this row as data, although {} looks like the label of a total",
+                            in_quotes(cells[0].text));
+    }
+    const auto has_rows = [](const CsvCell& cell) {
+      return cell.text.find('\t', cell.text.find('\n')) != cell.text.npos;
+    };
+    if (separators_ == "\t" && !options_.escaped && !warned_of_joining_ &&
+        text.find('\n') != text.npos && std::ranges::any_of(cells, has_rows)) {
+      warned_of_joining_ = true;
+      warning = fmt::format("quotes join the next lines to this row{}", kEscapedAdvice);
+    }
+  }
+
+  /// Sets `object_` from the scanned row, or returns false and sets `problem_`.
+  bool convert(std::string_view text) {
+    const auto bad = [&](std::string_view why) {
+      problem_ = why;
+      return false;
+    };
+    const std::vector<CsvCell>& cells = scanner_.cells();
+    if (const auto what = csv_encoding_problem(text); !what.empty()) return bad(what);
+    if (scanner_.malformed())
+      return bad(
+          fmt::format("{}{}", scanner_.problem(), separators_ == "\t" ? kEscapedAdvice : ""));
+    const auto advice = [&] {
+      if (header_line_ == 0 && names_.size() > 1) return std::string();
+      return fmt::format(
+          "; if this line is the header, use --skip-lines {}; if the separator is "
+          "not {}, use --separator",
+          line - 1, in_quotes({cells.size() > 1 ? &cells[0].separator : separators_.data(), 1}));
+    };
+    if (cells.size() < named_columns_ || cells.size() > names_.size())
+      return bad(fmt::format(
+          "the row has {} cell{}, but {} has {}{}", cells.size(), cells.size() == 1 ? "" : "s",
+          options_.has_header ? "the header" : "--columns", names_.size(), advice()));
+    if (text.starts_with(kUtf8Bom) || (text == header_ && named_columns_ > 1))
+      return bad("the row looks like the header of another file; load each file by its name");
+    object_.clear();
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      if (names_[i].empty() && cells[i].text.empty()) continue;
+      // pandas and R write row labels in a first column without a name.
+      if (names_[i].empty() && i > 0)
+        return bad(fmt::format("column {} has the value {}, but no name in the header{}", i + 1,
+                               in_quotes(cells[i].text), advice()));
+      const std::string_view name = names_[i].empty() ? std::string_view("\"\":") : names_[i];
+      const CellType& type = types_[i];
+      const bool null = (type.empty_is_null && cells[i].text.empty()) ||
+                        (!nulls_.empty() && std::ranges::binary_search(nulls_, i));
+      if (null || type.kind != CellType::Kind::kText) {
+        escaped_.assign(1, ',').append(name).append(null ? "null" : "");
+        if (null || append_typed_cell(type.kind, cells[i].text, escaped_)) {
+          object_.append(as_bytes(escaped_));
+          continue;
+        }
+        if (!type.or_text)
+          return bad(fmt::format("column {} has {}, which is not {}",
+                                 name.substr(0, name.size() - 1), in_quotes(cells[i].text),
+                                 type.kind == CellType::Kind::kBool  ? "true or false"
+                                 : type.kind == CellType::Kind::kInt ? "an integer"
+                                                                     : "a number"));
+      }
+      if (options_.escaped && !is_utf8(cells[i].text)) return bad("an escape gives invalid UTF-8");
+      append_member(name, cells[i]);
+    }
+    *object_.data() = std::byte{'{'};
+    object_.append(as_bytes(std::string_view("}")));
+    return true;
+  }
+
+  /// Appends a comma and the member. Most cells need no escapes, and are only copied.
+  void append_member(std::string_view name, const CsvCell& cell) {
+    object_.make_room(name.size() + cell.text.size() + 3);
+    char* to = reinterpret_cast<char*>(object_.end());
+    *to++ = ',';
+    to = std::ranges::copy(name, to).out;
+    object_.set_end(reinterpret_cast<std::byte*>(to));
+    *to++ = '"';
+    for (const char c : cell.text) {
+      if (static_cast<unsigned char>(c) < 0x20 || c == '"' || c == '\\') [[unlikely]] {
+        escaped_.clear();
+        append_json_bytes(cell.value(scratch_), escaped_);
+        return object_.append(as_bytes(escaped_));
+      }
+      *to++ = c;
+    }
+    *to++ = '"';
+    object_.set_end(reinterpret_cast<std::byte*>(to));
+  }
+
+  const CsvOptions options_;
+  CsvScanner scanner_{",", kCsvInputColumnsMax};
+  std::string
+      separators_;      ///< several if the header has one column, so that any of them is noticed
+  std::string header_;  ///< as written; empty until it is consumed
+  std::vector<std::string> names_;  ///< `"name":`, or empty for a column without a name
+  std::vector<CellType> types_;
+  std::string requoted_;            ///< the last row with escapes
+  std::vector<std::size_t> nulls_;  ///< its cells that were \N
+  bool warned_of_total_ = false;
+  bool warned_of_joining_ = false;
+  std::size_t named_columns_ = 0;  ///< up to the last one with a name
+  std::int64_t header_line_ = 0;   ///< 0 after the first row
+  Buffer object_;
+  std::string problem_;
+  std::string escaped_;
+  std::string scratch_;
+  std::size_t searched_ = 0;  ///< bytes known not to complete a row
+  std::int64_t lines_;
+  bool after_cr_;
+};
+
+}  // namespace
+
+std::unique_ptr<RecordReader> read_csv_objects(CsvOptions options, InputMark from,
+                                               std::string_view dialect) {
+  return std::make_unique<CsvObjectReader>(std::move(options), from, dialect);
+}
+
+}  // namespace spool

@@ -1,0 +1,279 @@
+#include "format/record_views.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "base/csv.h"
+#include "base/printable.h"
+#include "format/escapes.h"
+#include "format/json_check.h"
+#include "format/json_record.h"
+#include "format/utf8.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kViewBlanks = " \t\r\n";
+// Parameters of the terminal's SGR sequence.
+constexpr std::string_view kPlaceColor = "2";
+constexpr std::string_view kKeyColor = "1";
+constexpr std::string_view kNameColor = "34";
+constexpr std::string_view kStringColor = "32";
+constexpr std::string_view kScalarColor = "33";
+/// Deeper levels are not indented further, which bounds the growth of a value.
+constexpr std::size_t kIndentedLevels = 32;
+
+/// Removes the next token from valid JSON and returns it; empty at the end.
+std::string_view take_view_token(std::string_view& json) {
+  json.remove_prefix(std::min(json.find_first_not_of(kViewBlanks), json.size()));
+  std::size_t end = std::min(json.find_first_of("{}[],: \t\r\n"), json.size());
+  if (json.starts_with('"')) {
+    for (end = 1; json[end] != '"';)
+      end += json[end] == '\\' ? 2U : 1U;
+    ++end;
+  }
+  const std::string_view token = json.substr(0, std::max<std::size_t>(end, 1));
+  json.remove_prefix(token.size());
+  return token;
+}
+
+std::string_view peek_json_token(std::string_view json) {
+  return take_view_token(json);
+}
+
+/// Whether a cell can do without quotes and without a guard.
+bool is_plain_csv_cell(std::string_view cell) {
+  static constexpr auto kPlain = [] {
+    std::array<bool, 256> table{};
+    table.fill(true);
+    for (const char c : std::string_view(",;\"'\t\r\n=+@#[{"))
+      table[static_cast<unsigned char>(c)] = false;
+    return table;
+  }();
+  if (cell.empty()) return true;
+  if (cell.front() == '-')
+    return !json_error_position(cell) && cell.find_first_of(kViewBlanks) == std::string_view::npos;
+  return cell.front() != ' ' && cell.back() != ' ' &&
+         std::ranges::all_of(cell, [](char c) { return kPlain[static_cast<unsigned char>(c)]; });
+}
+
+/// The length of the first item of a list, in which commas within quotes do not count.
+std::size_t first_column_length(std::string_view list) {
+  bool quoted = false;
+  std::size_t at = 0;
+  for (; at < list.size() && (quoted || list[at] != ','); ++at) {
+    if (list[at] == '"') quoted = !quoted;
+    if (list[at] == '\\') ++at;
+  }
+  return std::min(at, list.size());
+}
+
+}  // namespace
+
+Result<PrettyView> PrettyView::make(bool with_topic, bool color) {
+  PrettyView view;
+  view.color_ = color;
+  TRY_ASSIGN(view.place_, OutputFormat::compile(fmt::format("%d{{iso}}  {}partition %p  offset %o",
+                                                            with_topic ? "%t  " : ""),
+                                                ""));
+  return view;
+}
+
+void PrettyView::paint(std::string_view color, std::string_view text, std::string& out) const {
+  out += color_ ? fmt::format("\x1b[{}m{}\x1b[0m", color, printable(text)) : printable(text);
+}
+
+void PrettyView::append_json(std::string_view json, std::string& out) const {
+  std::size_t level = 1;
+  const auto new_line = [&] {
+    out.append(1, '\n').append(2 * std::min(level, kIndentedLevels), ' ');
+  };
+  new_line();
+  for (auto token = take_view_token(json); !token.empty(); token = take_view_token(json)) {
+    const std::string_view next = peek_json_token(json);
+    if (token == "{" || token == "[") {
+      out += token;
+      if (next == "}" || next == "]") {
+        out += take_view_token(json);
+      } else {
+        ++level;
+        new_line();
+      }
+    } else if (token == "}" || token == "]") {
+      --level;
+      new_line();
+      out += token;
+    } else if (token == ",") {
+      out += token;
+      new_line();
+    } else if (token == ":") {
+      out += ": ";
+    } else {
+      const std::string_view color = token.starts_with('"') ? kStringColor : kScalarColor;
+      paint(next == ":" ? kNameColor : color, token, out);
+    }
+  }
+}
+
+void PrettyView::append(const RecordContext& context, std::string& out) const {
+  const RecordView& record = *context.record;
+  std::string place;
+  place_->append(context, place);
+  paint(kPlaceColor, place, out);
+  if (record.key) paint(kKeyColor, *record.key, out += "  key ");
+  for (const HeaderView& header : *record.headers) {
+    paint(kNameColor, header.name, out += "  ");
+    if (header.value) out += '=' + printable(*header.value);
+  }
+  if (!record.value) {
+    paint(kPlaceColor, "(tombstone)", out += "  ");
+  } else if (!json_error_position(*record.value)) {
+    append_json(*record.value, out);
+  } else {
+    // Indented, so that no value can pass for the first line of another record.
+    for (const char c : '\n' + printable(*record.value, "\n\t"))
+      c == '\n' ? out += "\n  " : out += c;
+  }
+  out += '\n';
+}
+
+/// Quotes and guards the cell that starts at `begin` and ends `out`.
+void CsvView::finish_cell(std::size_t begin, std::string& out) const {
+  const std::string_view text = std::string_view(out).substr(begin);
+  if (is_plain_csv_cell(text)) return;
+  std::string cell = csv_field(std::string(text));
+  // A cell was guarded if it has gained an apostrophe.
+  if (!formula_guard_ && std::ranges::count(cell, '\'') > std::ranges::count(text, '\''))
+    cell.erase(cell.find('\''), 1);
+  out.replace(begin, text.size(), cell);
+}
+
+std::string CsvView::header() const {
+  std::string out;
+  if (star_ && !learnt_) return out;
+  for (const Column& column : columns_) {
+    const auto is_its_field = [&](const Column& c) { return c.field && c.title == column.title; };
+    const std::size_t begin = out.size();
+    if (column.path && std::ranges::any_of(columns_, is_its_field)) out += '.';
+    out += column.title;
+    finish_cell(begin, out);
+    out += ',';
+  }
+  out.back() = '\n';
+  return out;
+}
+
+void CsvView::learn_columns(const RecordContext& context, std::string& out) const {
+  const auto names = JsonQuery::field_names(context.record->value.value_or(""))
+                         .value_or(std::vector<std::string_view>());
+  if (learnt_) {
+    if (warned_ || std::ranges::equal(names, *learnt_)) return;
+    const auto extra = std::ranges::find_if(
+        names, [&](std::string_view name) { return std::ranges::count(*learnt_, name) == 0; });
+    warned_ = extra != names.end();
+    if (warned_)
+      say_(fmt::format(
+          "warning: {}-{} offset {}: --csv '*' leaves out {} and any other field that "
+          "the first record lacks; name the columns to get them",
+          context.topic, context.partition, context.record->offset.value(), in_quotes(*extra)));
+    return;
+  }
+  if (!context.record->value) return;  // a tombstone of --last-per-key
+  learnt_.emplace(names.begin(), names.end());
+  auto at = columns_.begin() + static_cast<std::ptrdiff_t>(*star_);
+  for (const std::string& name : *learnt_) {
+    std::string path = ".";
+    append_json_bytes(name, path);
+    if (auto query = JsonQuery::path(path, "--csv"))
+      at = columns_.insert(at, {std::move(*query), {}, name}) + 1;
+  }
+  if (columns_.empty()) columns_.push_back({*JsonQuery::path(".", "--csv"), {}, "."});
+  out += header();
+}
+
+Result<CsvView> CsvView::make(std::string_view columns, bool formula_guard, Notice say) {
+  using Field = std::pair<std::string_view, std::string_view>;
+  constexpr auto kFields = std::to_array<Field>({{"key", "%k"},
+                                                 {"value", "%v"},
+                                                 {"timestamp", "%d{iso}"},
+                                                 {"topic", "%t"},
+                                                 {"partition", "%p"},
+                                                 {"offset", "%o"}});
+  CsvView view;
+  view.formula_guard_ = formula_guard;
+  view.say_ = std::move(say);
+  for (bool more = true; more;) {
+    std::string_view name = columns.substr(0, first_column_length(columns));
+    more = name.size() < columns.size();
+    columns.remove_prefix(name.size() + (more ? 1 : 0));
+    name.remove_prefix(std::min(name.find_first_not_of(' '), name.size()));
+    name = name.substr(0, name.find_last_not_of(' ') + 1);
+    if (name == "*" && !view.star_) {
+      view.star_ = view.columns_.size();
+      continue;
+    }
+    Column& column = view.columns_.emplace_back();
+    if (const auto* field = std::ranges::find(kFields, name, &Field::first);
+        field != kFields.end()) {
+      TRY_ASSIGN(column.field, OutputFormat::compile(field->second, ""));
+    } else if (name.starts_with('.')) {
+      TRY_ASSIGN(column.path, JsonQuery::path(name, "--csv"));
+      name = column.path->field().value_or(name.substr(name.size() > 1 ? 1 : 0));
+    } else {
+      return fail(Errc::kUsage,
+                  fmt::format("--csv: {} is not a column; use a path such as .user, "
+                              "'*', or key, value, timestamp, topic, partition or offset",
+                              in_quotes(name)));
+    }
+    column.title = name;
+  }
+  return view;
+}
+
+void CsvView::append(const RecordContext& context, std::string& out) const {
+  if (star_) learn_columns(context, out);
+  if (star_ && !learnt_) return;
+  const std::size_t row = out.size();
+  for (const Column& column : columns_) {
+    const std::size_t begin = out.size();
+    if (column.field) {
+      column.field->append(context, out);
+    } else if (const auto& value = context.record->value) {
+      column.path->append(*value, out);
+      // Null is an empty cell, unlike the string "null".
+      if (std::string text; std::string_view(out).substr(begin) == "null" &&
+                            (value->find("\"null\"") == std::string_view::npos ||
+                             !column.path->extract(*value, text)))
+        out.resize(begin);
+    }
+    finish_cell(begin, out);
+    out += ',';
+  }
+  out.back() = '\n';
+  if (out.size() == row + 1) out.insert(row, "\"\"");  // readers drop an empty line
+}
+
+void CsvView::report_failures() const {
+  for (const Column& column : columns_)
+    if (column.path) column.path->report_failures("left an empty cell for", say_);
+}
+
+bool append_embeddable_json(std::string_view value, std::string& out) {
+  if (json_error_position(value) || !is_utf8(value)) return false;
+  const std::size_t begin = out.size();
+  std::size_t tokens = 0;
+  for (auto token = take_view_token(value); !token.empty(); token = take_view_token(value)) {
+    out += token;
+    ++tokens;
+  }
+  const std::string_view json = std::string_view(out).substr(begin);
+  constexpr std::size_t kTokensOfOneMember = 5;
+  const bool special = json.starts_with('"') || json == "null" ||
+                       (tokens == kTokensOfOneMember && json.starts_with(R"({"base64":)"));
+  if (special) out.resize(begin);
+  return !special;
+}
+
+}  // namespace spool

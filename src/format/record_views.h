@@ -1,0 +1,61 @@
+#pragma once
+/// Records for people and spreadsheets: --pretty, --csv and --embed-json.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "format/format_out.h"
+#include "format/json_query.h"
+
+namespace spool {
+
+/// A line about the record, then its value, indented if it is JSON. Escapes all control characters
+/// of the record, so the result must not be escaped again.
+class PrettyView {
+ public:
+  [[nodiscard]] static Result<PrettyView> make(bool with_topic, bool color);
+  void append(const RecordContext& context, std::string& out) const;
+
+ private:
+  void paint(std::string_view color, std::string_view text, std::string& out) const;
+  void append_json(std::string_view json, std::string& out) const;
+
+  std::optional<OutputFormat> place_;
+  bool color_ = false;
+};
+
+class CsvView {
+ public:
+  /// Errc::kUsage.
+  [[nodiscard]] static Result<CsvView> make(std::string_view columns, bool formula_guard,
+                                            Notice say);
+  /// With `*`, the first record decides the columns, and append() prints the header before it.
+  [[nodiscard]] bool learns_columns() const { return star_.has_value(); }
+  [[nodiscard]] std::string header() const;
+  void append(const RecordContext& context, std::string& out) const;
+  void report_failures() const;
+
+ private:
+  /// Has one of the two.
+  struct Column {
+    std::optional<JsonQuery> path;
+    std::optional<OutputFormat> field;
+    std::string title;
+  };
+  void learn_columns(const RecordContext& context, std::string& out) const;
+  void finish_cell(std::size_t begin, std::string& out) const;
+
+  mutable std::vector<Column> columns_;
+  std::optional<std::size_t> star_;  ///< where its columns go
+  mutable std::optional<std::vector<std::string>> learnt_;
+  mutable bool warned_ = false;
+  bool formula_guard_ = true;
+  Notice say_;
+};
+
+/// Appends `value` without whitespace between its tokens, and returns true, if it is JSON that
+/// `produce -J` would restore: not a string, null or {"base64": ...}.
+[[nodiscard]] bool append_embeddable_json(std::string_view value, std::string& out);
+
+}  // namespace spool

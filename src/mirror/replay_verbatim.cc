@@ -1,0 +1,123 @@
+#include "mirror/replay_verbatim.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "backend/group_start.h"
+#include "log/checkpoint.h"
+
+namespace spool {
+
+namespace {
+
+/// Whether both are the same, but for the leader epoch: that is the log's, and not the batch's.
+bool same_batch(Bytes a, Bytes b) {
+  using batch_field::kLeaderEpoch, batch_field::kMagic;
+  return a.size() == b.size() && std::equal(a.begin(), a.begin() + kLeaderEpoch, b.begin()) &&
+         std::equal(a.begin() + kMagic, a.end(), b.begin() + kMagic);
+}
+
+}  // namespace
+
+Result<void> VerbatimCopy::open(PartitionId partition, const TopicInfo& to) {
+  appender_.reset();
+  TRY_ASSIGN(appender_, writer_.appender(to, partition));
+  TRY(appender_->open_alone());  // what others left is recovered before anything is compared
+  end_ = appender_->next_offset();
+  return {};
+}
+
+/// A target that has something must be a beginning of this very source.
+Result<void> VerbatimCopy::check_continues(PartitionReader& source, const PartitionPlace& place,
+                                           const PartitionView& target, bool rewritten) {
+  const auto refuse = [&](const std::string& why) {
+    return fail(Errc::kConflict,
+                fmt::format("{} in '{}' ends at offset {}, {}: a verbatim copy needs an empty "
+                            "partition or an earlier copy of the same one",
+                            place.name(), store_.root(), end_.value(), why));
+  };
+  if (end_ > source.fetcher->high_watermark)
+    return refuse(fmt::format("but the source ends at {}", source.fetcher->high_watermark.value()));
+  if (end_ < source.fetcher->log_start && !consumer_.options.follow)
+    return refuse(fmt::format("but the source starts at {}", source.fetcher->log_start.value()));
+  TRY(retained_from(consumer_, *source.fetcher, end_));
+  // There may be nothing left to compare with.
+  if (end_ <= source.fetcher->log_start || rewritten || target.log_start == end_) return {};
+  Cursor theirs(store_.env(), place, end_ - 1);
+  TRY_ASSIGN(const Cursor::Step copied, theirs.next());
+  TRY(source.fetcher->seek(end_ - 1, Access::kStored, 1));
+  TRY_ASSIGN(const auto original, source.fetcher->next_stored(end_ - 1));
+  if (copied == Cursor::Step::kEnd || !original)
+    return refuse("which is not a batch boundary in the source");
+  if (!same_batch(theirs.batch().bytes, original->bytes))
+    return refuse("but its last batch differs from the source");
+  return {};
+}
+
+Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& to, bool rewritten) {
+  TRY(open(source.at().partition, to));
+  const PartitionPlace place = appender_->place();
+  TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
+  // Retention may have removed records while earlier partitions were copied.
+  if (view.log_start == view.log_end)
+    TRY(retained_from(consumer_, *source.fetcher, std::max(source.start, end_), source.limit()));
+  source.start = std::max(source.start, source.fetcher->log_start);
+  // What a copy had may have expired there: it goes on where that ended.
+  empty_ = view.log_start == view.log_end && end_ <= source.start;
+  Offset from = source.start;
+  if (!empty_) {
+    TRY(check_continues(source, place, view, rewritten));
+    writer_.note_appended(appender_, 0);  // an earlier run may have been killed before it synced
+    from = std::max(end_, source.fetcher->log_start);
+  }
+  if (from < source.limit()) {
+    TRY_ASSIGN(const bool all, copy_batches(source, from));
+    if (!all) return false;
+  }
+  if (!empty_) return true;
+  // What is written there later does not get the offsets again that the source had given.
+  TRY(appender_->begin_at(std::max(source.start, source.limit())));
+  end_ = appender_->next_offset();
+  return true;
+}
+
+Result<bool> VerbatimCopy::copy_batches(PartitionReader& source, Offset from) {
+  TRY(source.fetcher->seek(from, Access::kStored, 1));
+  for (;;) {
+    TRY_ASSIGN(const bool more, go_on_());
+    if (!more) return false;
+    TRY_ASSIGN(const auto batch, source.fetcher->next_stored(source.limit()));
+    if (!batch) return true;
+    const BatchHeader& h = batch->header;
+    if (h.base_offset >= source.limit()) return true;
+    if (h.next_offset() <= from) continue;
+    if (h.base_offset < end_ || (!empty_ && h.next_offset() <= source.start))
+      return fail(
+          Errc::kConflict,
+          fmt::format(
+              "{} in '{}' ends at offset {}, but the next batch to copy has offsets {} to {}{}",
+              appender_->place().name(), store_.root(), end_.value(), h.base_offset.value(),
+              h.last_offset().value(),
+              h.base_offset < end_ ? "" : fmt::format(", not at {}", source.start.value())));
+    TRY(append(source, *batch));
+  }
+}
+
+Result<void> VerbatimCopy::append(const PartitionReader& source, const BatchView& batch) {
+  if (empty_ && batch.header.base_offset < source.start) {
+    // What is in front of it was trimmed away, or is not asked for: it is not to be seen.
+    const LogEnv& env = store_.env();
+    TRY_ASSIGN(const auto operation, env.locks.begin());
+    TRY_ASSIGN(const auto byte, env.locks.lock_byte("topics"));
+    TRY(set_log_start(env, appender_->place().topic, source.at().partition, source.start));
+  }
+  TRY_ASSIGN(const Appender::Appended at, appender_->append_as_it_stands(batch.bytes, end_));
+  empty_ = false;
+  end_ = at.last + 1;
+  records_ += batch.header.control() ? 0 : batch.header.count;
+  writer_.note_appended(appender_, batch.header.size());
+  return {};
+}
+
+}  // namespace spool

@@ -1,0 +1,10 @@
+pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv GLOBAL)
+find_package(OpenSSL 3 REQUIRED)
+spool_headers(spool_openssl_headers ${OPENSSL_INCLUDE_DIR})
+find_path(CURL_INCLUDE_DIR curl/curl.h REQUIRED)
+spool_headers(spool_curl_headers ${CURL_INCLUDE_DIR})
+
+spool_library(spool_net
+  HOT connection.cc loop.cc tls_stream.cc workers.cc
+  PUBLIC spool_kafka PkgConfig::UV spool_openssl_headers
+  PRIVATE spool_curl_headers)

@@ -1,0 +1,357 @@
+#include "pipeline/command.h"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <fcntl.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "backend/signals.h"
+#include "base/clock.h"
+#include "base/uuid.h"
+#include "format/utf8.h"
+#include "io/nameless_file.h"
+#include "runtime/child.h"
+#include "runtime/common.h"
+#include "runtime/status.h"
+#include "runtime/write_all.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kKillAfterMs = 1000;
+constexpr std::int64_t kLateOutputMs = 3000;
+constexpr int kEndPollMs = 20;
+constexpr std::size_t kErrorsKeptBytes = 2048;
+constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
+constexpr std::size_t kCommandReadBytes = std::size_t{256} << 10;
+constexpr std::size_t kKeptBytesMax = std::size_t{32} << 10;
+constexpr int kWidePipeBytes = 1 << 20;
+constexpr std::array<std::string_view, 9> kJobVariables{
+    "SPOOL_LAST_OFFSET", "SPOOL_STATE",     "SPOOL_TOPIC",   "SPOOL_PARTITION", "SPOOL_OFFSET",
+    "SPOOL_KEY",         "SPOOL_TIMESTAMP", "SPOOL_ATTEMPT", kJobVariable};
+
+void close_fd(int& fd) {
+  if (fd >= 0) ::close(std::exchange(fd, -1));
+}
+
+/// Our end does not block. The command's end is as usual.
+Result<void> open_pipe(int& ours, int& theirs, bool we_write) {
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0)
+    return fail(system_error(errno, "cannot create a pipe"));
+  ours = ends[we_write ? 1 : 0];
+  theirs = ends[we_write ? 0 : 1];
+  ::fcntl(ours, F_SETFL, O_NONBLOCK);
+  return {};
+}
+
+/// Copies what the pipe holds to our standard error and returns it. Closes the pipe at its end.
+std::string relay(int& fd) {
+  std::array<char, std::size_t{64} << 10> raw;  // NOLINT(*-member-init): read() fills it
+  const ssize_t n = fd < 0 ? -1 : ::read(fd, raw.data(), raw.size());
+  if (n == 0) close_fd(fd);
+  std::string text(raw.data(), static_cast<std::size_t>(std::max<ssize_t>(n, 0)));
+  (void)write_all(STDERR_FILENO, text);
+  return text;
+}
+
+bool fits_in_environment(std::string_view key) {
+  const auto binary = [](char c) {
+    return c >= 0 && c < ' ' && c != '\t' && c != '\n' && c != '\r';
+  };
+  return key.size() <= kKeyVariableBytesMax && is_utf8(key) && std::ranges::none_of(key, binary);
+}
+
+std::vector<std::string> assignments(const JobVariables& job, const std::string& id) {
+  std::vector<std::string> out{fmt::format("{}={}", kJobVariable, id),
+                               fmt::format("SPOOL_ATTEMPT={}", job.attempt)};
+  if (!job.state.empty()) out.push_back(fmt::format("SPOOL_STATE={}", job.state));
+  if (job.at == nullptr) return out;
+  out.push_back(fmt::format("SPOOL_LAST_OFFSET={}", job.last_offset.value()));
+  out.push_back("SPOOL_TOPIC=" + job.at->topic);
+  out.push_back(fmt::format("SPOOL_PARTITION={}", job.at->partition.value()));
+  out.push_back(fmt::format("SPOOL_OFFSET={}", job.offset.value()));
+  out.push_back(fmt::format("SPOOL_TIMESTAMP={}", job.timestamp.value()));
+  if (job.key && fits_in_environment(*job.key))
+    out.push_back(fmt::format("SPOOL_KEY={}", *job.key));
+  return out;
+}
+
+std::vector<std::string> command_words(const GroupOptions& options) {
+  const std::string trap = options.grace_ms ? "trap '' INT; " : "";
+  if (options.run.empty()) return {"sh", "-c", trap + *options.exec};
+  std::vector<std::string> words = options.run;
+  if (!trap.empty()) words.insert(words.begin(), {"sh", "-c", trap + "exec \"$@\"", "sh"});
+  return words;
+}
+
+}  // namespace
+
+Result<void> prepare_program(const GroupOptions& options, const Common& common) {
+  if (options.grace_ms) set_signal_grace(*options.grace_ms);
+  std::signal(SIGPIPE, SIG_IGN);
+  if (!options.run.empty() || common.make_process) return {};
+  const std::string& command = *options.exec;
+  if (command.find_first_not_of(" \t\n") == std::string::npos)
+    return fail(Errc::kUsage, "--exec needs a command, but it is empty");
+  TRY_ASSIGN(const int pid, spawn({"sh", "-n", "-c", command}, {}));
+  int status = 0;
+  if (::waitpid(pid, &status, 0) != pid || !WIFEXITED(status) || WEXITSTATUS(status) == 0)
+    return {};
+  return fail(Errc::kUsage, "--exec: the command has a shell syntax error");
+}
+
+std::unique_ptr<Process> CommandRunner::make() {
+  return common_.make_process ? common_.make_process() : std::make_unique<Command>(*this);
+}
+
+CommandRunner::CommandRunner(const GroupOptions& options, const Common& common,
+                             std::string scratch_dir)
+    : options_(options), common_(common), scratch_dir_(std::move(scratch_dir)) {
+  for (char** entry = environ; *entry != nullptr; ++entry) {
+    const std::string_view text = *entry;
+    if (std::ranges::count(kJobVariables, text.substr(0, text.find('='))) == 0)
+      environment_.push_back(*entry);
+  }
+}
+
+CommandRunner::~CommandRunner() {
+  relay_daemons();
+  for (int& fd : daemon_fds_)
+    close_fd(fd);
+}
+
+bool CommandRunner::shares_signal() {
+  const int signal = pending_signal();
+  // A process group of their own keeps the terminal's signals from them, and --grace its SIGINT.
+  const bool shielded =
+      (signal != SIGTERM && options_.exec_timeout_ms) || (signal == SIGINT && options_.grace_ms);
+  return signal != 0 && !shielded && witness_.was_signalled();
+}
+
+void CommandRunner::relay_daemons() {
+  for (int& fd : daemon_fds_)
+    (void)relay(fd);
+  std::erase(daemon_fds_, -1);
+}
+
+void CommandRunner::prepare_wait(WaitSet& wait) const {
+  for (const int fd : daemon_fds_)
+    wait.add(fd);
+}
+
+Command::~Command() {
+  if (pid_ > 0 && !end_) {
+    processes_.signal(SIGKILL);
+    if (!status_) ::waitpid(pid_, nullptr, 0);
+    runner_.guard_->forget(processes_.id);
+  }
+  for (int* fd : {&pid_fd_, &input_fd_, &unread_fd_, &output_fd_, &errors_fd_, &spill_fd_})
+    close_fd(*fd);
+}
+
+Result<void> Command::give_whole(std::string_view input) {
+  unread_fd_ = ::memfd_create("spool-input", MFD_CLOEXEC);
+  if (unread_fd_ >= 0 && write_all(unread_fd_, input) && ::lseek(unread_fd_, 0, SEEK_SET) == 0)
+    return {};
+  return fail(system_error(errno, "cannot buffer the command's input"));
+}
+
+Result<void> Command::start(Output output, const JobVariables& variables) {
+  const GroupOptions& options = runner_.options_;
+  if (!runner_.guard_) TRY(runner_.witness_.start());
+  if (!runner_.guard_)
+    if (const auto guarded = runner_.guard_.emplace().start(); !guarded)
+      runner_.common_.say("warning: commands may outlive a killed spool: " +
+                          guarded.error().message());
+  static const std::string this_run = Uuid::random().text();
+  processes_.id = fmt::format("{}.{}", this_run, ++runner_.started_);
+  std::vector<std::string> own = assignments(variables, processes_.id);
+  std::vector<char*> environment = runner_.environment_;
+  for (std::string& assignment : own)
+    environment.push_back(assignment.data());
+  environment.push_back(nullptr);
+
+  output_ = output;
+  int their_output = -1;
+  int their_errors = -1;
+  const auto pid = [&]() -> Result<int> {
+    if (unread_fd_ < 0) TRY(open_pipe(input_fd_, unread_fd_, true));
+    if (output != Output::kOurs) TRY(open_pipe(output_fd_, their_output, false));
+    if (options.dead_letter) TRY(open_pipe(errors_fd_, their_errors, false));
+    runner_.guard_->watch(processes_.id, 0);
+    return spawn(command_words(options), {{unread_fd_, their_output, their_errors},
+                                          options.exec_timeout_ms.has_value(),
+                                          environment.data()});
+  }();
+  close_fd(their_output);
+  close_fd(their_errors);
+  TRY_ASSIGN(pid_, pid);
+  processes_.shell = pid_;
+  runner_.guard_->watch(processes_.id, pid_);
+  pid_fd_ = open_pid_fd(pid_);
+  return {};
+}
+
+std::size_t Command::write(std::string_view input) {
+  const ssize_t n = input.empty() ? 0 : ::write(input_fd_, input.data(), input.size());
+  return static_cast<std::size_t>(std::max<ssize_t>(n, 0));
+}
+
+void Command::close_input() {
+  close_fd(input_fd_);
+}
+
+std::size_t Command::unread() const {
+  int bytes = 0;
+  ::ioctl(unread_fd_, FIONREAD, &bytes);
+  return static_cast<std::size_t>(bytes);
+}
+
+void Command::widen_pipes() const {
+  for (const int fd : {unread_fd_, output_fd_})
+    ::fcntl(fd, F_SETPIPE_SZ, kWidePipeBytes);  // only faster, so a refusal does not matter
+}
+
+Result<std::size_t> Command::read_pipe(Buffer& into, std::size_t most) {
+  if (output_fd_ < 0) return 0;
+  into.make_room(most);
+  const ssize_t n = ::read(output_fd_, into.end(), most);  // never waits, so is not interrupted
+  if (n < 0 && errno == EAGAIN) return 0;
+  if (n < 0) return fail(system_error(errno, "cannot read the command's output"));
+  if (n == 0) close_fd(output_fd_);
+  into.set_end(into.end() + n);
+  return static_cast<std::size_t>(n);
+}
+
+/// spool writes the file itself, since a command may hide that the disk is full.
+Result<void> Command::keep_output() {
+  for (std::size_t total = 0; total < kWidePipeBytes;) {
+    TRY_ASSIGN(const std::size_t got, read_pipe(kept_, kKeptBytesMax));
+    if (got == 0) break;
+    total += got;
+    if (kept_.size() < kKeptBytesMax) continue;
+    if (spill_fd_ < 0) {
+      TRY_ASSIGN(spill_fd_, open_nameless(runner_.scratch_dir_));
+    }
+    if (!write_all(spill_fd_, kept_.text()))
+      return fail(system_error(
+          errno, fmt::format("cannot buffer the command's output in '{}'", runner_.scratch_dir_)));
+    spilled_bytes_ += kept_.size();
+    kept_.clear();
+  }
+  return {};
+}
+
+Result<std::size_t> Command::read(Buffer& into) {
+  if (output_ != Output::kKept) return read_pipe(into, kCommandReadBytes);
+  const std::size_t before = into.size();
+  if (read_bytes_ >= spilled_bytes_) {
+    into.append(kept_.bytes().subspan(read_bytes_ - spilled_bytes_));
+  } else {
+    into.make_room(kCommandReadBytes);
+    const ssize_t n =
+        ::pread(spill_fd_, into.end(), kCommandReadBytes, static_cast<off_t>(read_bytes_));
+    if (n <= 0) return fail(system_error(n < 0 ? errno : EIO, "cannot read the command's output"));
+    into.set_end(into.end() + n);
+  }
+  read_bytes_ += into.size() - before;
+  return into.size() - before;
+}
+
+std::size_t Command::shed() {
+  close_fd(unread_fd_);
+  Buffer exact;
+  exact.append(kept_.bytes());
+  kept_ = std::move(exact);
+  return sizeof *this + kept_.capacity() + (spill_fd_ >= 0 ? kDescriptorBytes : 0);
+}
+
+void Command::terminate() {
+  if (std::exchange(terminated_, true)) return;
+  processes_.signal(SIGTERM);
+  for (const int pid : processes_.pids)
+    ::kill(pid, SIGCONT);  // reading the terminal stops a background process group
+}
+
+void Command::stop(bool timed_out) {
+  if (end_ || kill_at_ms_ || (timed_out && exited_ms_)) return;
+  ending_.timed_out = timed_out;
+  kill_at_ms_ = steady_ms() + kKillAfterMs;
+  terminate();
+}
+
+void Command::relay_errors() {
+  std::string& kept = ending_.errors;
+  kept += relay(errors_fd_);
+  kept.erase(0, kept.size() - std::min(kept.size(), kErrorsKeptBytes));
+}
+
+/// Processes that outlive the command, as with bash's >(...), may still print its results. A daemon
+/// never closes the pipe, so the wait ends after a while, and later commands are spared it.
+bool Command::awaits_late_output() {
+  if (status_ != 0 || output_fd_ < 0 || terminated_ || runner_.leaves_daemons_) return false;
+  if (!exited_ms_) exited_ms_ = steady_ms();
+  if (steady_ms() - *exited_ms_ < kLateOutputMs) return true;
+  runner_.leaves_daemons_ = true;
+  runner_.common_.say(
+      "warning: the command has left a process that keeps its standard output open, and whatever "
+      "that prints is dropped; wait for it in the command, or redirect its output");
+  return false;
+}
+
+const std::optional<CommandEnd>& Command::poll() {
+  if (end_) return end_;
+  if (!status_) {
+    status_ = end_status(pid_);
+    if (status_) {
+      interrupted_ = interrupted_ || (*status_ == 0 && runner_.shares_signal());
+      close_fd(pid_fd_);
+      processes_.pids.erase(std::exchange(processes_.shell, 0));
+      // What a killed shell leaves behind must not overlap with the next attempt.
+      if (*status_ > status::kSignal && !terminated_) stop(false);
+    }
+  }
+  relay_errors();
+  if (output_ == Output::kKept && kept_whole_) {
+    kept_whole_ = keep_output();
+    if (!kept_whole_) stop(false);
+    if (awaits_late_output()) return end_;
+    if (!kept_whole_ || status_) close_fd(output_fd_);
+  }
+  if (!status_ && signal_overdue()) {
+    interrupted_ = true;
+    terminate();
+  }
+  const bool overdue = kill_at_ms_ && steady_ms() >= *kill_at_ms_;
+  const bool left = terminated_ && (status_ || overdue) && processes_.signal(overdue ? SIGKILL : 0);
+  if (!status_ || left) return end_;
+  relay_errors();
+  if (errors_fd_ >= 0) runner_.daemon_fds_.push_back(std::exchange(errors_fd_, -1));
+  close_input();
+  runner_.guard_->forget(processes_.id);
+  ending_.status = ending_.timed_out ? status::kTimeout : *status_;
+  ending_.interrupted = interrupted_ || (exited_ms_ && runner_.shares_signal());
+  return end_ = std::move(ending_);
+}
+
+void Command::prepare_wait(WaitSet& wait, bool writes, bool reads) const {
+  // After its end the output has to be read to the last byte, which a daemon may not signal.
+  if (end_ && reads) wait.at_most(0);
+  if (end_) return;
+  if (reads || output_ == Output::kKept) wait.add(output_fd_);
+  wait.add(pid_fd_);
+  wait.add(errors_fd_);
+  if (writes) wait.fds.push_back({input_fd_, POLLOUT, 0});
+  if (pid_fd_ < 0 || terminated_) wait.at_most(kEndPollMs);
+}
+
+}  // namespace spool

@@ -1,0 +1,60 @@
+#pragma once
+/// With --dead-letter, finds a record that takes down spool together with its command, as the
+/// out-of-memory killer does.
+///
+/// Before the first run in a partition, its offset is committed with the metadata
+/// `spool.crashes=0`. Any progress and a clean exit clear that. A consumer that finds it is
+/// cautious for a while: it makes one small run at a time, each after such a commit, and counts
+/// there how often the record at the offset has been started alone.
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "pipeline/outcome.h"
+#include "reading/sink.h"
+
+namespace spool {
+
+class CrashCount {
+ public:
+  static constexpr std::int64_t kCrashesMax = 5;
+
+  explicit CrashCount(SinkContext& context) : context_(context) {}
+
+  /// Before the partition's records are run. False: not now, because the group is rebalancing.
+  [[nodiscard]] Result<bool> enter(ConsumedPartition& partition);
+  /// Whether runs must be alone, with nothing uncommitted, and go through begin().
+  [[nodiscard]] bool cautious() const;
+  /// Whether the partition is one that a crash was found in.
+  [[nodiscard]] bool suspects(int id) const;
+  /// The most records that such a run may have.
+  [[nodiscard]] std::int64_t limit(int id) const { return lanes_.at(id).limit; }
+
+  enum class Verdict : std::uint8_t { kRun, kNotNow, kDeadLetter };
+  /// `held`: an earlier record's dead letter is held back, so that no mark may pass it.
+  [[nodiscard]] Result<Verdict> begin(const ConsumedPartition& partition, Offset first,
+                                      std::int64_t records, bool held);
+  /// The run that begin() allowed has ended, and spool is alive.
+  void survived(int id, std::int64_t records);
+  /// For the dead letter after Verdict::kDeadLetter.
+  [[nodiscard]] static Failure crash();
+  /// Clears the metadata of partitions that made no progress.
+  void finish();
+
+ private:
+  struct Lane {
+    Offset marked{-1};
+    std::int64_t crashes = 0;       ///< of the record at `marked`
+    std::int64_t cautious_for = 0;  ///< records
+    std::int64_t cautious_until_ms = 0;
+    std::int64_t limit = 1;
+  };
+  [[nodiscard]] Result<bool> mark(int id, Offset offset, const std::string& metadata);
+
+  SinkContext& context_;
+  std::map<int, Lane> lanes_;  ///< by assignment
+  std::set<int> suspects_;
+};
+
+}  // namespace spool

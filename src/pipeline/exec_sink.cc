@@ -1,0 +1,513 @@
+/// --exec without --stream: collects records into jobs, runs a command for each, and completes the
+/// jobs of a partition in offset order. Nothing here blocks on a command or a delay, so the loop
+/// keeps polling the group.
+
+#include <algorithm>
+#include <map>
+#include <unistd.h>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "pipeline/crash_count.h"
+#include "pipeline/job_lane.h"
+#include "pipeline/job_log.h"
+#include "pipeline/own_offsets.h"
+#include "pipeline/results.h"
+#include "reading/record_output.h"
+#include "reading/sink.h"
+#include "runtime/write_all.h"
+
+namespace spool {
+namespace {
+
+constexpr int kJobPollMs = 50;
+/// Without -j, so many partitions are processed at once.
+constexpr std::int64_t kParallelPartitions = 16;
+/// With -j, a partition reads ahead until so many jobs could run, or memory forbids it.
+constexpr std::size_t kOpenJobsPerCommand = 2;
+constexpr std::size_t kJobsAheadBytes = std::size_t{32} << 20;
+/// The user is told of a job that keeps finished ones from being committed for so long.
+constexpr std::int64_t kHoldsUpMs = 10'000;
+constexpr std::int64_t kNsPerMs = 1'000'000;
+
+class ExecSink final : public Sink {
+ public:
+  ExecSink(SinkContext& context, Backend& backend)
+      : context_(context),
+        options_(context.options.group),
+        runner_(options_, context.common, backend.scratch_dir()),
+        results_(context, backend),
+        crashes_(context),
+        log_(context.account(), context.common.say) {
+    if (options_.offsets_from)
+      context.subscription.own_offsets = std::bind_front(
+          &OwnOffsets::ask, &own_offsets_.emplace(options_, context.common, backend.scratch_dir()));
+  }
+
+  bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
+  bool reject(ConsumedPartition& p, const Error& why) override;
+  bool accepts(const ConsumedPartition& p) const override;
+  bool busy(int id) const override;
+  bool idle() const override {
+    return lanes_.empty() && results_.empty() && !(results_.holds_back() && context_.input_ended());
+  }
+  bool working() const override { return !idle(); }
+
+  Result<void> poll() override {
+    if (working()) context_.activity_ms = steady_ms();
+    TRY(collect());
+    return start_jobs();
+  }
+  void prepare_wait(WaitSet& wait) override;
+  Result<void> settle() override {
+    TRY(log_.open(options_.joblog));
+    return results_.settle();
+  }
+  Result<void> finish(bool clean) override;
+
+ private:
+  using Job = LaneJob;
+  using Stage = LaneJob::Stage;
+
+  static bool fills(const JobLane& lane) {
+    return !lane.jobs.empty() && lane.jobs.back().stage == Stage::kNew && !lane.jobs.back().full();
+  }
+  std::int64_t commands_max() const { return options_.jobs.value_or(kParallelPartitions); }
+  void find_runnable(ConsumedPartition& p, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
+  Result<void> start_jobs();
+  Result<void> start(JobLane& lane, Job& job);
+  Result<void> collect();
+  Result<void> poll_command(int id, JobLane& lane, Job& job);
+  void check_input_was_read(Job& job);
+  Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
+  Result<void> complete_front(int id, JobLane& lane);
+  void tell_of_front(JobLane& lane);
+  Result<void> settle_doubt(int id, JobLane& lane);
+  bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
+  bool awaits_commit(int id) const;
+  Result<void> add_output(int id, Job& job, bool send);
+  Result<void> print_output(Job& job);
+
+  SinkContext& context_;
+  const GroupOptions& options_;
+  CommandRunner runner_;
+  Results results_;
+  CrashCount crashes_;
+  JobLog log_;
+  std::optional<OwnOffsets> own_offsets_;
+  std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
+  std::int64_t serial_ = 0;
+  std::int64_t running_ = 0;
+  std::int64_t next_start_ns_ = 0;  ///< for --rate
+  bool finishing_ = false;
+  bool told_unread_ = false;
+  Buffer output_;
+};
+
+bool ExecSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) {
+  if (const auto refusal = results_.refusal(p)) return reject(p, *refusal);
+  results_.warn_if_split(p.at(), record);
+  JobLane& lane = lanes_[p.id];
+  Job& job = fills(lane) ? lane.jobs.back() : lane.add(options_, p.at(), ++serial_);
+  context_.printer.print(record_context(p, record, ++context_.records),
+                         job.add(p.record(), record));
+  if (record.key && !in_order()) lane.add_key(*record.key);
+  lane.recount(job);
+  p.delivered = p.record().offset + 1;
+  return true;
+}
+
+bool ExecSink::reject(ConsumedPartition& p, const Error& why) {
+  JobLane& lane = lanes_[p.id];
+  Job& job = lane.add(options_, p.at(), ++serial_);
+  (void)job.add(p.record(), p.record());
+  job.failure = Failure{why.message()};
+  job.stage = Stage::kDone;
+  lane.recount(job);
+  ++context_.records;
+  p.delivered = p.record().offset + 1;
+  return true;
+}
+
+bool ExecSink::accepts(const ConsumedPartition& p) const {
+  const auto found = lanes_.find(p.id);
+  if (found == lanes_.end() || fills(found->second)) return true;
+  const JobLane& lane = found->second;
+  if (in_order()) return false;
+  // Each has its share, so that one that is held up leaves room for the others.
+  return lane.open.size() <
+             static_cast<std::size_t>(options_.jobs.value_or(0)) * kOpenJobsPerCommand &&
+         lane.bytes < kJobsAheadBytes / lanes_.size();
+}
+
+/// Work that has begun is completed, unless that takes long. The rest is left to the next owner.
+bool ExecSink::busy(int id) const {
+  const auto found = lanes_.find(id);
+  if (results_.has(id) || found == lanes_.end()) return results_.has(id);
+  const JobLane& lane = found->second;
+  if (std::ranges::any_of(lane.open, [](const auto& job) { return job.second->running(); }))
+    return true;
+  const Job& front = lane.jobs.front();
+  if (front.stage == Stage::kDone || front.stage == Stage::kSignalled) return true;
+  const std::int64_t starts = front.stage == Stage::kWaiting ? front.due_ms : 0;
+  return front.serial <= lane.last_begun &&
+         (!lane.revoked_ms || std::max(starts, steady_ms()) <= *lane.revoked_ms + kRevokedJobMs);
+}
+
+bool ExecSink::awaits_commit(int id) const {
+  return options_.commits_each &&
+         (options_.state ? !results_.empty()
+                         : results_.has(id) || !context_.committer.up_to_date(id, Extent::kTaken));
+}
+
+/// A new job is ready when it is full, or its partition has no more records and --linger is over.
+void ExecSink::find_runnable(ConsumedPartition& p, JobLane& lane,
+                             std::vector<std::pair<Job*, int>>& out) {
+  const std::int64_t now = steady_ms();
+  const bool revoked = !finishing_ && p.state == ConsumedPartition::State::kRevoking;
+  const bool ended = finishing_ || p.finished || context_.counted();
+  lane.revoked_ms = revoked ? std::optional(lane.revoked_ms.value_or(now)) : std::nullopt;
+  if (revoked && now > *lane.revoked_ms + kRevokedJobMs) return;
+  for (const auto& [serial, job] : lane.open) {
+    // While finishing after a failure, only the jobs before it are still needed.
+    if (serial >= lane.failed || (revoked && serial > lane.last_begun)) break;
+    bool ready = job->stage == Stage::kWaiting && job->due_ms <= now;
+    if (job->stage == Stage::kNew)
+      ready = job->full() || ended || job != &lane.jobs.back() ||
+              (p.caught_up && now >= job->due_ms + options_.linger_ms);
+    if (ready && !job->doubtful && !awaits_commit(p.id)) out.emplace_back(job, p.id);
+    if (in_order()) break;
+  }
+}
+
+Result<void> ExecSink::start(JobLane& lane, Job& job) {
+  const bool captured = options_.to || options_.jobs > 1;
+  job.command = runner_.make();
+  const bool whole = options_.commits_each || own_offsets_;
+  if (whole) TRY(job.command->give_whole(job.input()));
+  JobVariables variables = job.variables();
+  if (results_.state) variables.state = results_.state->path();
+  TRY(job.command->start(captured ? Command::Output::kKept : Command::Output::kOurs, variables));
+  ++running_;
+  if (options_.rate) {
+    // A wait is in whole milliseconds, so so much lateness is made up for.
+    next_start_ns_ =
+        std::max(next_start_ns_, steady_ns() - 2 * kNsPerMs) + 1000 * kNsPerMs / *options_.rate;
+  }
+  job.schedule(Stage::kRunning);
+  lane.last_begun = std::max(lane.last_begun, job.serial);
+  log_.running(job.serial, job.variables(), job.count(), job.due_ms);
+  job.written = whole ? job.input().size() : job.command->write(job.input());
+  if (job.written == job.input().size()) job.command->close_input();
+  return {};
+}
+
+Result<void> ExecSink::start_jobs() {
+  if (pending_signal() != 0) return {};
+  std::vector<std::pair<Job*, int>> runnable;
+  for (auto& [id, lane] : lanes_) {
+    ConsumedPartition* const p = context_.subscription.find(id);
+    if (p == nullptr) return {};  // its commands must end first, since it may be assigned again
+    TRY_ASSIGN(const bool entered, crashes_.enter(*p));
+    if (entered) find_runnable(*p, lane, runnable);
+  }
+  std::ranges::sort(runnable, {}, [](const auto& one) { return one.first->serial; });
+  const bool cautious = crashes_.cautious();
+  if (cautious && running_ == 0) TRY(results_.commit());
+  for (const auto& [job, id] : runnable) {
+    if (running_ >= (cautious ? 1 : commands_max()) || steady_ns() < next_start_ns_) break;
+    ConsumedPartition* const p = context_.subscription.find(id);
+    JobLane& lane = lanes_.at(id);
+    if (p == nullptr || (cautious && (!results_.empty() || job != &lane.jobs.front()))) continue;
+    TRY_ASSIGN(const bool ready, results_.state ? results_.state->prepare() : true);
+    if (!ready) break;
+    if (const auto records = results_.narrowed()) job->limit(*records);
+    if (crashes_.suspects(id)) job->limit(crashes_.limit(id));
+    TRY_ASSIGN(const auto verdict,
+               crashes_.begin(*p, job->first(), job->count(), results_.holds_back()));
+    if (verdict == CrashCount::Verdict::kRun) TRY(start(lane, *job));
+    if (verdict != CrashCount::Verdict::kDeadLetter) continue;
+    job->failure = CrashCount::crash();
+    job->schedule(Stage::kDone);
+  }
+  return {};
+}
+
+/// A command need not read its input. But `read` in place of `while read` must not lose a batch.
+void ExecSink::check_input_was_read(Job& job) {
+  const std::int64_t count = job.count();
+  const auto [read, exactly] = job.records_within(job.written - job.command->unread());
+  if (count == 1 || read + (exactly ? 0 : 1) >= count) return;
+  const bool again = read > 0 && exactly;
+  if (again) job.limit(read);
+  if (again && std::exchange(told_unread_, true)) return;
+  context_.common.say(
+      fmt::format("warning: {}: the command read only {} of the {} records of its batch; {}",
+                  context_.place(job.at, job.first()), read, count,
+                  again ? "the others go to the next command" : "all count as processed"));
+}
+
+/// `why` is empty if the command's status says it.
+Result<void> ExecSink::on_failure(Job& job, Outcome outcome, const CommandEnd& end,
+                                  std::string why) {
+  using Action = ExecJob::Action;
+  const Action action = job.on_failure(outcome);
+  job.doubtful = own_offsets_ && action != Action::kStop;
+  const std::int64_t failures = job.attempts().failures;
+  if (why.empty()) why = describe_failure(end, options_, failures, context_.stdout_closed());
+  switch (action) {
+    case Action::kRetry: {
+      const std::int64_t delay_ms = job.attempts().delay_ms(outcome, options_);
+      context_.notice(fmt::format("{}: {}; retrying in {} ms", context_.place(job.at, job.first()),
+                                  why, delay_ms));
+      job.schedule(Stage::kWaiting, delay_ms);
+      return {};
+    }
+    case Action::kRunFirstHalf:
+      if (end.timed_out)
+        context_.notice(fmt::format("{}: {}; running its batch again in halves",
+                                    context_.place(job.at, job.first()), why));
+      job.schedule(Stage::kWaiting);
+      return {};
+    case Action::kDeadLetter:
+      job.failure = Failure{std::move(why), end, failures};
+      job.schedule(shutdown_skew_ms(end) > 0 ? Stage::kSignalled : Stage::kDone,
+                   shutdown_skew_ms(end));
+      return {};
+    case Action::kStop:
+      break;
+  }
+  job.schedule(Stage::kFailed);
+  return fail(Errc::kCancelled,
+              fmt::format("--exec: {}; {}", why, context_.uncommitted(job.at, job.first())));
+}
+
+Result<void> ExecSink::poll_command(int id, JobLane& lane, Job& job) {
+  Process& command = *job.command;
+  const std::string_view input = job.input();
+  job.written += command.write(input.substr(job.written));
+  if (job.written == input.size()) command.close_input();
+  const auto& end = command.poll();
+  if (!end) {
+    if (options_.exec_timeout_ms && steady_ms() - job.due_ms >= *options_.exec_timeout_ms)
+      command.stop(true);
+    return {};
+  }
+  --running_;
+  crashes_.survived(id, job.count());
+  log_.ended(job.serial);
+  log_.add(job.variables(), job.count(), end->status, job.due_ms);
+  job.schedule(Stage::kDone);
+  if (context_.subscription.find(id) == nullptr) return {};  // its next owner runs it again
+  if (auto kept = command.kept_whole(); !kept) {
+    job.stage = Stage::kFailed;
+    return kept;
+  }
+  const Outcome outcome = outcome_of(*end, options_, context_.stopping());
+  if (outcome == Outcome::kDone) check_input_was_read(job);
+  lane.recount(job, command.shed());
+  if (outcome != Outcome::kDone) {
+    const auto printed = options_.to ? Result<void>() : print_output(job);
+    TRY(on_failure(job, outcome, *end, {}));
+    return printed;
+  }
+  // Validated first, because the transaction also has the results of earlier jobs.
+  auto valid = options_.to ? add_output(id, job, false) : Result<void>();
+  if (valid) return {};
+  if (options_.dead_letter && is_bad_record(valid.error()))
+    return on_failure(job, Outcome::kRejected, *end, valid.error().message());
+  job.stage = Stage::kFailed;
+  valid.error().context += "; " + context_.uncommitted(job.at, job.first());
+  return valid;
+}
+
+Result<void> ExecSink::print_output(Job& job) {
+  for (;;) {
+    output_.clear();
+    TRY_ASSIGN(const std::size_t got, job.command->read(output_));
+    if (got == 0) return {};
+    if (!(context_.options.raw ? write_all(STDOUT_FILENO, output_.text())
+                               : write_shown(output_.text())))
+      return fail(system_error(errno, "cannot write to stdout"));
+  }
+}
+
+Result<void> ExecSink::add_output(int id, Job& job, bool send) {
+  TRY_ASSIGN(Framer framer, results_.framer());
+  framer.begin_file("--exec");
+  Results::Origin origin{job.at.partition, options_.keep_metadata ? &job.original() : nullptr, id,
+                         job.first()};
+  job.command->rewind();
+  output_.clear();
+  for (bool first = true, end = false; !end; first = false) {
+    TRY_ASSIGN(const std::size_t got, job.command->read(output_));
+    end = got == 0;
+    if (end && first) break;  // it has printed nothing, which is no empty record
+    std::size_t used = 0;
+    for (ParsedRecord record;;) {
+      TRY_ASSIGN(const Framer::Step step, framer.next(output_.text().substr(used), end, record));
+      origin.same_key = !record.partition || !record.key_given || job.has_key(record.key);
+      if (step.got == Framer::Got::kRecord) TRY(results_.add(record, framer, origin, send));
+      used += step.consumed;
+      if (step.got == Framer::Got::kNeedMore || step.got == Framer::Got::kEnd) break;
+    }
+    output_.consume_front(used);
+  }
+  return {};
+}
+
+Result<void> ExecSink::complete_front(int id, JobLane& lane) {
+  Job& job = lane.jobs.front();
+  job.stage = Stage::kFailed;  // unless all of this succeeds
+  if (job.failure) {
+    TRY(results_.set_aside(
+        {id, job.at, job.original(), *std::exchange(job.failure, std::nullopt)}));
+  } else {
+    TRY(results_.end_failures());
+    if (!options_.to) TRY(print_output(job));
+    if (options_.to)
+      if (const auto added = add_output(id, job, true); !added)
+        return results_.spoil(added.error());
+    results_.complete(id, job.next(), job.count());
+  }
+  job.advance();
+  job.schedule(Stage::kWaiting);
+  if (job.remaining() == 0) lane.drop_front();
+  return {};
+}
+
+/// Before a failed batch runs again or is set aside: skips what its store has all the same.
+Result<void> ExecSink::settle_doubt(int id, JobLane& lane) {
+  Job& job = lane.jobs.front();
+  if (!job.doubtful || job.stage == Stage::kSignalled || pending_signal() != 0 ||
+      (job.stage == Stage::kWaiting && job.due_ms > steady_ms()))
+    return {};
+  const auto own = own_offsets_->ask();
+  job.doubtful = own && !*own;
+  if (!own) job.stage = Stage::kFailed;
+  TRY(own);
+  if (!*own || !(*own)->contains(job.at) || (*own)->at(job.at) <= job.first()) return {};
+  const Offset next = (*own)->at(job.at);
+  context_.notice(
+      fmt::format("{}: --offsets-from has the records below offset {}; continuing there",
+                  job.name(), next.value()));
+  TRY(results_.end_failures());
+  for (; !lane.jobs.empty(); lane.drop_front())
+    context_.give_back(lane.jobs.front().remaining());
+  context_.subscription.rewind(id, next);
+  results_.complete(id, next, 0);
+  return {};
+}
+
+void ExecSink::tell_of_front(JobLane& lane) {
+  if (lane.jobs.empty() || lane.told_of_front || steady_ms() - lane.front_ms < kHoldsUpMs) return;
+  const Job& front = lane.jobs.front();
+  if (lane.last_begun <= front.serial || front.stage == Stage::kDone) return;
+  const auto done = std::ranges::count(lane.jobs, Stage::kDone, &Job::stage);
+  lane.told_of_front = done > 0;
+  if (done > 0)
+    context_.notice(
+        fmt::format("{} has not finished for {} s, and holds up the commit of {} later job{}",
+                    context_.place(front.at, front.first()), (steady_ms() - lane.front_ms) / 1000,
+                    done, done == 1 ? "" : "s"));
+}
+
+Result<void> ExecSink::collect() {
+  Result<void> result;
+  const auto note = [&](const Result<void>& done) {
+    if (result) result = done;
+  };
+  runner_.relay_daemons();
+  for (auto& [id, lane] : lanes_) {
+    for (auto next = lane.open.begin(); next != lane.open.end();) {
+      Job& job = *next++->second;
+      if (job.running()) note(poll_command(id, lane, job));
+      if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
+        job.stage = Stage::kDone;
+      if (job.stage == Stage::kFailed) lane.failed = std::min(lane.failed, job.serial);
+      if (job.stage == Stage::kDone && job.is_last()) lane.finish(job);
+    }
+    const bool lost = context_.subscription.find(id) == nullptr;
+    while (lost && !lane.jobs.empty() && !lane.jobs.front().running()) {
+      context_.give_back(lane.jobs.front().remaining());
+      lane.drop_front();
+    }
+    if (!lost && !lane.jobs.empty() && results_.accepts()) note(settle_doubt(id, lane));
+    while (!lost && !lane.jobs.empty() && lane.jobs.front().stage == Stage::kDone &&
+           !lane.jobs.front().doubtful && !results_.full() && results_.accepts())
+      note(complete_front(id, lane));
+    if (!lane.jobs.empty() && lane.jobs.front().stage == Stage::kFailed) lane.failed = 0;
+    tell_of_front(lane);
+  }
+  note(log_.flush());
+  std::erase_if(lanes_, [](const auto& lane) { return lane.second.jobs.empty(); });
+  if (result && lanes_.empty() && results_.holds_back() && results_.accepts() &&
+      context_.input_stands() && pending_signal() == 0)
+    note(results_.end_failures());
+  const bool pauses = lanes_.empty() && !context_.has_input();
+  if (results_.due() || results_.full() || !results_.accepts() || pauses || options_.commits_each)
+    note(results_.commit());
+  if (options_.commits_each) note(context_.committer.commit_now());
+  return result;
+}
+
+void ExecSink::prepare_wait(WaitSet& wait) {
+  runner_.prepare_wait(wait);
+  if (!idle()) wait.at_most(results_.empty() ? kJobPollMs : Committer::kPipeTickMs);
+  if (const std::int64_t ns = next_start_ns_ - steady_ns(); ns > 0) wait.at_most(ns / kNsPerMs + 1);
+  const std::int64_t now = steady_ms();
+  for (const auto& [id, lane] : lanes_) {
+    const Job& front = lane.jobs.front();
+    if (front.stage == Stage::kDone && !front.doubtful && results_.accepts()) wait.at_most(0);
+    for (const auto& [serial, job] : lane.open) {
+      if (job->running()) job->command->prepare_wait(wait, true, false);
+      const std::int64_t due = job->due_ms + (job->stage == Stage::kNew ? options_.linger_ms : 0);
+      if (due > now) wait.at_most(due - now);
+    }
+  }
+}
+
+Result<void> ExecSink::finish(bool clean) {
+  finishing_ = true;
+  Result<void> result;
+  // After a failure, only the partition that has it goes on, up to the failed job.
+  for (bool in_group = true;;) {
+    if (!clean || !result)
+      for (auto& [id, lane] : lanes_)
+        if (lane.failed == INT64_MAX) lane.failed = 0;
+    const auto started = in_group ? start_jobs() : Result<void>();
+    if (result) result = started;
+    const auto goes_on = [](const auto& entry) {
+      const Job& front = entry.second.jobs.front();
+      return front.serial < entry.second.failed || front.stage == Stage::kDone ||
+             front.stage == Stage::kSignalled;
+    };
+    const bool pending = started && in_group && pending_signal() == 0 && results_.accepts() &&
+                         std::ranges::any_of(lanes_, goes_on);
+    if (running_ == 0 && !pending) break;
+    WaitSet wait;
+    prepare_wait(wait);
+    wait.wait();
+    if (auto collected = collect(); result) result = collected;
+    if (!in_group) continue;
+    const auto polled = context_.subscription.poll_group();
+    in_group = polled.has_value();
+    if (result) result = polled;
+  }
+  if (auto finished = results_.finish(); result) result = finished;
+  if (!results_.in_doubt()) crashes_.finish();
+  if (clean && result && pending_signal() == 0)
+    for (const auto& [id, lane] : lanes_)
+      for (const Job& job : lane.jobs)
+        context_.give_back(job.remaining());
+  return result;
+}
+
+}  // namespace
+
+std::unique_ptr<Sink> make_exec_sink(SinkContext& context, Backend& backend) {
+  return std::make_unique<ExecSink>(context, backend);
+}
+
+}  // namespace spool

@@ -1,0 +1,61 @@
+#pragma once
+/// The results of a program between two commits: in memory, and beyond a few megabytes in a file.
+///
+/// A directory cannot store records and a checkpoint atomically, and the program may answer
+/// differently the next time. So there the file has a name, and seal() is the commit point: a run
+/// that finds sealed results stores those, instead of asking the program again.
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backend/producer.h"
+#include "pipeline/queued_record.h"
+
+namespace spool {
+
+/// For one thread.
+class HeldResults {
+ public:
+  /// `before_write` comes before sealed results are overwritten. Without a `path`, the file is a
+  /// temporary one in `scratch_dir`.
+  HeldResults(Fs& fs, std::string path, std::string scratch_dir,
+              std::function<Result<void>()> before_write)
+      : fs_(fs),
+        path_(std::move(path)),
+        scratch_dir_(std::move(scratch_dir)),
+        before_write_(std::move(before_write)) {}
+
+  /// What holds the records that are sent to it. QueuedHead::topic is a place in `topics`.
+  [[nodiscard]] std::unique_ptr<Producer> producer(const ProducerOptions& options,
+                                                   const std::vector<TopicProducer*>& topics);
+  [[nodiscard]] Result<void> add(const QueuedHead& head, const ProducerRecord& record);
+  [[nodiscard]] bool empty() const { return spilled_ == 0 && memory_.empty(); }
+  using Each = std::function<Result<void>(const QueuedHead&, ProducerRecord&)>;
+  [[nodiscard]] Result<void> each(const Each& call);
+  void clear();
+
+  /// Makes the results durable, together with `note`.
+  [[nodiscard]] Result<void> seal(std::string_view note);
+  /// Takes up the results that the file has, and returns their note; nullopt if none were sealed.
+  [[nodiscard]] Result<std::optional<std::string>> load();
+  void remove();
+  [[nodiscard]] const std::string& path() const { return path_; }
+
+ private:
+  [[nodiscard]] Result<void> write(Bytes bytes, std::int64_t at);
+  [[nodiscard]] Result<void> read(Buffer& into, std::int64_t& at, std::int64_t end);
+
+  Fs& fs_;
+  const std::string path_;
+  const std::string scratch_dir_;
+  const std::function<Result<void>()> before_write_;
+  std::unique_ptr<File> file_;
+  Buffer memory_;  ///< the last results, which follow those in the file
+  std::int64_t spilled_ = 0;
+  std::uint32_t crc_ = 0;  ///< of those in the file
+};
+
+}  // namespace spool

@@ -1,0 +1,89 @@
+#include "pipeline/job.h"
+
+#include <algorithm>
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kJobBytesMax = std::size_t{4} << 20;
+constexpr std::size_t kJobOriginalBytesMax = std::size_t{8} << 20;
+
+}  // namespace
+
+std::string ExecJob::name() const {
+  return at.topic + "-" + std::to_string(at.partition.value());
+}
+
+std::string& ExecJob::add(const RecordView& record, const RecordView& shown) {
+  entries_.push_back(
+      {record.offset, record.timestamp, input_.size(), std::optional<std::string>(shown.key)});
+  copied_bytes_ += shown.key.value_or("").size();
+  if (options_.dead_letter || options_.keep_metadata)
+    copied_bytes_ += originals_.emplace_back(record, options_.dead_letter.has_value()).bytes();
+  return input_;
+}
+
+bool ExecJob::full() const {
+  return remaining() >= options_.batch || input_.size() >= kJobBytesMax ||
+         copied_bytes_ >= kJobOriginalBytesMax;
+}
+
+const std::vector<std::size_t>& ExecJob::keys() {
+  if (hashed_ == entries_.size()) return keys_;
+  for (; hashed_ < entries_.size(); ++hashed_)
+    if (const auto& key = entries_[hashed_].key) keys_.push_back(std::hash<std::string>()(*key));
+  std::ranges::sort(keys_);
+  keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
+  return keys_;
+}
+
+bool ExecJob::has_key(const std::optional<std::string_view>& key) {
+  return key && std::ranges::binary_search(keys(), std::hash<std::string_view>()(*key));
+}
+
+std::string_view ExecJob::input() const {
+  const std::size_t from = entries_[begin_].input_begin;
+  const std::size_t to = is_last() ? input_.size() : entries_[end()].input_begin;
+  return std::string_view(input_).substr(from, to - from);
+}
+
+JobVariables ExecJob::variables() const {
+  const Entry& first = entries_[begin_];
+  JobVariables out{attempts_.failures + 1, &at, first.offset, first.timestamp};
+  out.last_offset = next() - 1;
+  if (count() == 1) out.key = first.key;
+  return out;
+}
+
+void ExecJob::limit(std::int64_t records) {
+  if (records < count()) splits_.push_back(begin_ + static_cast<std::size_t>(records));
+}
+
+std::pair<std::int64_t, bool> ExecJob::records_within(std::size_t bytes) const {
+  if (bytes >= input().size()) return {count(), true};
+  const std::size_t position = entries_[begin_].input_begin + bytes;
+  const auto after = std::ranges::upper_bound(entries_, position, {}, &Entry::input_begin);
+  return {after - 1 - entries_.begin() - static_cast<std::int64_t>(begin_),
+          after[-1].input_begin == position};
+}
+
+ExecJob::Action ExecJob::on_failure(Outcome outcome) {
+  // Retrying at each level of the bisection would only multiply the delays.
+  const bool part = options_.dead_letter && count() > 1 && count() < std::ssize(entries_);
+  if (part && outcome == Outcome::kBadRecord) outcome = Outcome::kRejected;
+  const Attempts::Action action = attempts_.count(outcome, options_);
+  if (action == Attempts::Action::kRetry) return Action::kRetry;
+  if (action == Attempts::Action::kStop) return Action::kStop;
+  if (count() == 1) return Action::kDeadLetter;
+  limit(count() / 2);
+  attempts_ = {};
+  return Action::kRunFirstHalf;
+}
+
+void ExecJob::advance() {
+  begin_ = end();
+  if (!splits_.empty()) splits_.pop_back();
+  attempts_ = {};
+}
+
+}  // namespace spool

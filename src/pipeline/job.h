@@ -1,0 +1,87 @@
+#pragma once
+/// The records that --exec has taken from one partition for one command, and which of them to run
+/// next.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "pipeline/outcome.h"
+#include "pipeline/record_copy.h"
+#include "reading/group_options.h"
+
+namespace spool {
+
+/// The command runs on the current range, which is the whole job at first. With --dead-letter, a
+/// range that fails is bisected. Ranges complete in offset order, so each can be committed.
+class ExecJob {
+ public:
+  ExecJob(const GroupOptions& options, TopicPartition partition)
+      : at(std::move(partition)), options_(options) {}
+
+  const TopicPartition at;
+  [[nodiscard]] std::string name() const;
+
+  /// Returns the buffer to append the record's formatted text to. Only before the first run.
+  /// `shown` is the record after decoding.
+  [[nodiscard]] std::string& add(const RecordView& record, const RecordView& shown);
+  [[nodiscard]] bool full() const;
+  [[nodiscard]] std::size_t bytes() const {
+    return input_.size() + copied_bytes_ + entries_.size() * sizeof(Entry);
+  }
+  /// The number of records that are not completed.
+  [[nodiscard]] std::int64_t remaining() const {
+    return static_cast<std::int64_t>(entries_.size() - begin_);
+  }
+  /// The hashes of its keys, after decoding.
+  [[nodiscard]] const std::vector<std::size_t>& keys();
+  [[nodiscard]] bool has_key(const std::optional<std::string_view>& key);
+
+  // The current range.
+  [[nodiscard]] std::string_view input() const;
+  [[nodiscard]] std::int64_t count() const { return static_cast<std::int64_t>(end() - begin_); }
+  [[nodiscard]] bool is_last() const { return end() == entries_.size(); }
+  [[nodiscard]] Offset first() const { return entries_[begin_].offset; }
+  [[nodiscard]] Offset next() const { return entries_[end() - 1].offset + 1; }
+  [[nodiscard]] const Attempts& attempts() const { return attempts_; }
+  [[nodiscard]] JobVariables variables() const;
+  /// Its first record. Requires --dead-letter or --keep-metadata.
+  [[nodiscard]] const RecordCopy& original() const { return originals_[begin_]; }
+
+  /// Shortens the range to at most so many records.
+  void limit(std::int64_t records);
+  /// How many of its records end within its first `bytes`, and whether one ends exactly there.
+  [[nodiscard]] std::pair<std::int64_t, bool> records_within(std::size_t bytes) const;
+
+  enum class Action : std::uint8_t { kRetry, kRunFirstHalf, kDeadLetter, kStop };
+  /// Counts a failed run of the current range, and decides what follows.
+  [[nodiscard]] Action on_failure(Outcome outcome);
+  /// Completes the current range.
+  void advance();
+
+ private:
+  struct Entry {
+    Offset offset;
+    TimestampMs timestamp;
+    std::size_t input_begin = 0;
+    std::optional<std::string> key;
+  };
+  [[nodiscard]] std::size_t end() const {
+    return splits_.empty() ? entries_.size() : splits_.back();
+  }
+
+  const GroupOptions& options_;
+  std::string input_;
+  std::vector<Entry> entries_;
+  std::vector<RecordCopy> originals_;
+  std::vector<std::size_t> keys_;  ///< sorted
+  std::size_t hashed_ = 0;         ///< entries
+  std::size_t copied_bytes_ = 0;
+  std::size_t begin_ = 0;
+  std::vector<std::size_t> splits_;  ///< the ends of pending ranges, nearest last
+  Attempts attempts_;
+};
+
+}  // namespace spool

@@ -1,0 +1,78 @@
+#include "pipeline/outcome.h"
+
+#include <algorithm>
+#include <csignal>
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include "backend/signals.h"
+#include "base/backoff.h"
+#include "base/check.h"
+#include "runtime/status.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kRetryDoublingsMax = 5;
+constexpr std::int64_t kShutdownSkewMs = 250;
+
+/// Whether the shell could not find or execute it.
+bool cannot_run(const CommandEnd& end) {
+  return end.status == 126 || end.status == 127;
+}
+
+}  // namespace
+
+Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stopping) {
+  if (end.interrupted) return Outcome::kInterrupted;
+  if (end.status == 0) return Outcome::kDone;
+  if (stopping) return Outcome::kInterrupted;
+  if (options.retry_on.contains(end.status)) return Outcome::kTryLater;
+  if (options.reject_on.contains(end.status)) return Outcome::kRejected;
+  return cannot_run(end) ? Outcome::kBrokenWorker : Outcome::kBadRecord;
+}
+
+Attempts::Action Attempts::count(Outcome outcome, const GroupOptions& options) {
+  CHECK(outcome != Outcome::kDone);
+  if (outcome == Outcome::kTryLater) {
+    ++waits;
+    return Action::kRetry;
+  }
+  ++failures;
+  if (outcome == Outcome::kInterrupted || outcome == Outcome::kBrokenWorker) return Action::kStop;
+  if (outcome == Outcome::kBadRecord && failures <= options.retries) return Action::kRetry;
+  return options.dead_letter ? Action::kSetAside : Action::kStop;
+}
+
+std::int64_t Attempts::delay_ms(Outcome outcome, const GroupOptions& options) const {
+  const bool later = outcome == Outcome::kTryLater;
+  const Backoff backoff(options.retry_delay_ms, options.retry_delay_ms << kRetryDoublingsMax);
+  const std::int64_t full = backoff.after((later ? waits : failures) - 1);
+  if (!later) return full;
+  // So that the jobs of an outage do not all return at once.
+  const std::int64_t now = steady_ns();
+  return full - static_cast<std::int64_t>(XXH3_64bits(&now, sizeof now) >> 1) % (full / 2 + 1);
+}
+
+std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
+                             std::int64_t attempt, bool stdout_closed) {
+  if (end.interrupted)
+    return fmt::format("the command was interrupted, and exited with status {}", end.status);
+  std::string text =
+      end.timed_out ? fmt::format("the command timed out after {} ms", *options.exec_timeout_ms)
+                    : fmt::format("the command exited with status {}", end.status);
+  if (cannot_run(end)) return text + " (not found or not executable)";
+  if (stdout_closed) return text + " (standard output is closed)";
+  if (options.retries > 0 && attempt > 0 && pending_signal() == 0 &&
+      outcome_of(end, options, false) == Outcome::kBadRecord)
+    text += fmt::format(" (attempt {} of {})", attempt, options.retries + 1);
+  return text;
+}
+
+std::int64_t shutdown_skew_ms(const CommandEnd& end) {
+  const int signal = end.status - status::kSignal;
+  return signal == SIGINT || signal == SIGTERM || signal == SIGHUP ? kShutdownSkewMs : 0;
+}
+
+}  // namespace spool

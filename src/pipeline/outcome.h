@@ -1,0 +1,57 @@
+#pragma once
+/// What the end of a command means for its records: one table for --exec, --batch, -j and --stream.
+
+#include <cstdint>
+#include <string>
+
+#include "pipeline/process.h"
+#include "reading/group_options.h"
+
+namespace spool {
+
+enum class Outcome : std::uint8_t {
+  kDone,
+  kBadRecord,    ///< uses up an attempt; after the last one the record is set aside, or spool stops
+  kRejected,     ///< a bad record that gets no further attempt
+  kTryLater,     ///< runs again, without using up an attempt
+  kInterrupted,  ///< spool stops, and the records are not committed
+  kBrokenWorker,  ///< the same, because no record would fare better
+};
+
+/// `stopping`: commands may now fail whatever their records are.
+[[nodiscard]] Outcome outcome_of(const CommandEnd& end, const GroupOptions& options, bool stopping);
+
+/// The failures of one record, or of one batch.
+struct Attempts {
+  std::int64_t failures = 0;
+  std::int64_t waits = 0;  ///< after Outcome::kTryLater
+
+  enum class Action : std::uint8_t { kRetry, kSetAside, kStop };
+  /// Counts an outcome other than kDone.
+  [[nodiscard]] Action count(Outcome outcome, const GroupOptions& options);
+  /// Before the retry after that outcome.
+  [[nodiscard]] std::int64_t delay_ms(Outcome outcome, const GroupOptions& options) const;
+};
+
+/// Why a record is set aside.
+struct Failure {
+  std::string text;
+  CommandEnd end = {};
+  std::int64_t attempts = 0;  ///< 0 if no command has seen it
+};
+
+/// "the command exited with status 1", and what is known of the cause.
+[[nodiscard]] std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
+                                           std::int64_t attempt, bool stdout_closed);
+/// How long a record waits before it is set aside: a supervisor may signal the command a little
+/// earlier than it signals spool.
+[[nodiscard]] std::int64_t shutdown_skew_ms(const CommandEnd& end);
+/// Whether an error is about one record, which --dead-letter can set aside.
+[[nodiscard]] inline bool is_bad_record(const Error& error) {
+  return error.code == Errc::kInvalid || error.code == Errc::kTooLarge;
+}
+
+/// Work may start for this long after its partition is revoked.
+inline constexpr std::int64_t kRevokedJobMs = 10'000;
+
+}  // namespace spool

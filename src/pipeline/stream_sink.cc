@@ -1,0 +1,728 @@
+/// --exec --stream: keeps commands running, and commits what they have answered.
+///
+/// The window is what was taken since the last commit. Its results and dead letters are in the open
+/// transaction, and are committed or dropped together; a dropped window is read again. StreamTrials
+/// says how many records a run gets, and StreamSteering when it commits or ends.
+
+#include <algorithm>
+#include <map>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "pipeline/command.h"
+#include "pipeline/crash_count.h"
+#include "pipeline/job_log.h"
+#include "pipeline/results.h"
+#include "pipeline/stream_answers.h"
+#include "pipeline/stream_run.h"
+#include "pipeline/stream_steering.h"
+#include "pipeline/stream_trials.h"
+#include "reading/record_output.h"
+#include "reading/sink.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kFastAnswers = 100'000;
+/// About so much is under way in wide pipes, and must fit into one transaction.
+constexpr std::size_t kWidePipesBytes = std::size_t{1} << 20;
+constexpr std::size_t kLetterBytesMax = std::size_t{4} << 20;
+/// A command without input is watched for so long, and twice the time that its first line took.
+constexpr std::int64_t kProbeMs = 500;
+constexpr std::int64_t kProbeEndMs = 10'000;
+
+class StreamSink final : public Sink {
+ public:
+  StreamSink(SinkContext& context, Backend& backend);
+
+  bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
+  bool reject(ConsumedPartition& p, const Error& why) override {
+    return take_unsent(p, {why.message()});
+  }
+  bool accepts(const ConsumedPartition& p) const override {
+    return sent_ < allowed_ && may_send(p.id) && has_room();
+  }
+  bool busy(int id) const override {
+    return (lanes_.contains(id) && !answers_.blocked()) || results_.has(id);
+  }
+  bool idle() const override {
+    return results_.empty() && lanes_.empty() && phase_ != Phase::kProbing &&
+           !((run_ || results_.holds_back()) && context_.input_ended());
+  }
+  bool working() const override {
+    return !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing ||
+           (sent_ > 0 && (context_.has_input() || run_->closing()));
+  }
+  Result<void> settle() override;
+  Result<void> poll() override;
+  void prepare_wait(WaitSet& wait) override;
+  Result<void> finish(bool clean) override;
+
+ private:
+  enum class Phase : std::uint8_t {
+    kIdle,       ///< no run, and the window has at most dead letters
+    kAdmitting,  ///< the window has a partition that the CrashCount has yet to mark
+    kRunning,
+    kProbing,  ///< a command whose lines cannot be counted gets no input, to show whether it greets
+  };
+  /// A partition's part of the window.
+  struct Lane {
+    TopicPartition at;
+    Offset first;
+    Offset next{-1};  ///< after the last record that has succeeded
+    std::int64_t taken = 0;
+    std::int64_t done = 0;
+  };
+  struct Letter {
+    std::int64_t after = 0;  ///< so many sent records of the window precede it
+    bool was_sent = false;
+    Results::DeadLetter letter;
+  };
+  /// A record that has failed alone. It holds up its partition until `due_ms`.
+  struct Retry {
+    Offset offset;
+    Attempts attempts = {};
+    std::int64_t due_ms = 0;
+    std::optional<Failure> condemned = {};  ///< it is set aside when it comes again
+  };
+  struct First {
+    int lane = 0;
+    RecordCopy record;
+    std::int64_t ms = 0;
+  };
+
+  bool may_send(int id) const {
+    return only_lane_ ? *only_lane_ == id : retries_.empty() || !retries_.contains(id);
+  }
+  bool has_room() const {
+    return letter_bytes_ < kLetterBytesMax && !results_.fills_link() && (!run_ || run_->has_room());
+  }
+  bool has_input() const;
+  bool reads() const { return !context_.output.congested(); }
+  std::int64_t attempt() const;
+  Lane& lane_of(int id) {
+    return last_lane_.first == id ? *last_lane_.second
+                                  : *(last_lane_ = {id, &lanes_.at(id)}).second;
+  }
+  void begin_run();
+  void drop_run() {
+    run_.reset();
+    phase_ = Phase::kIdle;
+  }
+  void take(ConsumedPartition& p);
+  bool take_unsent(ConsumedPartition& p, Failure failure);
+  Result<void> take_answer(const StreamRun::Sent& sent, std::string_view answer);
+  Result<void> stage_letters();
+  Result<void> commit();
+  void start_over();
+  void choose_lane();
+  Result<void> admit();
+  Result<void> pump();
+  StreamSteering::Sight sight(bool delivered);
+  Result<void> steer(bool delivered);
+  Result<void> on_end();
+  Result<void> on_failure(const CommandEnd& end);
+  void begin_probe();
+  Result<void> probe();
+  Result<void> step();
+  void reopen();
+  Error miscounted(const std::string& what) const;
+  std::string uncommitted() const;
+
+  SinkContext& context_;
+  const GroupOptions& options_;
+  CommandRunner runner_;
+  Results results_;
+  CrashCount crashes_;
+  JobLog log_;
+  StreamAnswers answers_;
+  StreamTrials trials_;
+  StreamSteering steering_;
+  Phase phase_ = Phase::kIdle;
+  std::optional<StreamRun> run_;               ///< unless kIdle
+  std::int64_t run_ms_ = 0;                    ///< when it began
+  std::optional<std::int64_t> first_line_ms_;  ///< after that
+  std::int64_t sent_before_ = 0;               ///< to it, in earlier windows
+  std::int64_t allowed_ = 0;                   ///< records to send in this window
+
+  // The window.
+  std::map<int, Lane> lanes_;  ///< by assignment
+  std::pair<int, Lane*> last_lane_{-1, nullptr};
+  std::int64_t taken_ = 0;
+  std::int64_t sent_ = 0;
+  std::int64_t answered_ = 0;
+  std::vector<Letter> letters_;
+  std::size_t letter_bytes_ = 0;
+  std::optional<First> first_;  ///< that was sent
+
+  std::map<int, Retry> retries_;   ///< by assignment
+  std::optional<int> only_lane_;   ///< while a record is retried, or after a crash
+  std::int64_t probed_lines_ = 0;  ///< that the command had printed for its input; 0 before a probe
+  bool restart_ = false;
+  bool told_restarts_ = false;
+  bool finishing_ = false;
+  Result<void> refusal_;
+};
+
+StreamSink::StreamSink(SinkContext& context, Backend& backend)
+    : context_(context),
+      options_(context.options.group),
+      runner_(options_, context.common, backend.scratch_dir()),
+      results_(context, backend),
+      crashes_(context),
+      log_(context.account(), context.common.say),
+      answers_(context, results_),
+      trials_(options_.tagged),
+      steering_({options_.jobs.value_or(1), options_.tagged, context.options.follow,
+                 options_.exec_timeout_ms, [&context](const std::string& text, bool warning) {
+                   if (warning || !context.common.quiet) context.common.say(text);
+                 }}) {
+  reopen();
+}
+
+Result<void> StreamSink::settle() {
+  TRY(log_.open(options_.joblog));
+  TRY(results_.settle());
+  return answers_.open();
+}
+
+bool StreamSink::has_input() const {
+  return !context_.counted() &&
+         std::ranges::any_of(context_.subscription.partitions(), [&](const ConsumedPartition& p) {
+           return p.has_records() && may_send(p.id);
+         });
+}
+
+std::int64_t StreamSink::attempt() const {
+  const auto retry = retries_.find(only_lane_.value_or(-1));
+  return retry == retries_.end() ? 1 : retry->second.attempts.failures + 1;
+}
+
+void StreamSink::begin_run() {
+  CHECK(phase_ == Phase::kIdle && !run_ && sent_ == 0);
+  run_.emplace(StreamRun::Options{
+      std::bind_front(&CommandRunner::make, &runner_),
+      static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)), answers_.delimiter,
+      options_.tagged, options_.dead_letter && options_.to, attempt()});
+  phase_ = options_.dead_letter ? Phase::kAdmitting : Phase::kRunning;
+  steering_.begin_run(run_ms_ = steady_ms());
+  first_line_ms_.reset();
+  sent_before_ = 0;
+}
+
+/// Adds the partition's current record to the window.
+void StreamSink::take(ConsumedPartition& p) {
+  if (taken_++ == 0) steering_.begin_window(steady_ms());
+  if (last_lane_.first != p.id) {
+    const auto [lane, added] = lanes_.try_emplace(p.id, Lane{p.at(), p.record().offset});
+    last_lane_ = {p.id, &lane->second};
+    if (added && options_.dead_letter && phase_ == Phase::kRunning) phase_ = Phase::kAdmitting;
+  }
+  ++last_lane_.second->taken;
+  ++context_.records;
+  p.delivered = p.record().offset + 1;
+}
+
+bool StreamSink::take_unsent(ConsumedPartition& p, Failure failure) {
+  take(p);
+  letters_.push_back({sent_, false, {p.id, p.at(), {p.record(), true}, std::move(failure)}});
+  letter_bytes_ += sizeof(Letter) + letters_.back().letter.record.bytes();
+  return true;
+}
+
+bool StreamSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) {
+  if (only_lane_) {
+    const auto retry = retries_.find(p.id);
+    if (retry != retries_.end() && retry->second.condemned &&
+        retry->second.offset == record.offset) {
+      allowed_ = 0;  // it is committed first
+      return take_unsent(p, *retry->second.condemned);
+    }
+  }
+  if (options_.dead_letter)
+    if (const auto refusal = results_.refusal(p)) return reject(p, *refusal);
+  if (!run_) begin_run();
+  std::string& input = run_->input_for(p.record());
+  const std::size_t before = input.size();
+  if (context_.printer.plain() && record.value) {
+    input.append(*record.value) += answers_.delimiter.front();
+  } else {
+    context_.printer.print(record_context(p, record, context_.records + 1), input);
+  }
+  if (const auto fits = answers_.check(record, std::string_view(input).substr(before)); !fits) {
+    // Without a delimiter at all, the format is wrong and not the record.
+    const bool is_records = input.find(answers_.delimiter, before) != std::string::npos;
+    run_->take_back();
+    if (sent_before_ + sent_ == 0) drop_run();
+    if (options_.dead_letter && is_records)
+      return take_unsent(p, {"--stream: " + fits.error().context});
+    refusal_ =
+        fail(Errc::kInvalid, fmt::format("--stream: {}: {}", context_.place(p.at(), record.offset),
+                                         fits.error().context));
+    return false;
+  }
+  if (record.key) results_.warn_if_split(p.at(), record);
+  if (sent_ == answered_) steering_.begin_round(steady_ms());
+  take(p);
+  if (sent_++ == 0) {
+    first_.emplace(First{p.id, {p.record(), false}, steady_ms()});
+    if (crashes_.suspects(p.id)) only_lane_ = p.id;
+  }
+  run_->add(p.id, p.at().partition, p.record());
+  return true;
+}
+
+Result<void> StreamSink::take_answer(const StreamRun::Sent& sent, std::string_view answer) {
+  Lane& lane = lane_of(sent.lane);
+  if (log_.logs())
+    log_.add({attempt(), &lane.at, sent.record.offset, {}, sent.record.key}, 1, 0, sent.sent_ms);
+  auto taken = answers_.take(sent, answer);
+  if (taken) {
+    lane.next = sent.record.offset + 1;
+    ++lane.done;
+  } else if (options_.dead_letter && options_.to && is_bad_record(taken.error())) {
+    const Failure failure{"--stream: the answer: " + taken.error().message(), {}, attempt()};
+    // The program remembers an update that will not be stored, so it must start again.
+    restart_ = options_.state &&
+               results_.refuse(lane.at, sent.record.offset, {Errc::kInvalid, 0, failure.text});
+    if (restart_) return taken;
+    letters_.push_back({answered_, true, {sent.lane, lane.at, sent.record, failure}});
+    letter_bytes_ += sizeof(Letter) + sent.record.bytes();
+  } else {
+    if (taken.error().code != Errc::kCancelled)
+      taken.error().context = fmt::format("--stream: the answer to {}: {}; {}",
+                                          context_.place(lane.at, sent.record.offset),
+                                          taken.error().context, uncommitted());
+    return taken;
+  }
+  ++answered_;
+  return {};
+}
+
+/// "t-0 is not committed from offset 5", for a message.
+std::string StreamSink::uncommitted() const {
+  if (phase_ == Phase::kProbing) return "none of its answers is committed";
+  if (lanes_.empty()) return "all records are committed";
+  const Lane& lane = lanes_.begin()->second;
+  return context_.uncommitted(lane.at, lane.first) +
+         (lanes_.size() > 1 ? ", nor are other partitions" : "");
+}
+
+Error StreamSink::miscounted(const std::string& what) const {
+  return {
+      Errc::kCancelled, 0,
+      fmt::format("--stream: {}; {}. {}", what, uncommitted(),
+                  options_.tagged
+                      ? "Answer each record with its number and a tab, then the result if any"
+                      : "Print one line for each record, an empty one for no result, or use "
+                        "--batch for a filter such as grep, or --tagged. jq prints nothing for "
+                        "a blank line, and to stop at a filter error it needs -n 'inputs | ...'")};
+}
+
+/// Forgets the run and the window, whose records are read again.
+void StreamSink::start_over() {
+  drop_run();
+  if (results_.accepts()) results_.discard();
+  for (const auto& [id, lane] : std::exchange(lanes_, {})) {
+    context_.give_back(lane.taken);
+    context_.subscription.rewind(id, lane.first);
+  }
+  last_lane_ = {-1, nullptr};
+  taken_ = sent_ = answered_ = 0;
+  letters_.clear();
+  letter_bytes_ = 0;
+}
+
+/// Hands over the dead letters that no unanswered record precedes, in their order among the rest.
+Result<void> StreamSink::stage_letters() {
+  std::ranges::stable_sort(letters_, {},
+                           [](const Letter& l) { return std::pair(l.after, l.was_sent); });
+  std::int64_t passed = 0;
+  auto next = letters_.begin();
+  for (; next != letters_.end() && next->after <= answered_; ++next) {
+    if (next->after > passed) TRY(results_.end_failures());
+    passed = next->after + (next->was_sent ? 1 : 0);
+    Lane& lane = lanes_.at(next->letter.id);
+    lane.first = next->letter.record.offset + 1;
+    --lane.taken;
+    --taken_;
+    letter_bytes_ -= sizeof(Letter) + next->letter.record.bytes();
+    TRY(results_.set_aside(std::move(next->letter)));
+  }
+  letters_.erase(letters_.begin(), next);
+  for (Letter& letter : letters_)
+    letter.after -= answered_;
+  return answered_ > passed ? results_.end_failures() : Result<void>();
+}
+
+/// The answered part of the window, which without tags is all of it.
+Result<void> StreamSink::commit() {
+  CHECK(options_.tagged || answered_ == sent_);
+  if (const auto staged = stage_letters(); !staged) return results_.spoil(staged.error());
+  for (auto& [id, lane] : lanes_) {
+    if (lane.done > 0) results_.complete(id, lane.next, lane.done);
+    lane.first = std::max(lane.first, lane.next);
+    lane.taken -= lane.done;
+    taken_ -= std::exchange(lane.done, 0);
+    if (const auto retry = retries_.find(id);
+        retry != retries_.end() && retry->second.offset < lane.first)
+      retries_.erase(retry);
+  }
+  std::erase_if(lanes_, [](const auto& lane) { return lane.second.taken == 0; });
+  last_lane_ = {-1, nullptr};
+  sent_before_ += answered_;
+  sent_ -= std::exchange(answered_, 0);
+  if (sent_ > 0)
+    first_.emplace(First{run_->oldest().lane, run_->oldest().record, run_->oldest().sent_ms});
+  if (run_) steering_.committed(steady_ms());
+  return results_.commit();
+}
+
+Result<void> StreamSink::on_failure(const CommandEnd& end) {
+  const Outcome outcome = outcome_of(end, options_, context_.stopping() || finishing_);
+  const bool alone = sent_ == 1;
+  Retry retry{alone ? first_->record.offset : Offset()};
+  if (const auto known = retries_.find(alone ? first_->lane : -1);
+      known != retries_.end() && known->second.offset == retry.offset)
+    retry = known->second;
+  if (alone && answered_ == 0)
+    log_.add({attempt(), &lanes_.at(first_->lane).at, retry.offset, {}, first_->record.key}, 1,
+             end.status, first_->ms);
+  const Attempts::Action action = retry.attempts.count(outcome, options_);
+  const std::string why = describe_failure(end, options_, alone ? retry.attempts.failures : 0,
+                                           context_.stdout_closed());
+  if (outcome == Outcome::kInterrupted || outcome == Outcome::kBrokenWorker ||
+      (alone && action == Attempts::Action::kStop))
+    return fail(Errc::kCancelled, fmt::format("--exec: {}; {}", why, uncommitted()));
+  if (!alone) {
+    if (!trials_.searching()) context_.notice(why + "; starting it again");
+    if (sent_ > 0) trials_.failed(sent_, answered_);
+    start_over();
+    return {};
+  }
+  const TopicPartition& at = lanes_.at(first_->lane).at;
+  std::int64_t delay_ms = shutdown_skew_ms(end);
+  if (action == Attempts::Action::kRetry) {
+    delay_ms = retry.attempts.delay_ms(outcome, options_);
+    context_.notice(
+        fmt::format("{}: {}; retrying in {} ms", context_.place(at, retry.offset), why, delay_ms));
+  } else {
+    retry.condemned = Failure{why, end, retry.attempts.failures};
+  }
+  retry.due_ms = steady_ms() + delay_ms;
+  retries_.insert_or_assign(first_->lane, std::move(retry));
+  trials_.stop_searching();
+  start_over();
+  return {};
+}
+
+Result<void> StreamSink::on_end() {
+  if (only_lane_) crashes_.survived(*only_lane_, sent_);
+  const CommandEnd end = run_->failure().value_or(CommandEnd());
+  const bool failed = end.status != 0 || end.interrupted;
+  // A tagged answer stands, whatever becomes of its command.
+  if (options_.tagged && answered_ > 0 && !end.interrupted && (failed || answered_ < sent_))
+    TRY(commit());
+  Result<void> done;
+  if (failed) {
+    done = on_failure(end);
+  } else if (!trials_.verified() && answered_ > 0 && probed_lines_ == 0 && !finishing_ &&
+             (answered_ < sent_ || !run_->has_read_all())) {
+    begin_probe();  // a greeting would make up for the first record that it left
+  } else if (answered_ == sent_) {
+    trials_.passed(sent_ + sent_before_);
+    drop_run();
+    done = commit();
+  } else {
+    const std::int64_t missing = sent_before_ + sent_ - run_->answers();
+    const bool left = run_->failure() || !run_->has_read_all() || trials_.retires();
+    if (finishing_ || (run_->answers() == 0 && (sent_ == 1 || !left)) ||
+        (!left && !trials_.fell_short(sent_)))
+      return fail(miscounted(
+          fmt::format("the command printed {} {}line{} fewer than it was given records", missing,
+                      options_.tagged ? "tagged " : "", missing == 1 ? "" : "s")));
+    if (left) trials_.retired(answered_, run_->answers());
+    start_over();
+  }
+  only_lane_.reset();
+  return done;
+}
+
+/// Commits the marks of the CrashCount before the command sees the records.
+Result<void> StreamSink::admit() {
+  for (const auto& [id, lane] : lanes_) {
+    TRY_ASSIGN(const bool entered, crashes_.enter(*context_.subscription.find(id)));
+    if (!entered) return {};
+  }
+  const auto suspect =
+      std::ranges::find_if(lanes_, [&](const auto& l) { return crashes_.suspects(l.first); });
+  if (suspect != lanes_.end() && sent_ > 0) {
+    const int id = suspect->first;
+    if (only_lane_ != id || !trials_.trial() || lanes_.size() > 1 || sent_ > crashes_.limit(id)) {
+      start_over();
+      trials_.limit(crashes_.limit(id));
+      only_lane_ = id;
+      return {};
+    }
+    TRY_ASSIGN(const auto verdict,
+               crashes_.begin(*context_.subscription.find(id), suspect->second.first, sent_,
+                              results_.holds_back()));
+    if (verdict == CrashCount::Verdict::kDeadLetter) {
+      retries_.insert_or_assign(id, Retry{first_->record.offset, {}, 0, CrashCount::crash()});
+      start_over();
+    }
+    if (verdict != CrashCount::Verdict::kRun) return {};
+    trials_.limit(sent_);
+  }
+  phase_ = Phase::kRunning;
+  if (sent_before_ == 0 || !options_.tagged)
+    steering_.heard(steady_ms());  // the command did not have that time
+  return {};
+}
+
+StreamSteering::Sight StreamSink::sight(bool delivered) {
+  StreamSteering::Sight s{taken_,     sent_,      answered_, reads(), run_->has_read_all(),
+                          has_room(), has_input()};
+  const auto trial = trials_.trial();
+  const std::int64_t now = steady_ms();
+  const bool retry_due = !only_lane_ && std::ranges::any_of(retries_, [&](const auto& r) {
+    return r.second.due_ms <= now;
+  });
+  s.is_trial = trial.has_value();
+  s.verified = trials_.verified();
+  s.stays_open = trials_.stays_open() && !finishing_;
+  s.must_end = finishing_ || context_.input_ended() || retry_due ||
+               sent_before_ + sent_ >= trial.value_or(trials_.lifetime()) ||
+               ((trial || only_lane_) && (!s.has_input || !s.has_room));
+  s.revoked = std::ranges::any_of(lanes_, [&](const auto& lane) {
+    return context_.subscription.find(lane.first)->state == ConsumedPartition::State::kRevoking;
+  });
+  s.pressed = (context_.pressed && !s.has_input) || results_.fills_link();
+  s.delivered = delivered;
+  s.commit_due = results_.due();
+  s.reads_ahead = [this] { return run_->reads_ahead(); };
+  return s;
+}
+
+Result<void> StreamSink::steer(bool delivered) {
+  using Step = StreamSteering::Step;
+  if ((steering_.is_fast() || run_->answers() > kFastAnswers) &&
+      results_.bytes_max() >= kWidePipesBytes)
+    run_->widen_pipes();
+  const StreamSteering::Sight seen = sight(delivered);
+  const Step step = steering_.steer(seen, steady_ms());
+  if (step == Step::kClose && seen.pressed && !seen.must_end &&
+      !std::exchange(told_restarts_, true))
+    context_.notice(
+        "--stream: the command holds back or omits answers, so it is restarted for each commit; "
+        "to keep it running, make it flush each line, as jq --unbuffered does");
+  if (step == Step::kClose) run_->close_input();
+  if (step == Step::kTimeOut) run_->stop(true);
+  if (step == Step::kProbe) {
+    context_.common.say(
+        "warning: --stream: the command does not exit at the end of its input, so spool cannot "
+        "count its answers; checking that it prints nothing unasked. --tagged needs no such check");
+    trials_.trust();
+    begin_probe();
+  }
+  if (step == Step::kCommit || step == Step::kYield) TRY(commit());
+  if (step == Step::kYield && results_.empty()) {
+    trials_.passed(sent_before_);
+    start_over();
+    only_lane_.reset();
+  }
+  return {};
+}
+
+void StreamSink::begin_probe() {
+  probed_lines_ = answered_;
+  const std::int64_t wait_ms = kProbeMs + 2 * first_line_ms_.value_or(0);
+  start_over();
+  begin_run();
+  run_->start_idle();
+  run_ms_ += wait_ms;
+  phase_ = Phase::kProbing;
+}
+
+Result<void> StreamSink::probe() {
+  TRY(run_->pump([](const auto& /*sent*/, std::string_view /*answer*/) { return Result<void>(); }));
+  // A greeting may be buffered until the end. But a loop that ignores the end of its input prints
+  // all its lines then.
+  const bool over = run_->ended() || steady_ms() >= run_ms_ || finishing_;
+  if (run_->closing() ? over && run_->lines_begun() > 0 && run_->lines_begun() < probed_lines_
+                      : run_->printed_too_much())
+    return fail(miscounted("the command printed more lines than it was given records"));
+  if (!over) return {};
+  if (!run_->closing() && !run_->ended() && !trials_.verified() && !finishing_) {
+    run_->close_input();
+    run_ms_ = steady_ms() + kProbeEndMs;
+    return probe();
+  }
+  start_over();
+  return {};
+}
+
+Result<void> StreamSink::pump() {
+  const std::int64_t before = run_->answers();
+  const StreamRun::OnAnswer on_answer = std::bind_front(&StreamSink::take_answer, this);
+  const auto pumped = run_->pump(reads() ? on_answer : nullptr);
+  if (run_->answers() != before) {
+    steering_.heard(context_.activity_ms = steady_ms());
+    if (!first_line_ms_) first_line_ms_ = steady_ms() - run_ms_;
+  }
+  if (std::exchange(restart_, false)) {
+    start_over();
+    return {};
+  }
+  TRY(answers_.flush());
+  TRY(pumped);
+  if (run_->printed_too_much())
+    return fail(miscounted("the command printed more lines than it was given records"));
+  auto delivered = answers_.delivered(run_->ended());
+  if (!delivered && delivered.error().code == Errc::kCancelled)
+    delivered.error().context += "; " + uncommitted();
+  TRY(delivered);
+  if (!results_.accepts()) return {};
+  if (run_->ended()) return *delivered ? on_end() : Result<void>();
+  return run_->failure() ? Result<void>() : steer(*delivered);
+}
+
+/// Between runs: a retry that is due gets a trial of its own.
+void StreamSink::choose_lane() {
+  const auto has_records = [&](int id) {
+    const ConsumedPartition* const p = context_.subscription.find(id);
+    return p != nullptr && p->has_records();
+  };
+  std::erase_if(retries_, [&](const auto& retry) { return !has_records(retry.first); });
+  if (only_lane_ && !(has_records(*only_lane_) && crashes_.suspects(*only_lane_)))
+    only_lane_.reset();
+  const auto next =
+      std::ranges::min_element(retries_, {}, [](const auto& r) { return r.second.due_ms; });
+  if (next != retries_.end() && next->second.due_ms <= steady_ms() && !finishing_) {
+    only_lane_ = next->first;
+    if (!next->second.condemned) trials_.limit(1);
+  } else if (only_lane_ && retries_.contains(*only_lane_)) {
+    only_lane_.reset();
+  }
+}
+
+Result<void> StreamSink::step() {
+  runner_.relay_daemons();
+  if (!results_.accepts()) TRY(results_.commit());
+  if (std::ranges::any_of(lanes_,
+                          [&](const auto& l) { return !context_.subscription.find(l.first); }))
+    start_over();
+  if (results_.narrowed() && run_ && !trials_.trial()) start_over();
+  if (auto& state = results_.state; state && run_) {
+    if (run_->has_state() && !state->is_current()) {
+      start_over();
+    } else if (!run_->has_state()) {
+      TRY_ASSIGN(const bool ready, results_.accepts() ? state->prepare() : false);
+      if (!ready) return {};
+      run_->set_state(state->path());
+      steering_.begin_round(steady_ms());  // the command did not have that time
+    }
+  }
+  if (phase_ == Phase::kProbing) return probe();
+  if (phase_ == Phase::kAdmitting) TRY(admit());
+  // While a commit has to be repeated, no result may be added.
+  if (phase_ == Phase::kRunning && results_.accepts()) TRY(pump());
+  if (!results_.accepts()) return {};
+  if (phase_ == Phase::kIdle && taken_ > 0 && pending_signal() == 0) TRY(commit());
+  if (taken_ > 0 && phase_ != Phase::kIdle) return {};
+  if (results_.holds_back() && results_.accepts() && context_.input_stands() &&
+      pending_signal() == 0) {
+    TRY(results_.end_failures());
+    TRY(results_.commit());
+  }
+  if (phase_ != Phase::kIdle) return {};
+  choose_lane();
+  if (const auto records = results_.narrowed()) trials_.limit(*records);
+  return {};
+}
+
+/// Decides how many records the window may have until the next poll.
+void StreamSink::reopen() {
+  CHECK(run_.has_value() == (phase_ != Phase::kIdle));
+  const bool open =
+      results_.accepts() && (phase_ == Phase::kIdle ||
+                             (phase_ == Phase::kRunning && !run_->closing() && !run_->failure()));
+  const std::int64_t before = run_ ? sent_before_ : 0;
+  const std::int64_t flowing = run_ ? steering_.allowed() : options_.jobs.value_or(1);
+  allowed_ = !open             ? 0
+             : trials_.trial() ? *trials_.trial() - before
+                               : std::min(flowing, trials_.lifetime() - before);
+}
+
+Result<void> StreamSink::poll() {
+  auto done = step();
+  if (auto logged = log_.flush(); done) done = logged;
+  if (!done) {
+    drop_run();
+    lanes_.clear();
+    letters_.clear();
+    taken_ = sent_ = answered_ = 0;
+    if (results_.empty()) (void)results_.spoil(done.error());
+  }
+  if (sent_ == answered_) {
+    log_.ended(0);
+  } else {
+    const StreamRun::Sent& oldest = run_->oldest();
+    log_.running(0, {attempt(), &lanes_.at(oldest.lane).at, oldest.record.offset},
+                 sent_ - answered_, oldest.sent_ms);
+  }
+  reopen();
+  return done;
+}
+
+void StreamSink::prepare_wait(WaitSet& wait) {
+  runner_.prepare_wait(wait);
+  const bool pumps = results_.accepts() && (phase_ == Phase::kRunning || phase_ == Phase::kProbing);
+  const bool restores = run_ && options_.state && !run_->has_state();
+  if (pumps && !restores) run_->prepare_wait(wait, reads());
+  if (restores) return wait.at_most(Committer::kTickMs);
+  context_.output.prepare_wait(wait.fds);
+  const std::int64_t now = steady_ms();
+  for (const auto& [id, retry] : retries_)
+    if (retry.due_ms > now || phase_ == Phase::kIdle)
+      wait.at_most(std::max<std::int64_t>(retry.due_ms - now, 1));
+  if (!results_.accepts() || (run_ && (phase_ != Phase::kRunning || run_->ended()))) {
+    wait.at_most(Committer::kPipeTickMs);
+  } else if (taken_ > 0 || (run_ && run_->closing())) {
+    wait.at_most(steering_.wait_ms(sent_, now));
+  }
+}
+
+Result<void> StreamSink::finish(bool /*clean*/) {
+  finishing_ = true;
+  Result<void> result;
+  for (std::int64_t pumped_ms = steady_ms(); result;) {
+    if (run_ && options_.state && !run_->has_state() && pending_signal() != 0) break;
+    if (phase_ == Phase::kRunning && results_.accepts()) pumped_ms = steady_ms();
+    if (steady_ms() - pumped_ms > kFinalCommitMs) break;
+    result = poll();
+    if (!run_) break;
+    WaitSet wait;
+    prepare_wait(wait);
+    wait.wait();
+    if (result) result = context_.subscription.poll_group();
+  }
+  run_.reset();
+  for (const auto& [id, lane] : lanes_)
+    context_.give_back(lane.taken);
+  if (auto finished = results_.finish(); result) result = finished;
+  if (!results_.in_doubt()) crashes_.finish();
+  if (!options_.to && !context_.output.finish())
+    context_.account().process(
+        0, context_.output.written_records() - context_.account().totals().written);
+  return result ? refusal_ : result;
+}
+
+}  // namespace
+
+std::unique_ptr<Sink> make_stream_sink(SinkContext& context, Backend& backend) {
+  return std::make_unique<StreamSink>(context, backend);
+}
+
+}  // namespace spool

@@ -1,0 +1,7 @@
+pkg_check_modules(RDKAFKA REQUIRED rdkafka>=2.0)
+spool_headers(spool_rdkafka_headers "${RDKAFKA_INCLUDE_DIRS}")
+
+spool_library(spool_rdkafka
+  HOT producer*.cc reader.cc
+  FEWER_CHECKS
+  PUBLIC spool_client spool_rdkafka_headers)

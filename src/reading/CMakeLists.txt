@@ -1,0 +1,4 @@
+spool_library(spool_reading
+  HOT last_per_key.cc printer.cc record_*.cc
+  PUBLIC spool_schema
+  PRIVATE PkgConfig::XXHASH)

@@ -1,0 +1,74 @@
+#pragma once
+/// What the options of consume mean, checked against each other before anything is read.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "format/schema_parts.h"
+#include "reading/group_options.h"
+#include "reading/offset_spec.h"
+
+namespace spool {
+
+struct HeaderFilter {
+  std::string name;
+  std::string glob;
+};
+
+struct ConsumeOptions {
+  std::vector<std::string> topics;
+  std::optional<std::string> include;  ///< a valid pattern for further topics
+  bool follow = false;
+  bool retry = false;
+  std::optional<std::int32_t> pid;
+  std::optional<std::int64_t> tail;      ///< -n N
+  std::optional<std::int64_t> from_nth;  ///< -n +N
+  std::optional<std::int64_t> count;
+  std::optional<Bound> from;
+  std::optional<Bound> until;
+  std::vector<OffsetSpec> for_partition;  ///< each for another partition
+  std::optional<std::vector<PartitionId>> partitions;
+  std::optional<std::string> format;
+  bool json = false;
+  bool embed_json = false;
+  bool pretty = false;
+  bool color = false;  ///< of standard output
+  std::optional<std::string> csv;
+  bool formula_guard = true;
+  std::string delimiter = "\n";
+  std::optional<std::string> key_delimiter;
+  std::string null_marker;
+  std::vector<std::string> key_globs;  ///< any of them
+  std::vector<HeaderFilter> headers;
+  std::vector<std::string> greps;  ///< any of them
+  bool ignore_case = false;
+  bool fixed_strings = false;
+  bool invert_match = false;
+  /// With --exact-times; `until` is then unset.
+  std::optional<TimestampMs> not_before;
+  std::optional<TimestampMs> before;
+  bool last_per_key = false;
+  std::vector<std::string> where;
+  bool read_committed = true;
+  bool control = false;
+  bool unbuffered = false;
+  bool fail_empty = false;
+  bool skip_damaged = false;
+  SchemaParts schemas;
+  bool skip_undecodable = false;
+  bool raw = false;
+  GroupOptions group;
+
+  /// Whether a pass over each topic decides where it starts.
+  [[nodiscard]] bool scans_first() const { return tail || from_nth || last_per_key; }
+};
+
+/// Whether -o says where to begin in this partition.
+[[nodiscard]] bool start_is_given(const ConsumeOptions& options, PartitionId partition);
+/// Whether -o or --until says where to end in it.
+[[nodiscard]] bool end_is_given(const ConsumeOptions& options, PartitionId partition);
+
+}  // namespace spool

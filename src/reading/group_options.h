@@ -1,0 +1,66 @@
+#pragma once
+/// The options of consume that are about committing.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "backend/group_start.h"
+#include "reading/commit_rule.h"
+#include "schema/record_encoder.h"
+
+namespace spool {
+
+struct GroupOptions {
+  std::optional<std::string> name;
+  std::optional<std::string> instance_id;  ///< the property group.instance.id
+  std::optional<std::string> offsets_file;
+  bool stored = false;  ///< -o stored
+  ResetPolicy reset = ResetPolicy::kEarliest;
+  std::optional<TimestampMs> reset_time;  ///< with kLatest: stands for the end of the log
+  CommitRule commit = CommitRule::kWritten;
+  bool commits_each = false;  ///< a partition's command waits for the commit of the one before
+  std::optional<std::string> offsets_from;
+  std::optional<std::string> state;  ///< a topic
+  std::optional<std::string> exec;
+  std::vector<std::string> run;  ///< with --run: the command's words; `exec` is then only set
+  std::int64_t batch = 1;
+  std::int64_t linger_ms = 0;
+  bool stream = false;
+  bool tagged = false;
+  std::optional<std::int64_t> jobs;
+  std::optional<std::int64_t> rate;  ///< starts a second
+  std::optional<std::string> joblog;
+  bool keep_metadata = false;
+  std::optional<std::int64_t> grace_ms;
+  std::optional<int> ack_fd;
+  std::optional<std::string> to;        ///< the topic that gets what the commands print, or a copy
+  std::set<std::string> other_outputs;  ///< for the results that name them
+  bool to_may_be_time = false;          ///< --to was probably meant as --until
+  std::int64_t retries = 0;             ///< attempts after the first
+  std::int64_t retry_delay_ms = 1000;
+  std::set<int> retry_on;
+  std::set<int> reject_on;
+  std::optional<std::int64_t> max_failures;
+  std::optional<std::int64_t> exec_timeout_ms;
+  std::optional<std::string> dead_letter;
+  std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema
+
+  /// Whether offsets are kept anywhere.
+  [[nodiscard]] bool commits() const { return name || offsets_file; }
+  /// `commit`, where offsets are kept.
+  [[nodiscard]] CommitRule rule() const { return commits() ? commit : CommitRule::kNever; }
+  /// Whether what was printed is committed, sooner or later.
+  [[nodiscard]] bool commits_printed() const {
+    return commits() && (commit == CommitRule::kWritten || commit == CommitRule::kEnd);
+  }
+};
+
+/// For a --to that is a time or an offset.
+inline constexpr std::string_view kUntilAdvice =
+    "--to names the topic that gets the records; to end a range, use --until";
+
+}  // namespace spool

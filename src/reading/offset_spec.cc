@@ -1,0 +1,203 @@
+#include "reading/offset_spec.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <ctime>
+
+#include <fmt/format.h>
+
+#include "format/escapes.h"
+#include "format/values.h"
+
+namespace spool {
+
+namespace {
+
+using Kind = Bound::Kind;
+
+constexpr std::int64_t kPlausibleMsMin = 100'000'000'000;      // 1973
+constexpr std::int64_t kPlausibleMsMax = 100'000'000'000'000;  // 5138
+
+std::optional<std::int64_t> number(std::string_view text) {
+  std::int64_t n = 0;
+  if (text.empty() || text.front() < '0' || text.front() > '9') return std::nullopt;
+  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), n);
+  if (problem != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return n;
+}
+
+std::optional<Bound> offset_bound(std::string_view text) {
+  if (text == "start" || text == "beginning" || text == "earliest" || text == "oldest")
+    return Bound{Kind::kStart, 0};
+  if (text == "end" || text == "latest" || text == "newest") return Bound{Kind::kEnd, 0};
+  if (text.starts_with('+'))
+    if (const auto n = number(text.substr(1))) return Bound{Kind::kFromStart, *n};
+  if (text.starts_with('-'))
+    if (const auto n = number(text.substr(1))) return Bound{Kind::kFromEnd, *n};
+  if (const auto n = number(text)) return Bound{Kind::kOffset, *n};
+  return std::nullopt;
+}
+
+std::optional<Bound> time_bound(std::string_view text, TimestampMs now) {
+  if (text == "start" || text == "end") return offset_bound(text);
+  if (text.starts_with('-')) text.remove_prefix(1);  // rpk writes "that long ago" so
+  const auto time = parse_time_bound(text, now);
+  return time ? std::optional(*time) : std::nullopt;
+}
+
+std::string instant_text(std::int64_t ms, bool local = false) {
+  const std::time_t seconds = ms / 1000;
+  std::tm tm{};
+  if ((local ? ::localtime_r(&seconds, &tm) : ::gmtime_r(&seconds, &tm)) == nullptr)
+    return fmt::format("{} ms", ms);
+  std::array<char, 64> clock{};
+  std::array<char, 64> zone{};
+  (void)std::strftime(clock.data(), clock.size(), "%Y-%m-%d %H:%M:%S", &tm);
+  (void)std::strftime(zone.data(), zone.size(), "%z %Z", &tm);
+  return fmt::format("{}.{:03} {}", clock.data(), ms % 1000, local ? zone.data() : "UTC");
+}
+
+/// A Unix time. Values near 1970 or millennia away usually have the wrong unit or are dates.
+Bound epoch_bound(std::string_view text, std::int64_t ms, bool suspect, std::string_view advice) {
+  Bound out{Kind::kTime, ms};
+  if (suspect)
+    out.warning = fmt::format("{} was read as the Unix time {}; {}", in_quotes(text),
+                              instant_text(ms), advice);
+  return out;
+}
+
+/// The end of `@START:END`. `+2h` counts from the start. A bare `2h` counts back from now, which
+/// differs from rpk.
+std::optional<Bound> window_end(std::string_view start, const Bound& from, std::string_view end,
+                                TimestampMs now) {
+  if (end.starts_with('+')) {
+    const auto length = parse_duration_ms(end.substr(1));
+    if (!length || *length > INT64_MAX - from.value) return std::nullopt;
+    return Bound{Kind::kTime, from.value + *length};
+  }
+  auto out = time_bound(end, now);
+  if (out && end != "0" && parse_duration_ms(end) &&
+      (!parse_duration_ms(start) || out->value <= from.value))
+    out->warning = fmt::format(
+        "the end '{0}' was read as {0} ago, {1}; write +{0} to count from the start of the range",
+        end, instant_text(out->value));
+  return out;
+}
+
+std::ptrdiff_t colons(std::string_view text) {
+  return std::count(text.begin(), text.end(), ':');
+}
+
+/// Splits at the ':' where both sides make sense; times have colons of their own. Where several
+/// would do it is the one with equally many on both sides, else Errc::kUsage. An end with an @ is a
+/// time, whatever the start is. False where none does.
+template <class Parse>
+Result<bool> split_range(std::string_view text, const Parse& parse, TimestampMs now,
+                         OffsetSpec& out) {
+  if (const auto whole = parse(text)) {
+    out.from = whole;
+    return true;
+  }
+  int found = 0;
+  for (std::size_t at = text.find(':'); at != std::string_view::npos; at = text.find(':', at + 1)) {
+    const std::string_view left = text.substr(0, at);
+    const std::string_view right = text.substr(at + 1);
+    if (left.empty() && right.empty()) continue;
+    const auto from = left.empty() ? std::optional<Bound>() : parse(left);
+    const auto until = right.empty()                       ? std::optional<Bound>()
+                       : right.starts_with('@')            ? time_bound(right.substr(1), now)
+                       : from && from->kind == Kind::kTime ? window_end(left, *from, right, now)
+                                                           : parse(right);
+    if ((!left.empty() && !from) || (!right.empty() && !until)) continue;
+    out.from = from;
+    out.until = until;
+    if (colons(left) == colons(right)) return true;
+    ++found;
+  }
+  if (found < 2) return found == 1;
+  return fail(Errc::kUsage,
+              fmt::format("{} is ambiguous; put an @ before the end time too", in_quotes(text)));
+}
+
+}  // namespace
+
+Result<OffsetSpec> parse_offset_spec(std::string_view text, TimestampMs now) {
+  OffsetSpec out;
+  std::string_view spec = text;
+  if (const std::size_t equals = spec.find('='); equals != std::string_view::npos) {
+    const auto p = number(spec.substr(0, equals));
+    if (p && *p <= INT32_MAX) {
+      out.partition = PartitionId(static_cast<std::int32_t>(*p));
+      spec = spec.substr(equals + 1);
+    }
+  }
+  if (spec == "stored") {
+    out.stored = true;
+    return out;
+  }
+  if (spec.starts_with("s@") || spec.starts_with("e@")) {
+    if (const auto ms = number(spec.substr(2))) {
+      const bool seconds = *ms >= kPlausibleMsMin / 1000 && *ms < kPlausibleMsMin;
+      (spec.front() == 's' ? out.from : out.until) = epoch_bound(
+          spec, *ms, seconds || *ms > kPlausibleMsMax, "s@ and e@ take milliseconds (13 digits)");
+      return out;
+    }
+  } else if (spec.starts_with('@')) {
+    const auto parse = [&](std::string_view t) { return time_bound(t, now); };
+    TRY_ASSIGN(const bool fits, split_range(spec.substr(1), parse, now, out));
+    if (fits) return out;
+  } else {
+    TRY_ASSIGN(const bool fits, split_range(spec, offset_bound, now, out));
+    if (fits) return out;
+  }
+  return fail(
+      Errc::kUsage,
+      fmt::format(
+          "{} is not an offset; use start, end, N, -N, +N, N:M, :N, @TIME, @TIME:TIME, s@MS, e@MS, "
+          "or P= in front of one of these",
+          in_quotes(text)));
+}
+
+Result<Bound> parse_bound(std::string_view text, TimestampMs now) {
+  if (text.starts_with('@')) {
+    if (const auto time = time_bound(text.substr(1), now)) return *time;
+  } else if (const auto offset = offset_bound(text)) {
+    return *offset;
+  } else if (const auto time = parse_time_bound(text, now)) {
+    return *time;
+  }
+  return fail(Errc::kUsage,
+              fmt::format("{} is neither an offset nor a time (2026-01-31, 2026-01-31T14:00, "
+                          "14:00, 'yesterday 14:00', 6h for that long ago, @EPOCH)",
+                          in_quotes(text)));
+}
+
+Result<Bound> parse_time_bound(std::string_view text, TimestampMs now) {
+  TRY_ASSIGN(const TimestampMs time, parse_time(text, now));
+  const bool numeric = text.find_first_not_of("@0123456789.") == std::string_view::npos;
+  const bool early = time.value() > 0 && time.value() < kPlausibleMsMin && text.size() < 13;
+  const bool date_and_hour =
+      text.size() == 10 && text.starts_with("20") && time > now &&
+      parse_time(fmt::format("{}-{}-{} {}:00", text.substr(0, 4), text.substr(4, 2),
+                             text.substr(6, 2), text.substr(8)),
+                 now);
+  return epoch_bound(text, time.value(), numeric && (early || date_and_hour),
+                     "write a date as 2026-01-31, a time of day as 10:30 and a duration as 30m");
+}
+
+void report_time(const Notice& say, const std::optional<Bound>& bound, std::string_view label) {
+  if (!bound || bound->kind != Kind::kTime) return;
+  if (!bound->warning.empty()) say(bound->warning);
+  if (!label.empty())
+    say(fmt::format("{} is {} (local time {})", label, instant_text(bound->value),
+                    instant_text(bound->value, true)));
+}
+
+std::string time_hint(std::int64_t offset) {
+  const std::size_t digits = std::to_string(offset).size();
+  return digits == 10 || digits == 13 ? fmt::format(" (for a time write @{})", offset)
+                                      : std::string();
+}
+
+}  // namespace spool

@@ -1,0 +1,58 @@
+#pragma once
+/// Where to start and to end reading: the grammar of -o, --from and --until.
+///
+///   start beginning earliest | end latest | N | +N (from the start) | -N (from the end)
+///   N:  :N  N:M              from an offset, until an offset, both; ends are exclusive
+///   @t  @t:u  @:u            from a time, until a time; a time as parse_time takes it
+///   @t:+d                    from a time, for a duration
+///   s@MS  e@MS               kcat's: from, until a time in milliseconds
+///   stored                   from where a group, or a file of offsets, has stopped
+///   P=SPEC                   for partition P alone
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "runtime/notice.h"
+
+namespace spool {
+
+struct Bound {
+  enum class Kind { kStart, kEnd, kOffset, kFromStart, kFromEnd, kTime };
+  Kind kind = Kind::kStart;
+  std::int64_t value = 0;  ///< offset, count, or milliseconds
+  std::string warning{};   ///< set if a time is probably not what the user meant
+
+  /// The offset that it names in a log of [start, end). A time needs a look-up instead.
+  [[nodiscard]] Offset offset_in(Offset start, Offset end) const {
+    if (kind == Kind::kOffset) return Offset(value);
+    const std::int64_t step = std::min(value, end - start);
+    return kind == Kind::kEnd || kind == Kind::kFromEnd ? end - step : start + step;
+  }
+};
+
+struct OffsetSpec {
+  std::optional<PartitionId> partition;
+  std::optional<Bound> from;
+  std::optional<Bound> until;
+  bool stored = false;  ///< then there is no `from`
+};
+
+/// Errc::kUsage quotes the text.
+[[nodiscard]] Result<OffsetSpec> parse_offset_spec(std::string_view text, TimestampMs now);
+/// What --from and --until take: a whole number is an offset, anything else a time; `@` makes a
+/// number a time.
+[[nodiscard]] Result<Bound> parse_bound(std::string_view text, TimestampMs now);
+/// Like parse_time(), and detects likely mistakes.
+[[nodiscard]] Result<Bound> parse_time_bound(std::string_view text, TimestampMs now);
+
+/// Reports a time's warning. With a `label`, also reports the instant and the local zone.
+void report_time(const Notice& say, const std::optional<Bound>& bound, std::string_view label = {});
+
+/// For an offset that looks like a time in seconds or milliseconds since 1970.
+[[nodiscard]] std::string time_hint(std::int64_t offset);
+
+}  // namespace spool

@@ -1,0 +1,145 @@
+#include "reading/read_range.h"
+
+#include <algorithm>
+#include <map>
+
+#include <fmt/format.h>
+
+namespace spool {
+namespace {
+
+using OffsetsByTime = std::map<std::int64_t, PartitionOffsets>;
+
+OffsetSpec bounds_for(const ConsumeOptions& options, PartitionId partition,
+                      const RangeQuery& query) {
+  OffsetSpec out{partition, options.from, options.until};
+  for (const OffsetSpec& spec : options.for_partition)
+    if (spec.partition == partition) out = spec;
+  if (query.from_log_start) out.from.reset();
+  if (query.began && out.from && out.from->kind == Bound::Kind::kEnd)
+    out.from = Bound{Bound::Kind::kTime, query.began->value()};
+  return out;
+}
+
+Offset offset_of(const Bound& bound, const Fetcher& log, const OffsetsByTime& by_time) {
+  if (bound.kind == Bound::Kind::kTime) return by_time.at(bound.value).at(log.at);
+  return bound.offset_in(log.log_start, log.last_stable);
+}
+
+Result<void> set_range(Consumer& consumer, const ConsumeOptions& options, const RangeQuery& query,
+                       const OffsetsByTime& by_time, PartitionReader& reader) {
+  const OffsetSpec bounds = bounds_for(options, reader.at().partition, query);
+  const Fetcher& log = *reader.fetcher;
+  const auto& notice = consumer.options.notice;
+  if (bounds.until) {
+    const Offset stop = offset_of(*bounds.until, log, by_time);
+    if (options.follow && bounds.until->kind == Bound::Kind::kTime && stop >= log.last_stable) {
+      reader.until_time = TimestampMs(bounds.until->value);  // no record is that new yet
+    } else {
+      reader.until = stop;
+      reader.until_is_offset = bounds.until->kind == Bound::Kind::kOffset;
+      if (const auto hint = time_hint(stop.value()); stop > log.last_stable && !hint.empty())
+        notice(fmt::format("{}: the requested end is offset {}{}", log.name(), stop.value(), hint));
+    }
+  }
+  reader.start = offset_of(bounds.from.value_or(Bound{}), log, by_time);
+  if (!query.keeps_deleted) {
+    TRY_ASSIGN(reader.start, retained_from(consumer, log, reader.start, reader.until));
+  }
+  // A follower can wait for records that an open transaction hides.
+  const Offset last = options.follow ? log.high_watermark : log.last_stable;
+  if (reader.start > last && bounds.from && bounds.from->kind == Bound::Kind::kOffset) {
+    notice(fmt::format("{}: offset {} is beyond the log end offset {}{}", log.name(),
+                       reader.start.value(), last.value(), time_hint(reader.start.value())));
+    if (!options.follow) reader.start = last;
+  }
+  if (!options.follow) reader.end = log.last_stable;
+  const bool enough = options.count && log.last_stable - reader.start >= *options.count;
+  if (log.last_stable < std::min(log.high_watermark, reader.until) && !enough)
+    reader.report_open_transaction(log.last_stable);
+  return {};
+}
+
+}  // namespace
+
+ConsumerOptions consumer_options(const ConsumeOptions& options, const Common& common,
+                                 const Printer& printer, std::int64_t& damages) {
+  ConsumerOptions out;
+  out.read_committed = options.read_committed;
+  out.control = options.control;
+  out.skip_damaged = options.skip_damaged && !common.account->strict();
+  out.on_loss = std::bind_front(&Account::lose, common.account);
+  out.follow = options.follow;
+  out.batch_headers = printer.prints_batch_header();
+  out.last_stable = options.format && options.format->find("%|") != std::string::npos;
+  out.few_records = options.count && *options.count <= 1000;
+  out.resumable = options.group.commits();
+  out.group = options.group.name;
+  out.static_assignment = options.partitions.has_value();
+  out.commits = options.group.name && options.group.commit != CommitRule::kNever;
+  out.timeout_ms = common.timeout_ms;
+  out.notice = [quiet = common.quiet, say = common.say](const std::string& text) {
+    if (!quiet) say(text);
+  };
+  out.on_damage = [&damages, say = common.say](const std::string& text) {
+    say(text);
+    ++damages;
+  };
+  return out;
+}
+
+Result<std::vector<PartitionId>> choose_partitions(const TopicInfo& topic,
+                                                   const ConsumeOptions& options) {
+  if (std::ranges::count(options.topics, topic.name) == 0 && options.include) {
+    std::vector<PartitionId> out = topic.partitions;
+    std::erase_if(out, [&](PartitionId p) {
+      return options.partitions && !std::ranges::binary_search(*options.partitions, p);
+    });
+    return out;
+  }
+  const auto check = [&](PartitionId p, std::string_view where) -> Result<void> {
+    if (std::binary_search(topic.partitions.begin(), topic.partitions.end(), p)) return {};
+    return fail(Errc::kNotFound, fmt::format("{}topic '{}' has no partition {}; it has {}", where,
+                                             topic.name, p.value(), topic.partitions.size()));
+  };
+  for (const OffsetSpec& spec : options.for_partition)
+    TRY(check(*spec.partition, fmt::format("-o {}=..: ", spec.partition->value())));
+  if (!options.partitions) return topic.partitions;
+  for (const PartitionId p : *options.partitions)
+    TRY(check(p, ""));
+  return *options.partitions;
+}
+
+bool starts_from_end(const ConsumeOptions& options, PartitionId partition) {
+  const auto from = bounds_for(options, partition, {}).from;
+  return from && (from->kind == Bound::Kind::kEnd || from->kind == Bound::Kind::kFromEnd);
+}
+
+Result<void> resolve_ranges(Consumer& consumer, const ConsumeOptions& options,
+                            const std::vector<PartitionReader*>& readers, RangeQuery query) {
+  if (readers.empty()) return {};
+  // Only a reader that begins at the log start and has no end meets open transactions by itself.
+  if (options.tail || options.last_per_key || options.until || !options.for_partition.empty() ||
+      (options.from && options.from->kind != Bound::Kind::kStart))
+    query.offsets.last_stable = true;
+  TRY(consumer.load_offsets(fetchers_of(readers), query.offsets));
+
+  std::map<std::int64_t, std::vector<Fetcher*>> times;
+  for (const PartitionReader* reader : readers) {
+    const OffsetSpec bounds = bounds_for(options, reader->at().partition, query);
+    for (const auto& bound : {bounds.from, bounds.until}) {
+      if (!bound || bound->kind != Bound::Kind::kTime || !reader->fetcher->available) continue;
+      auto& all = times[bound->value];
+      if (all.empty() || all.back() != reader->fetcher.get()) all.push_back(reader->fetcher.get());
+    }
+  }
+  OffsetsByTime by_time;
+  for (const auto& [time, fetchers] : times) {
+    TRY_ASSIGN(by_time[time], consumer.offsets_for_time(fetchers, TimestampMs(time)));
+  }
+  for (PartitionReader* reader : readers)
+    if (reader->fetcher->available) TRY(set_range(consumer, options, query, by_time, *reader));
+  return {};
+}
+
+}  // namespace spool

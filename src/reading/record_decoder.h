@@ -1,0 +1,74 @@
+#pragma once
+/// Applies --key-schema, --value-schema and the filters to the records that a command reads, and
+/// accounts for those that go no further.
+
+#include <string>
+#include <utility>
+
+#include "backend/partition_reader.h"
+#include "reading/printer.h"
+#include "runtime/account.h"
+#include "schema/serde.h"
+
+namespace spool {
+
+/// Not thread-safe.
+class RecordDecoder {
+ public:
+  RecordDecoder(schema::Serdes serdes, const Printer& printer, bool skip_undecodable,
+                Account& account)
+      : serdes_(std::move(serdes)), printer_(printer), skip_(skip_undecodable), account_(account) {}
+
+  /// The reader's current record in the form to print, valid until the next call; the caller must
+  /// settle it. Null if it is filtered out or skipped, which is counted once: `counted` is the
+  /// partition's offset after the last such record. An error names the record.
+  [[nodiscard]] Result<const RecordView*> select(const PartitionReader& reader, Offset& counted) {
+    TRY_ASSIGN(const Printer::Verdict verdict, judge(reader));
+    if (verdict != Printer::Verdict::kWanted) {
+      TRY(drop(reader, verdict, counted));
+      return nullptr;
+    }
+    account_.take();
+    return shown_;
+  }
+  /// After select() has failed: why, if its record could not be decoded. The record is then taken.
+  [[nodiscard]] std::optional<Error> take_undecodable() {
+    if (!std::exchange(stopped_at_undecodable_, false)) return std::nullopt;
+    account_.take();
+    return undecodable_;
+  }
+  /// Whether select() would return the record. Counts nothing.
+  [[nodiscard]] Result<bool> selects(const PartitionReader& reader) {
+    TRY_ASSIGN(const Printer::Verdict verdict, judge(reader));
+    return verdict == Printer::Verdict::kWanted;
+  }
+
+ private:
+  [[nodiscard]] Result<Printer::Verdict> judge(const PartitionReader& reader) {
+    if ((serdes_.key || serdes_.value) && !reader.batch().control()) return decode(reader);
+    shown_ = &reader.record();
+    return printer_.judge(*shown_);
+  }
+  [[nodiscard]] Result<Printer::Verdict> decode(const PartitionReader& reader);
+  [[nodiscard]] Result<void> drop(const PartitionReader& reader, Printer::Verdict verdict,
+                                  Offset& counted);
+
+  schema::Serdes serdes_;
+  const Printer& printer_;
+  const bool skip_;
+  bool stopped_at_undecodable_ = false;
+  Account& account_;
+  const RecordView* shown_ = nullptr;
+  RecordView record_;
+  std::string key_;
+  std::string value_;
+  Error undecodable_;
+};
+
+/// Points `data` at its JSON form in `json`, unless `serde` or `data` is null or decoding fails.
+[[nodiscard]] Result<void> decode_in_place(schema::Serde* serde, std::string_view topic,
+                                           const RecordView& record,
+                                           std::optional<std::string_view>& data,
+                                           std::string& json);
+
+}  // namespace spool

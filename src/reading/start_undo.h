@@ -1,0 +1,38 @@
+#pragma once
+/// Records an undo point when `consume -g` moves the group to a start that the options give.
+
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "backend/backend.h"
+#include "backend/consumer.h"
+#include "backend/undo_point.h"
+#include "runtime/notice.h"
+
+namespace spool {
+
+class StartUndo {
+ public:
+  StartUndo(Backend& backend, std::string group, Notice say)
+      : backend_(backend), group_(std::move(group)), say_(std::move(say)) {}
+
+  /// Call before `starts` can be committed. Only warns if the point cannot be written.
+  [[nodiscard]] Result<void> record(const OffsetsBefore& before, const PartitionOffsets& starts);
+  /// Any thread.
+  void committed(const PartitionOffsets& offsets);
+  /// Call after the last commit. A group that ends where it began keeps its earlier undo point.
+  void finish();
+
+ private:
+  Backend& backend_;
+  const std::string group_;
+  const Notice say_;
+  std::unique_ptr<Admin> admin_;
+  std::optional<UndoPoint> point_;
+  OffsetsBefore before_;
+  std::mutex mutex_;  ///< guards committed_
+  PartitionOffsets committed_;
+};
+
+}  // namespace spool

@@ -1,0 +1,1 @@
+spool_library(spool_runtime HOT output.cc PUBLIC spool_directory)

@@ -1,0 +1,200 @@
+#include "runtime/account.h"
+
+#include <algorithm>
+#include <csignal>
+#include <sys/eventfd.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "backend/consumer.h"
+#include "backend/signals.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/signals_blocked.h"
+
+namespace spool {
+namespace {
+
+/// Reports come at growing intervals, so that a service's log stays readable.
+constexpr std::int64_t kFirstTallyMs = 5000;
+constexpr std::int64_t kLongestTallyMs = 300'000;
+
+/// By Account::Cause. There are at least two of a kind.
+constexpr auto kTallyTexts = std::to_array<std::string_view>({
+    "--where skipped {} values that are not JSON",
+    "--where skipped {} values in which a path or a function met the wrong type",
+    "--csv '*' skipped {} values that are not JSON objects",
+    "{} records that the schema cannot decode were skipped",
+    "--last-per-key skipped {} records without a key",
+    "{} bad records were skipped",
+    "{} records were deleted before they were read",
+});
+
+std::mutex running_account_mutex;
+std::shared_ptr<Account> running_account;
+
+sigset_t summary_signal() {
+  sigset_t set;
+  ::sigemptyset(&set);
+  ::sigaddset(&set, SIGUSR1);
+  return set;
+}
+
+tl::unexpected<Error> strictly(Error error) {
+  error.context += "; stopping here (--strict)";
+  return fail(std::move(error));
+}
+
+}  // namespace
+
+void Account::begin(Options options) {
+  options_ = std::move(options);
+  if (const std::lock_guard guard(running_account_mutex); !time_is_simulated())
+    running_account = shared_from_this();
+  answers_signal_ = options_.print_summary || options_.has_program;
+  if (!answers_signal_) return;
+  const sigset_t set = summary_signal();
+  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
+  start_reporter();
+}
+
+void Account::end() {
+  const std::lock_guard guard(running_account_mutex);
+  const std::shared_ptr<Account> account = std::exchange(running_account, nullptr);
+  if (!account) return;
+  account->stop_reporter();
+  account->report_tallies(true);
+  if (account->options_.print_summary) account->print_summary();
+}
+
+Result<void> Account::skip(Cause cause, Error why) {
+  if (options_.strict) return strictly(std::move(why));
+  skipped_.add(1);
+  note(cause, 1, why.message() + "; skipped", false);
+  return {};
+}
+
+Result<void> Account::lose(const std::string& partition, Offset from, Offset to,
+                           const std::string& message) {
+  const auto [last, first] = last_losses_.try_emplace(partition, from, from);
+  auto& [begin, end] = last->second;
+  // A reader that starts over finds the same gap again.
+  const bool continues = from >= begin && from <= end;
+  if (continues) from = end;
+  if (from >= to) return {};
+  if (options_.strict)
+    return strictly({Errc::kOutOfRange, 0,
+                     fmt::format("{}: offsets {} to {} were deleted before they were read",
+                                 partition, from.value(), to.value() - 1)});
+  if (!continues) begin = from;
+  end = to;
+  lost_.add(to - from);
+  if (!message.empty()) note(Cause::kLost, to - from, message, first);
+  return {};
+}
+
+Result<void> Account::skip_file(const std::string& message, bool lost) {
+  if (options_.strict) return strictly({Errc::kInvalid, 0, message});
+  files_.add(1);
+  if (lost || !options_.quiet) say_("warning: " + message);
+  return {};
+}
+
+void Account::note(Cause cause, std::int64_t records, std::string message, bool at_once) {
+  if (options_.quiet && cause != Cause::kUndecodable)
+    return;  // --skip-undecodable promises a report
+  const std::lock_guard guard(mutex_);
+  Tally& tally = tallies_.at(static_cast<std::size_t>(cause));
+  at_once = at_once || options_.verbose || tally.count == 0;
+  tally.count += records;
+  if (at_once) {
+    tally.reported += records;
+    return say_(message);
+  }
+  tally.last = std::move(message);
+  start_reporter();
+}
+
+void Account::report_tallies(bool ended) {
+  const std::lock_guard guard(mutex_);
+  for (std::size_t i = 0; i < tallies_.size(); ++i) {
+    Tally& tally = tallies_[i];
+    if (std::exchange(tally.reported, tally.count) == tally.count) continue;
+    const std::string text = fmt::format(fmt::runtime(kTallyTexts.at(i)), tally.count);
+    say_(ended ? text : fmt::format("{} so far; the last: {}", text, tally.last));
+  }
+}
+
+Account::Totals Account::totals() const {
+  Totals t;
+  const std::int64_t copied = copied_.get();
+  t.written = copied + results_.get();
+  t.processed = processed_.get();
+  t.filtered = filtered_.get();
+  t.skipped = skipped_.get();
+  t.dead_lettered = dead_lettered_.get();
+  t.lost = lost_.get();
+  t.files_skipped = files_.get();
+  t.read = copied + t.processed + t.filtered + t.skipped + t.dead_lettered;
+  t.pending = taken_.get() - t.read;
+  return t;
+}
+
+void Account::check_settled() const {
+  CHECK(totals().pending == 0);
+}
+
+void Account::print_summary() const {
+  const Totals t = totals();
+  options_.print_summary(fmt::format(R"({{"read":{},"written":{},"filtered":{},"skipped":{},)"
+                                     R"("dead_lettered":{},"lost":{},"processed":{},"pending":{},)"
+                                     "\"files_skipped\":{}}}\n",
+                                     t.read, t.written, t.filtered, t.skipped, t.dead_lettered,
+                                     t.lost, t.processed, std::max<std::int64_t>(t.pending, 0),
+                                     t.files_skipped));
+}
+
+void Account::start_reporter() {
+  if (stop_fd_ >= 0 || time_is_simulated()) return;
+  stop_fd_ = ::eventfd(0, EFD_CLOEXEC);
+  if (stop_fd_ < 0) return;  // the end reports everything
+  const SignalsBlocked blocked;
+  reporter_ = std::thread([this] {
+    const sigset_t set = summary_signal();
+    const int signals = answers_signal_ ? ::signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK) : -1;
+    std::int64_t interval = kFirstTallyMs;
+    std::int64_t reported = 0;
+    for (std::int64_t due = steady_ms() + interval;;) {
+      WaitSet wait;
+      wait.add(stop_fd_);
+      wait.add(signals);
+      wait.at_most(due - steady_ms());
+      wait.wait();
+      if (wait.fds.front().revents != 0) break;
+      if (signalfd_siginfo info{}; signals >= 0 && ::read(signals, &info, sizeof info) > 0) {
+        const std::lock_guard guard(status_mutex_);
+        if (print_status_) print_status_();
+        if (options_.print_summary) print_summary();
+      }
+      if (steady_ms() < due) continue;
+      report_tallies(false);
+      const std::int64_t dropped = skipped_.get() + lost_.get();
+      interval = std::exchange(reported, dropped) == dropped
+                     ? kFirstTallyMs
+                     : std::min(2 * interval, kLongestTallyMs);
+      due = steady_ms() + interval;
+    }
+    if (signals >= 0) ::close(signals);
+  });
+}
+
+void Account::stop_reporter() {
+  if (!reporter_.joinable()) return;
+  (void)::eventfd_write(stop_fd_, 1);
+  reporter_.join();
+  ::close(stop_fd_);
+}
+
+}  // namespace spool

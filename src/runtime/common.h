@@ -1,0 +1,44 @@
+#pragma once
+/// What the engine gets from the command that runs it: the options that all commands share, a
+/// callback for notices, and the account.
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "io/fs.h"
+#include "runtime/account.h"
+#include "runtime/notice.h"
+
+namespace spool {
+
+namespace client {
+class Transport;
+}
+class Process;
+
+/// The metadata of the offsets of a group with --state, before the topic's name.
+inline constexpr std::string_view kStateMetadata = "spool.state=";
+
+struct Common {
+  explicit Common(Notice notice) : say(notice), account(std::make_shared<Account>(notice)) {}
+
+  Notice say;  ///< also with `quiet`, which each caller applies
+  std::string dir;
+  bool quiet = false;
+  bool verbose = false;
+  std::optional<std::int64_t> timeout_ms;
+  std::shared_ptr<Account> account;  ///< copies share it
+  /// Says where a topic was created as a side effect, if that may surprise the user.
+  std::function<void(const std::string& topic)> on_created = {};
+  // A simulator's, instead of the real ones: for log directories and state files, and for clusters.
+  Fs* fs = nullptr;
+  client::Transport* transport = nullptr;
+  std::function<std::unique_ptr<Process>()> make_process = {};  ///< and for --exec
+  std::optional<std::string> scratch_dir = {};  ///< a real one, for what the program reads
+};
+
+}  // namespace spool

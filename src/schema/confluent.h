@@ -1,0 +1,28 @@
+#pragma once
+/// The payloads of Confluent's wire format, whose frame is in format/confluent_frame.h.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "format/confluent_frame.h"
+#include "runtime/notice.h"
+#include "schema/codec.h"
+#include "schema/protobuf.h"
+
+namespace spool::schema {
+
+/// The codec of the payload. `type` is AVRO, PROTOBUF (encodes `message`, by default the first) or
+/// JSON (only decodes).
+Result<std::unique_ptr<Codec>> open_confluent_payload(
+    std::string_view type, const Source& schema, std::span<const Source> references,
+    const Notice& say, const std::optional<std::string>& message = {});
+/// Encodes `message`, and decodes the message that the payload's indexes select.
+Result<std::unique_ptr<Codec>> open_confluent_payload(std::shared_ptr<ProtoSchema> schema,
+                                                      std::string_view message, const Notice& say);
+
+}  // namespace spool::schema

@@ -1,0 +1,1 @@
+spool_library(spool_tier PUBLIC spool_net)
