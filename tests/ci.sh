@@ -1,16 +1,26 @@
 #!/bin/sh
-# Usage: ci.sh [PRESET...]
-# Installs the test tools, then builds and tests each preset: release (the default) with the linters,
-# asan, or tsan with the tests labelled `threads`. Stops at a failed build, but not at a failed test.
-# The summary at the end is also in build/summary.txt.
+# Usage: ci.sh [STEP...]
+# Installs what the steps need, builds, and runs them:
+#   release       the tests, on the build of quickstart.sh (the default)
+#   lint          the linters
+#   asan          all tests under ASan and UBSan
+#   asan-sample   of those, the unit, fuzz and simulator tests, and the ones labelled `sample`
+#   tsan          the tests labelled `threads` under TSan
+#   kafka         tests/kafka, against Apache Kafka from Maven
+#   kafka-sample  of those, the ones labelled `sample`
+# Stops at a failed build, but not at a failed test. The summary is also in build/summary.txt.
 set -eu
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- release
-for preset; do
-	case $preset in
-	release | asan | tsan) ;;
+groups=tests
+for step; do
+	case $step in
+	release | tsan) ;;
+	lint) groups="$groups lint" ;;
+	asan | asan-sample) groups="$groups sanitizers" ;;
+	kafka | kafka-sample) groups="$groups kafka" ;;
 	*)
-		echo "ci.sh: unknown preset '$preset'; use release, asan or tsan" >&2
+		echo "ci.sh: unknown step '$step'; use release, lint, asan, asan-sample, tsan, kafka or kafka-sample" >&2
 		exit 2
 		;;
 	esac
@@ -34,29 +44,53 @@ phase() {
 }
 # shellcheck disable=SC2317  # called through phase
 build() {
-	cmake --preset "$1" && cmake --build --preset "$1" -j "$cores"
+	cmake --preset "$1" && cmake --build --preset "$1" -j "$cores" --target "$2"
+}
+# run PRESET TARGET JOBS [CTEST-OPTION...]: the present step.
+run() {
+	preset=$1
+	phase "$step build" build "$preset" "$2"
+	jobs=$3
+	shift 3
+	phase "$step tests" ctest --preset "$preset" -j "$jobs" --no-tests=error --output-log "$work/$step" "$@" ||
+		status=1
+}
+# run_kafka [CTEST-OPTION...]
+run_kafka() {
+	phase "$step download" sh tests/kafka/launcher/fetch
+	export SPOOL_KAFKA="$PWD/tests/kafka/launcher/run-class"
+	run release all $((cores + 1)) -L kafka "$@"
 }
 
-phase set-up sh tests/setup.sh tests
-for preset; do
-	phase "$preset build" build "$preset"
-	# Most tests wait for timers or other processes, and for less of their time under a sanitizer.
-	jobs=$((cores * 3))
-	[ "$preset" != release ] || jobs=$((cores * 4))
-	phase "$preset tests" ctest --preset "$preset" -j "$jobs" --output-log "$work/$preset" || status=1
+# shellcheck disable=SC2086  # a list of words
+phase set-up sh tests/setup.sh $groups
+# Most tests wait for timers or other processes, and for less of their time under a sanitizer.
+for step; do
+	case $step in
+	release) run release all $((cores * 4)) -LE 'lint|kafka' ;;
+	lint) run release spool "$cores" -L lint ;;
+	asan | tsan) run "$step" all $((cores * 3)) -LE kafka ;;
+	asan-sample) run asan all $((cores * 3)) -L 'unit|fault|fuzz|sim|sample' -LE kafka ;;
+	kafka) run_kafka ;;
+	kafka-sample)
+		export SPOOL_SEEDS=1-40
+		run_kafka -L sample
+		unset SPOOL_SEEDS
+		;;
+	esac
 done
 
 {
-	for preset; do
-		echo "== $preset: slowest tests"
-		sed -n 's/.* Test *#[0-9]*: \([^ ]*\) .* \([0-9]*\)\.[0-9]* sec$/\2 \1/p' "$work/$preset" |
+	for step; do
+		echo "== $step: slowest tests"
+		sed -n 's/.* Test *#[0-9]*: \([^ ]*\) .* \([0-9]*\)\.[0-9]* sec$/\2 \1/p' "$work/$step" |
 			sort -rn | awk 'NR <= 10 { printf "%6d s  %s\n", $1, $2 }'
-		sed -n '/tests passed/p; /^The following tests/,$p' "$work/$preset"
+		sed -n '/tests passed/p; /^The following tests/,$p' "$work/$step"
 	done
 	echo "== phases"
 	cat "$work/phases"
-	for preset; do
-		echo "== $preset: the end of each failed test's output"
+	for step; do
+		echo "== $step: the end of each failed test's output"
 		awk '/ Test +#[0-9]+: / || /^ +Start +[0-9]+: / || /tests passed/ {
 				for (i = n > 25 ? n - 25 : 0; i < n; i++) print lines[i]
 				n = 0
@@ -64,7 +98,7 @@ done
 				if (failed) print
 				next
 			}
-			failed { lines[n++] = substr($0, 1, 300) }' "$work/$preset" >"$work/failures"
+			failed { lines[n++] = substr($0, 1, 300) }' "$work/$step" >"$work/failures"
 		[ -s "$work/failures" ] || echo "none failed"
 		cat "$work/failures"
 	done

@@ -1,27 +1,36 @@
 #!/bin/sh
-# Installs what building spool needs on Debian 12 or 13; with the argument `tests` also what its tests
-# and linters use. Needs root, or sudo.
+# Usage: setup.sh [GROUP...]
+# Installs what building spool needs on Debian 12 or 13, and the packages of each group: tests, lint,
+# sanitizers, kafka or ccache. Needs root, or sudo.
 set -eu
 
-case ${1-} in
-'' | tests) ;;
-*)
-	echo "usage: tests/setup.sh [tests]" >&2
-	exit 2
-	;;
-esac
-
-packages='g++ cmake ninja-build pkg-config git libcli11-dev libfmt-dev libexpected-dev libsimdjson-dev
-	libhowardhinnant-date-dev libsnappy-dev zlib1g-dev libzstd-dev liblz4-dev libxxhash-dev
-	libisal-dev libuv1-dev libssl-dev librdkafka-dev libgtest-dev libgmock-dev
-	libavro-dev libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libre2-dev'
-if [ "${1-}" = tests ]; then
-	# procps, util-linux, bsdutils, mount: ps, flock, setpriv, unshare, script. dpkg-dev, file: cpack's package.
-	packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc jq python3 ccache procps
-		util-linux bsdutils mount dpkg-dev file openssl bash bash-completion zsh fish
-		python3-venv ca-certificates protobuf-compiler libsqlite3-dev strace logrotate zstd
-		postgresql"
-fi
+packages='clang-19 g++ cmake ninja-build pkg-config git libcli11-dev libfmt-dev libexpected-dev
+	libsimdjson-dev libhowardhinnant-date-dev libsnappy-dev zlib1g-dev libzstd-dev liblz4-dev
+	libxxhash-dev libisal-dev libuv1-dev libssl-dev librdkafka-dev libgtest-dev libgmock-dev
+	libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libre2-dev'
+python_lists=
+for group; do
+	case $group in
+	tests)
+		# procps, util-linux, bsdutils, mount: ps, flock, setpriv, unshare, script. dpkg-dev, file: cpack's package.
+		packages="$packages jq python3 procps util-linux bsdutils mount dpkg-dev file openssl bash
+			bash-completion zsh fish mandoc python3-venv ca-certificates protobuf-compiler
+			libsqlite3-dev strace logrotate zstd postgresql"
+		python_lists="$python_lists requirements.txt"
+		;;
+	lint)
+		packages="$packages clang-format-19 clang-tidy-19 shellcheck mandoc python3-venv ca-certificates"
+		python_lists="$python_lists lint/requirements.txt"
+		;;
+	sanitizers) packages="$packages libclang-rt-19-dev llvm-19" ;; # the latter has the symbolizer
+	kafka) packages="$packages default-jre-headless maven" ;;
+	ccache) packages="$packages ccache" ;;
+	*)
+		echo "setup.sh: unknown group '$group'; use tests, lint, sanitizers, kafka or ccache" >&2
+		exit 2
+		;;
+	esac
+done
 
 # The version of Debian 12 loses committed entries; its backports have a good one.
 raft=0.22.1
@@ -49,15 +58,17 @@ fi
 # Python packages come from PyPI, into build/venv, whenever their list has changed.
 install_python_packages() {
 	venv=$(dirname "$0")/../build/venv
-	requirements=$(dirname "$0")/requirements.txt
-	if [ "$1" = tests ] && ! cmp -s "$requirements" "$venv/requirements.txt"; then
-		python3 -m venv "$venv"
-		"$venv/bin/pip" install --quiet -r "$requirements"
-		cp "$requirements" "$venv/requirements.txt"
-	fi
+	for list in $python_lists; do
+		installed=$venv/$(echo "$list" | tr / -)
+		if ! cmp -s "$(dirname "$0")/$list" "$installed"; then
+			python3 -m venv "$venv"
+			"$venv/bin/pip" install --quiet -r "$(dirname "$0")/$list"
+			cp "$(dirname "$0")/$list" "$installed"
+		fi
+	done
 }
 if [ -z "$missing" ]; then
-	install_python_packages "${1-}"
+	install_python_packages
 	exit 0
 fi
 
@@ -103,4 +114,4 @@ if ! at_least "$(raft_candidate)"; then
 fi
 # shellcheck disable=SC2086  # a list of words
 $sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $missing
-install_python_packages "${1-}"
+install_python_packages

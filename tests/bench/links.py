@@ -47,7 +47,7 @@ def kafka_servers():
         return os.environ.get("BENCH_BOOTSTRAP")
     data = tempfile.mkdtemp(prefix="spool-bench-kafka.")
     atexit.register(shutil.rmtree, data, ignore_errors=True)
-    environ = {"KAFKA_PORT": str(20000 + os.getpid() % 4500 * 2), **os.environ, "KAFKA_DATA": data}
+    environ = {**os.environ, "KAFKA_DATA": data}
     atexit.register(subprocess.call, [Path(launcher).with_name("stop")], env=environ)
     servers = subprocess.check_output([Path(launcher).with_name("start")], env=environ, text=True).strip()
     return servers

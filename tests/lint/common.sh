@@ -51,7 +51,7 @@ skip() {
 need() {
 	if ! command -v "$1" >/dev/null; then
 		if [ -n "${CI-}" ]; then
-			echo "$1 is not installed; tests/setup.sh tests installs it"
+			echo "$1 is not installed; tests/setup.sh lint installs it"
 			exit 1
 		fi
 		skip "$1 is not installed"

@@ -8,7 +8,7 @@ root=$(dirname "$0")/root.sh
 for release in bookworm trixie; do
 	sh "$root" "$release" "$dir/$release" sh -euc '
 		sh tests/quickstart.sh
-		CI=true sh tests/ci.sh release asan tsan
+		CI=true sh tests/ci.sh release lint asan tsan kafka
 		cd build/release
 		cpack'
 	sh "$root" "$release" "$dir/$release-package" true
@@ -23,8 +23,7 @@ sh "$root" trixie "$dir/container" true
 cp -rT "$dir/trixie/spool/build/dist" "$dir/container/context"
 sh "$root" trixie "$dir/container" sh tests/platforms/container.sh /context
 sh "$root" trixie "$dir/trixie" sh -euc '
-	apt-get install -y --no-install-recommends clang-19
-	CC=clang-19 CXX=clang++-19 cmake --preset release -B build/clang -DBUILD_TESTING=OFF
-	cmake --build build/clang -j 2
-	SPOOL=build/clang/spool sh tests/cli/produce/produce_backends.sh'
+	CC=gcc CXX=g++ cmake --preset release -B build/gcc -DBUILD_TESTING=OFF
+	cmake --build build/gcc -j 2
+	SPOOL=build/gcc/spool sh tests/cli/produce/produce_backends.sh'
 sh "$root" trixie "$dir/arm64" sh tests/platforms/arm64.sh

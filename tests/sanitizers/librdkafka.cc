@@ -1,8 +1,9 @@
-/// What the thread sanitizer needs for a program that loads librdkafka.
+/// What the sanitizers need for a program that loads librdkafka.
 ///
-/// glibc's C11 thread functions bypass the sanitizer's interceptors, so it would neither know
-/// librdkafka's threads, which then crash, nor see its locks. These replace them by way of
-/// pthreads; glibc gives each C11 type the layout of its pthread counterpart.
+/// glibc's C11 thread functions bypass their interceptors. TSan would neither know librdkafka's
+/// threads, which then crash, nor see its locks. The leak check would not scan their stacks, and so
+/// report a client that is still shutting down. These replace them by way of pthreads; glibc gives
+/// each C11 type the layout of its pthread counterpart.
 
 #include <cerrno>
 #include <cstdint>
