@@ -31,8 +31,6 @@ include(.packaging/flags.cmake)
 include(.packaging/library.cmake)
 
 # Each library depends only on those above it; tests/lint/includes.sh has the exact order.
-spool_precompile(storage <base/clock.h> <group/offset_store.h> <io/atomic_file.h> <log/appender.h>
-  <log/cursor.h> <log/lookup.h> <log/record_stream.h> <record/builder.h> <store/store.h>)
 add_subdirectory(lib)                     # storage: no network and no command line
 add_subdirectory(src/wire)                # the encoding of the Kafka protocol
 add_subdirectory(src/kafka)               # its messages
@@ -40,8 +38,6 @@ add_subdirectory(src/net)                 # event loops, listeners, TLS and HTTP
 add_subdirectory(src/security)            # credentials, ACLs and quotas
 add_subdirectory(src/tier)                # segments in an object store
 add_subdirectory(src/client)              # the native Kafka client, and client properties
-spool_precompile(backend <backend/admin.h> <backend/backend.h> <backend/partition_reader.h>
-  <backend/producer.h> <backend/signals.h>)
 add_subdirectory(src/backend/directory)   # the backend interfaces, and topics in a directory
 add_subdirectory(src/api)                 # libspool.so
 if(SPOOL_LIBRARY_ONLY)

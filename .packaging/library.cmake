@@ -49,25 +49,25 @@ function(spool_compile_as set)
   endforeach()
 endfunction()
 
-# spool_precompile(NAME HEADER...)
-# Adds to the precompiled headers of the libraries that are defined from here on. The sets are
-# NAME_hot and NAME_cold.
 set(SPOOL_HEADERS <algorithm> <array> <atomic> <charconv> <chrono> <condition_variable> <deque>
   <filesystem> <functional> <future> <list> <map> <memory> <mutex> <optional> <set> <span> <string>
-  <thread> <unordered_map> <variant> <vector> <fmt/format.h> <fmt/ranges.h>)
-macro(spool_precompile name)
-  list(APPEND SPOOL_HEADERS ${ARGN})
-  set(SPOOL_SET ${name})
-  spool_header_set(${name}_hot HEADERS ${SPOOL_HEADERS})
-  spool_header_set(${name}_cold HEADERS ${SPOOL_HEADERS} OPTIONS ${SPOOL_SMALL_CODE})
-endmacro()
+  <thread> <unordered_map> <variant> <vector> <fmt/format.h> <fmt/ranges.h>
+  <base/clock.h> <group/offset_store.h> <io/atomic_file.h> <log/appender.h> <log/cursor.h>
+  <log/lookup.h> <log/record_stream.h> <record/builder.h> <store/store.h>)
+set(backend_headers <backend/admin.h> <backend/backend.h> <backend/partition_reader.h>
+  <backend/producer.h> <backend/signals.h>)
+spool_header_set(storage_hot HEADERS ${SPOOL_HEADERS})
+spool_header_set(storage_cold HEADERS ${SPOOL_HEADERS} OPTIONS ${SPOOL_SMALL_CODE})
+spool_header_set(backend_hot HEADERS ${SPOOL_HEADERS} ${backend_headers})
+spool_header_set(backend_cold HEADERS ${SPOOL_HEADERS} ${backend_headers} OPTIONS ${SPOOL_SMALL_CODE})
 
-# spool_library(TARGET [SOURCES GLOB...] [HOT GLOB...] [FEWER_CHECKS]
+# spool_library(TARGET [SOURCES GLOB...] [HOT GLOB...] [USES_BACKEND] [FEWER_CHECKS]
 #               [PUBLIC LIBRARY...] [PRIVATE LIBRARY...])
 # A static library of SOURCES, by default of all .cc files in and below the folder. Those that HOT
-# matches are on the path of a record, and keep -O3. For FEWER_CHECKS see spool_fewer_checks().
+# matches are on the path of a record, and keep -O3. USES_BACKEND precompiles the interfaces of
+# src/backend too. For FEWER_CHECKS see spool_fewer_checks().
 function(spool_library target)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "FEWER_CHECKS" "" "SOURCES;HOT;PUBLIC;PRIVATE")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "USES_BACKEND;FEWER_CHECKS" "" "SOURCES;HOT;PUBLIC;PRIVATE")
   if(arg_SOURCES)
     file(GLOB cold CONFIGURE_DEPENDS ${arg_SOURCES})
   else()
@@ -84,13 +84,17 @@ function(spool_library target)
     list(REMOVE_ITEM cold ${matches})
   endforeach()
 
+  set(headers storage)
+  if(arg_USES_BACKEND)
+    set(headers backend)
+  endif()
   add_library(${target} STATIC)
   target_link_libraries(${target} PUBLIC ${arg_PUBLIC} PRIVATE ${arg_PRIVATE} spool_flags fmt::fmt)
   # The linker takes the first copy of an inline function, so the hot objects come first.
   foreach(set hot cold)
     if(${set})
       add_library(${target}_${set} OBJECT ${${set}})
-      spool_compile_as(${SPOOL_SET}_${set} ${target}_${set})
+      spool_compile_as(${headers}_${set} ${target}_${set})
       if(arg_FEWER_CHECKS)
         spool_fewer_checks(${target}_${set})
       endif()

@@ -6,7 +6,7 @@ target_include_directories(spool_cmd_headers INTERFACE .)
 spool_library(spool_cmd
   HOT consume/*.cc produce/feed_run.cc produce/field_time.cc produce/produce.cc
       produce/record_fields.cc replay/replay.cc
-  FEWER_CHECKS
+  USES_BACKEND FEWER_CHECKS
   PUBLIC spool_cmd_headers spool_files spool_pipeline spool_mirror spool_backend spool_broker
   PRIVATE CLI11::CLI11 simdjson::simdjson PkgConfig::XXHASH)
 set_source_files_properties(version.cc PROPERTIES

@@ -101,7 +101,7 @@ inline std::byte* put_varint(std::byte* p, std::int64_t n) {
 class VarintReader {
  public:
   VarintReader(const std::byte* begin, const std::byte* end) : at_(begin), end_(end) {}
-  [[nodiscard]] std::int64_t varint() {
+  [[nodiscard, gnu::always_inline]] std::int64_t varint() {
     if (end_ - at_ >= 2) [[likely]] {  // one byte or two: nearly always
       const auto low = std::to_integer<std::uint64_t>(at_[0]);
       if (low < 0x80) {
@@ -117,7 +117,7 @@ class VarintReader {
     return long_varint();
   }
   /// The next `n` bytes, or an empty span and !ok().
-  [[nodiscard]] Bytes take(std::int64_t n) {
+  [[nodiscard, gnu::always_inline]] Bytes take(std::int64_t n) {
     if (!ok_ || n < 0 || n > end_ - at_) [[unlikely]] {
       ok_ = false;
       at_ = end_;

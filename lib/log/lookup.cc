@@ -244,7 +244,7 @@ Result<Offset> offset_for_time(const LogEnv& env, const PartitionPlace& place,
 void NewestRecords::offer(const RecordTime& r) {
   if (limit_ == 0) return;
   if (heap_.size() == limit_) {
-    if (r <= heap_.top()) return;
+    if (!(r > heap_.top())) return;
     heap_.pop();
   }
   heap_.push(r);

@@ -72,6 +72,12 @@ struct RecordTime {
   PartitionId partition;
   Offset offset;
   auto operator<=>(const RecordTime&) const = default;
+  /// For heaps of many records: Clang compiles the default comparison to slow code.
+  [[nodiscard]] bool operator>(const RecordTime& other) const {
+    if (timestamp != other.timestamp) return timestamp.value() > other.timestamp.value();
+    if (partition != other.partition) return partition.value() > other.partition.value();
+    return offset.value() > other.offset.value();
+  }
 };
 
 /// Takes records as a search meets them.

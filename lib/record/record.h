@@ -64,7 +64,7 @@ class RecordIterator {
   }
   /// As next(), for callers that want the value alone; nullopt in `value` is null. False at the end
   /// or at a malformed record. A value is followed by at least one byte of the block.
-  [[nodiscard]] bool next_value(std::optional<std::string_view>& value) {
+  [[nodiscard, gnu::always_inline]] bool next_value(std::optional<std::string_view>& value) {
     if (left_ > 0 && ok_ && plain_value(value)) [[likely]]
       return true;
     const RecordView* record = next();  // a key, headers, null, a long one: the careful way
@@ -110,7 +110,7 @@ class RecordIterator {
   }
   /// next_value() of a record with a value, and neither key nor headers, whose numbers are small;
   /// false, and nothing is passed, for any other one. Few branches, for the common record.
-  [[nodiscard]] bool plain_value(std::optional<std::string_view>& value) {
+  [[nodiscard, gnu::always_inline]] bool plain_value(std::optional<std::string_view>& value) {
     constexpr std::ptrdiff_t kLookedAt = 13;  // no number below is longer, so this is checked once
     if (end_ - at_ < kLookedAt) return false;
     const std::byte* at = at_;
@@ -147,7 +147,8 @@ class RecordIterator {
     return (low & 0x7f) | (std::to_integer<std::uint32_t>(*at++) << 7);
   }
   /// A length of -1 is null; below that is malformed and makes the reader fail.
-  [[nodiscard]] static std::optional<std::string_view> nullable(VarintReader& in) {
+  [[nodiscard, gnu::always_inline]] static std::optional<std::string_view> nullable(
+      VarintReader& in) {
     const std::int64_t length = in.varint();
     if (length == -1) return std::nullopt;
     return as_text(in.take(length));

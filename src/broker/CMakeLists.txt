@@ -9,8 +9,7 @@ target_include_directories(spool_re2 SYSTEM INTERFACE ${RE2_INCLUDE_DIR})
 target_link_libraries(spool_re2 INTERFACE "$<LINK_GROUP:RESCAN,${RE2_ARCHIVE},${ABSEIL_ARCHIVES}>")
 
 spool_library(spool_broker
-  HOT handlers/handle_fetch.cc handlers/handle_produce.cc partition/batch_validator.cc
-      partition/partition.cc
+  HOT partition/batch_validator.cc
   FEWER_CHECKS
   PUBLIC spool_net spool_controller spool_quorum spool_security spool_tier
   PRIVATE spool_re2)

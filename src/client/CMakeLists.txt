@@ -1,3 +1,3 @@
 spool_library(spool_client
-  HOT cluster/fetch_group.cc cluster/native_producer.cc cluster/raw_*.cc
+  HOT cluster/native_producer.cc cluster/raw_batches.cc
   PUBLIC spool_security)

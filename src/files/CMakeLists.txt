@@ -1,5 +1,5 @@
 spool_library(spool_files
   HOT file_text.cc input.cc record_numbers.cc
-  FEWER_CHECKS
+  USES_BACKEND FEWER_CHECKS
   PUBLIC spool_format
   PRIVATE ZLIB::ZLIB PkgConfig::ZSTD)

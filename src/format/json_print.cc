@@ -122,8 +122,8 @@ class JsonStackWriter {
     __builtin_memcpy(at_, text.data(), text.size());
     at_ += text.size();
   }
-  void number(std::int64_t n) { at_ = put_json_number(n, at_); }
-  void bytes(const std::optional<std::string_view>& text) {
+  [[gnu::always_inline]] void number(std::int64_t n) { at_ = put_json_number(n, at_); }
+  [[gnu::always_inline]] void bytes(const std::optional<std::string_view>& text) {
     if (at_ - begin_ >= kFlushAt) flush();
     if (!text) return raw("null");
     if (string(*text)) return;
@@ -132,7 +132,7 @@ class JsonStackWriter {
     append_base64(*text, Padding::kPadded, out_);
     raw(R"("})");
   }
-  void data(const std::optional<std::string_view>& text, bool is_json) {
+  [[gnu::always_inline]] void data(const std::optional<std::string_view>& text, bool is_json) {
     if (!is_json || !text) [[likely]]
       return bytes(text);
     flush();
@@ -145,7 +145,7 @@ class JsonStackWriter {
 
  private:
   /// Writes nothing and returns false if the text is not UTF-8.
-  bool string(std::string_view text) {
+  [[gnu::always_inline]] bool string(std::string_view text) {
     const bool chunked = text.size() > kChunk;
     if (chunked && !is_utf8(text)) return false;
     char* const start = at_;

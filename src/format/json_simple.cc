@@ -31,13 +31,14 @@ constexpr ShuffleTable kDropMasked = [] {
   return table;
 }();
 
+/// The members are always inlined, because Clang's `flatten` reaches only one level.
 /// The line must end in '}'. No token contains that byte, so only strings need bounds checks.
 class SimpleRecordReader {
  public:
   SimpleRecordReader(std::string_view line, char* strings)
       : at_(line.data()), brace_(&line.back()), strings_(strings) {}
 
-  bool record(ParsedRecord& out) {
+  [[gnu::always_inline]] bool record(ParsedRecord& out) {
     if (!take("{")) return false;
     do {
       if (!member(out)) return false;
@@ -63,7 +64,7 @@ class SimpleRecordReader {
     return bytes;
   }
   /// Skips a token and the spaces after it.
-  bool take(std::string_view token) {
+  [[gnu::always_inline]] bool take(std::string_view token) {
     // Not memcmp(), which the compiler does not inline in branches that it considers rare.
     std::size_t i = 0;
     if (token.size() >= 8) {
@@ -79,7 +80,7 @@ class SimpleRecordReader {
     return true;
   }
 
-  bool member(ParsedRecord& out) {
+  [[gnu::always_inline]] bool member(ParsedRecord& out) {
     std::int64_t n = 0;
     if (take(R"("value":)") || take(R"("payload":)"))
       return !std::exchange(out.value_given, true) && nullable(out.value);
@@ -98,7 +99,7 @@ class SimpleRecordReader {
     return take(R"("broker":)") && number(n);
   }
 
-  bool headers(ParsedRecord& out) {
+  [[gnu::always_inline]] bool headers(ParsedRecord& out) {
     if (!take("[")) return false;
     if (take("]")) return true;
     do {
@@ -112,7 +113,7 @@ class SimpleRecordReader {
   }
 
   /// Up to 18 digits, which cannot overflow.
-  bool number(std::int64_t& out) {
+  [[gnu::always_inline]] bool number(std::int64_t& out) {
     const char* const first = at_;
     std::uint64_t n = 0;
     for (; *at_ >= '0' && *at_ <= '9'; ++at_)
@@ -123,7 +124,7 @@ class SimpleRecordReader {
   }
 
   /// Escaped quotes, of which embedded JSON has many, are decoded a block at a time.
-  bool nullable(std::optional<std::string_view>& out) {
+  [[gnu::always_inline]] bool nullable(std::optional<std::string_view>& out) {
     if (*at_ != '"') return take("null");
     char* to = strings_;
     std::uint32_t carry = 0;  // the previous block ended with the backslash of an escaped quote

@@ -78,8 +78,8 @@ class Printer {
            !schemas_.any();
   }
   /// print() for such. Behind the value up to `readable_end` there is memory that may be read.
-  void print_plain(const std::optional<std::string_view>& value, const std::byte* readable_end,
-                   Buffer& out) const {
+  [[gnu::always_inline]] void print_plain(const std::optional<std::string_view>& value,
+                                          const std::byte* readable_end, Buffer& out) const {
     // A copy of constant size is a handful of instructions; what is too much is written over.
     constexpr std::size_t kAtOnce = 128;
     const std::string_view text = value ? *value : std::string_view(null_marker_);
@@ -90,7 +90,7 @@ class Printer {
         [[likely]] {
       std::memcpy(to, from, kAtOnce);
     } else if (!text.empty()) {
-      std::memcpy(to, from, text.size());
+      std::memmove(to, from, text.size());  // Clang would merge two memcpy() calls into one
     }
     to[text.size()] = static_cast<std::byte>(delimiter_.front());
     out.set_end(to + text.size() + 1);

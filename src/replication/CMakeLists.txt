@@ -3,7 +3,7 @@ pkg_check_modules(RAFT REQUIRED raft>=0.22.1)
 find_library(RAFT_ARCHIVE libraft.a HINTS ${RAFT_LIBRARY_DIRS} REQUIRED)
 
 # What the nodes of a cluster say to each other.
-spool_library(spool_peer SOURCES peer/*.cc HOT peer/frames.cc peer/tcp_channel.cc PUBLIC spool_net)
+spool_library(spool_peer SOURCES peer/*.cc PUBLIC spool_net)
 
 # Their consensus on metadata. Its part in C has flags of its own.
 file(GLOB sources CONFIGURE_DEPENDS quorum/*.c)

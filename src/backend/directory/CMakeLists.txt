@@ -5,6 +5,6 @@ spool_library(spool_directory
   SOURCES ../*.cc *.cc
   HOT ../held_batches.cc ../partition_reader.cc ../producer.cc ../time_merge.cc batcher.cc
       directory_fetcher.cc directory_producer.cc replay_writer.cc unsaved_tail.cc
-  FEWER_CHECKS
+  USES_BACKEND FEWER_CHECKS
   PUBLIC spool_client spool_tier
   PRIVATE spool_vote_file PkgConfig::XXHASH)
