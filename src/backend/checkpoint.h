@@ -82,6 +82,8 @@ struct ResumeState {
 
   // For a cluster.
   std::string transactional_id;
+
+  // For a cluster, and for the transactions of produce in a directory.
   std::int64_t producer_id = -1;  ///< with the next, who sent `pending` or the last transaction
   std::int16_t producer_epoch = -1;
   /// How many transactions were committed, if each has an epoch of its own.

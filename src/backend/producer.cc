@@ -30,6 +30,13 @@ Error missing_key(std::string_view topic, std::string_view hint) {
                       topic, hint)};
 }
 
+std::optional<std::int64_t> expiry_ms(const TopicInfo& topic) {
+  const TopicConfig& c = topic.config;
+  if (!topic.config_known || !c.deletes() || c.log_append_time() || c.retention_ms() < 0)
+    return std::nullopt;
+  return c.retention_ms();
+}
+
 TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
     : info_(std::move(info)),
       options_(options),
@@ -40,10 +47,7 @@ TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
   if (const auto limit = info_.config.max_message_bytes())
     record_bytes_max_ =
         std::max(static_cast<std::size_t>(*limit), kRecordOverhead) - kRecordOverhead;
-  const TopicConfig& c = info_.config;
-  if (options.notice && info_.config_known && c.deletes() && !c.log_append_time() &&
-      c.retention_ms() >= 0)
-    retention_ms_ = c.retention_ms();
+  if (options.notice) retention_ms_ = expiry_ms(info_);
 }
 
 void TopicProducer::reseed(std::uint64_t seed, std::size_t partitions) {

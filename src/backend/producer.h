@@ -104,7 +104,8 @@ struct ProducerOptions {
   std::optional<std::string> acks;
 
   /// Records are held back until commit_transaction(), so that a slow input neither blocks
-  /// consumers nor runs into the transaction timeout.
+  /// consumers nor runs into the transaction timeout. With `resume`, checkpoint() commits them
+  /// instead, and does nothing for Save::kBeside.
   bool transactional = false;
   bool commits_offsets = false;  ///< the transactions have TransactionOffsets
   /// On a cluster, a producer fences an earlier one of the same name and aborts its open
@@ -141,6 +142,9 @@ class BulkWriter {
   /// False if the producer has failed.
   [[nodiscard]] virtual bool store() = 0;
 };
+
+/// The age at which a topic may delete a record at once, if its timestamps are the producer's.
+[[nodiscard]] std::optional<std::int64_t> expiry_ms(const TopicInfo& topic);
 
 /// One topic of a Producer, which owns it.
 class TopicProducer {
@@ -273,7 +277,7 @@ class Producer {
   [[nodiscard]] virtual Result<void> await_checkpoint() { return {}; }
   /// Records that all runs with the resume file have stored, as known when the topics were opened.
   [[nodiscard]] virtual std::int64_t stored_before() const { return resume_->state.done.count; }
-  /// For copying stored batches; null unless this copies into a directory.
+  /// For copying stored batches; null unless this appends to a directory without transactions.
   [[nodiscard]] virtual ReplayWriter* directory() { return nullptr; }
 
   /// Readable when poll() and flush() should be called again.
@@ -300,7 +304,7 @@ class Producer {
   /// Commits the held records and the offsets atomically. The records stay held after an error.
   [[nodiscard]] virtual Result<void> commit_transaction(
       const TransactionOffsets* offsets = nullptr);
-  /// Drops the held records.
+  /// Drops the held records. With a resume file, no later checkpoint is saved.
   virtual void discard() {}
   /// After a failed commit: whether it took effect nevertheless.
   [[nodiscard]] virtual Result<bool> settle() { return false; }

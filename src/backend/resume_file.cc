@@ -224,6 +224,7 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
   const bool resend = options.resend_doubtful && !if_resent.empty();
   if (resend || (options.skip_doubtful && !if_skipped.empty())) {
     notice_(fmt::format("warning: {}; spool will {}", doubt, resend ? if_resent : if_skipped));
+    skipped_doubtful = skipped_doubtful || !resend;
     return resend ? Answer::kResend : Answer::kSkip;
   }
   std::string ways;

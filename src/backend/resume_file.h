@@ -83,6 +83,8 @@ class ResumeFile {
   bool ended = false;
   /// The partitions of the target whose loss of records the user has accepted in this run.
   std::set<TopicPartition> shortened;
+  /// The user has chosen in this run to go on without records that the target may lack.
+  bool skipped_doubtful = false;
   /// Told of stored records in the order of each partition, before the checkpoint that has them.
   /// Those that a killed run left in a directory are told when the topic is opened, by each run
   /// until a checkpoint has passed them.

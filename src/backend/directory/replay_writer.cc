@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include "backend/directory/batcher.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/topic_changes.h"
@@ -125,7 +127,9 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
     const std::string name = "resume " + std::to_string(job);
     const LongWait waiting("another process that uses a copy of '" + resume->path + "'");
     TRY_ASSIGN(out->job_lock_, store.env().locks.lock_byte(name));
+    TRY(settle_transactions(store, *out->resume_));
     out->tail_.emplace(store, *out->resume_, options.copy != ProducerOptions::Copy::kBatches);
+    if (options.transactional) out->transactions_.emplace(store, *out->resume_, *out->tail_);
   }
   return std::unique_ptr<Producer>(std::move(out));
 }
@@ -133,6 +137,12 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
 Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
   if (tail_) {
     TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
+    if (transactions_ && tail_->has_unpassed())
+      return fail(
+          Errc::kConflict,
+          fmt::format("the load with '{}' was interrupted, and had no --transaction; finish "
+                      "it without that option",
+                      resume_->options.path));
     for (const PartitionId partition : grown) {
       TRY_ASSIGN(auto to, appender(topic, partition));
       TRY(to->open());
@@ -199,18 +209,22 @@ Result<void> ReplayWriter::append(Topic& topic, PartitionId partition, Slot& slo
   auto builder = std::move(slot.builder);
   open_bytes_ -= std::min(open_bytes_, builder->size() - kBatchHeaderBytes);
   const std::int32_t count = builder->count();
-  if (tail_) tail_->mark(*builder, slot.last);
+  if (tail_ && !transactions_) tail_->mark(*builder, slot.last);
   TRY_ASSIGN(Compressor* const how, compressor(topic, slot.last.codec));
   TRY_ASSIGN(const MutableBytes sealed, builder->seal(slot.last.codec, how));
-  TRY_ASSIGN(auto to, appender(topic.info(), partition));
-  TRY_ASSIGN(const Appender::Appended at, to->append(sealed));
-  note_appended(std::move(to), static_cast<std::int64_t>(sealed.size()));
-  if (tail_)
-    tail_->note_stored({slot.last.source,
-                        slot.last.offset + 1,
-                        {topic.name(), partition},
-                        at.last - (count - 1),
-                        count});
+  if (transactions_) {
+    TRY(transactions_->hold(topic.info(), partition, sealed));
+  } else {
+    TRY_ASSIGN(auto to, appender(topic.info(), partition));
+    TRY_ASSIGN(const Appender::Appended at, to->append(sealed));
+    note_appended(std::move(to), static_cast<std::int64_t>(sealed.size()));
+    if (tail_)
+      tail_->note_stored({slot.last.source,
+                          slot.last.offset + 1,
+                          {topic.name(), partition},
+                          at.last - (count - 1),
+                          count});
+  }
   builder->reset();
   builder->shrink(4 * Batcher::kBatchBytesDefault);
   if (spare_.size() < kReplayBuilders) spare_.push_back(std::move(builder));
@@ -282,8 +296,13 @@ Result<void> ReplayWriter::wait_for_sync() {
 }
 
 Result<void> ReplayWriter::checkpoint(Save save) {
+  if (transactions_ && (save == Save::kBeside || discarded_)) return status_;
   (void)flush();
   if (!status_) return status_;
+  if (transactions_ && transactions_->holds_records()) {
+    note(transactions_->commit());
+    return status_;
+  }
   Then then;
   if (tail_ && save == Save::kBeside) {
     then = [this, state = tail_->snapshot()] { return resume_->save(state); };
@@ -302,6 +321,7 @@ Result<void> ReplayWriter::await_checkpoint() {
 Result<void> ReplayWriter::close() {
   auto done = begin_sync({});
   if (done) done = wait_for_sync();
+  if (done && transactions_) done = transactions_->close();
   const auto closed = appenders_.close_all();
   return done ? closed : done;
 }

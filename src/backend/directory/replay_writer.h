@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "backend/directory/appender_cache.h"
+#include "backend/directory/resumed_transactions.h"
 #include "backend/directory/unsaved_tail.h"
 #include "backend/producer.h"
 #include "backend/worker.h"
@@ -35,7 +36,7 @@ class ReplayWriter final : public Producer {
   ReplayWriter(const ReplayWriter&) = delete;
   ReplayWriter& operator=(const ReplayWriter&) = delete;
 
-  ReplayWriter* directory() override { return this; }
+  ReplayWriter* directory() override { return transactions_ ? nullptr : this; }
   Result<TopicInfo> find_topic(const std::string& name) override { return store_.find_topic(name); }
 
   int wake_fd() const override { return -1; }
@@ -46,7 +47,10 @@ class ReplayWriter final : public Producer {
   Result<void> checkpoint(Save save) override;
   bool checkpoint_due(bool timed) override;
   Result<void> await_checkpoint() override;
-  std::int64_t stored_before() const override { return tail_->count(); }
+  void discard() override { discarded_ = true; }
+  std::int64_t stored_before() const override {
+    return transactions_ ? Producer::stored_before() : tail_->count();
+  }
   /// Records are durable only after a checkpoint.
   Result<void> finish() override { return await_checkpoint(); }
   std::string_view doubt() const override { return {}; }
@@ -88,8 +92,10 @@ class ReplayWriter final : public Producer {
 
   Store& store_;
   DirLocks::ByteLock resume_lock_;
-  DirLocks::ByteLock job_lock_;      ///< shared by all copies of the resume file
-  std::optional<UnsavedTail> tail_;  ///< with a resume file
+  DirLocks::ByteLock job_lock_;                      ///< shared by all copies of the resume file
+  std::optional<UnsavedTail> tail_;                  ///< with a resume file
+  std::optional<ResumedTransactions> transactions_;  ///< if that is transactional
+  bool discarded_ = false;
   AppenderCache appenders_;
   std::vector<std::unique_ptr<Topic>> open_;
   std::vector<std::unique_ptr<BatchBuilder>> spare_;

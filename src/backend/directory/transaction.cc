@@ -150,6 +150,7 @@ Result<void> Transaction::each_stamped(
     const std::function<Result<void>(Lane& lane, MutableBytes batch)>& call) {
   for (Lane& lane : lanes_)
     lane.sequence = 0;
+  last_written_.clear();
   // By lane: where the limit of open files is small, each partition is opened once.
   return held_.each(HeldBatches::Order::kByLane, [&](std::size_t number, MutableBytes batch) {
     Lane& lane = lanes_[number];
@@ -196,8 +197,9 @@ Result<void> Transaction::commit_here(const Consumed* consumed) {
   TRY(log.put(id_, record, before != nullptr ? before->at : Offset(-1), synced_));
   producer_ = record.producer;
   // One batch reaches the disk whole or not at all, so it can share the sync of its marker.
-  const bool single = consumed == nullptr && held_.count() == 1;
+  const bool single = consumed == nullptr && held_.count() == 1 && !before_decision;
   auto written = write_here(record, consumed, single);
+  if (written && before_decision) written = before_decision(producer_, last_written_);
   if (!written) {
     // Where this fails, too, the next command does it.
     (void)files_.end(id_);
@@ -244,7 +246,8 @@ Result<void> Transaction::write_here(const TxnRecord& record, const Consumed* co
     TRY_ASSIGN(Appender* const to, files_.appender(lane.at));
     if (to == nullptr || to->place().topic_id != lane.topic_id)
       return fail(Errc::kDeleted, fmt::format("topic '{}' was deleted", lane.at.topic));
-    TRY(to->append(batch, still));
+    TRY_ASSIGN(const Appender::Appended at, to->append(batch, still));
+    last_written_[lane.at] = at.last;
     return {};
   });
   TRY(appended);
@@ -283,7 +286,9 @@ Result<void> Transaction::commit_there(const Consumed* consumed) {
     producer_ = *told;
     line_ = server_.number();
   }
-  if (const auto written = write_there(*server, consumed); !written) {
+  auto written = write_there(*server, consumed);
+  if (written && before_decision) written = before_decision(producer_, last_written_);
+  if (!written) {
     // Replies that are still to come would be taken for this one's.
     server_.drop();
     if (const auto again = server_.get()) (void)end_transaction(**again, id_, producer_, false);
@@ -301,9 +306,15 @@ Result<void> Transaction::commit_there(const Consumed* consumed) {
 }
 
 Result<void> Transaction::write_there(Connection& server, const Consumed* consumed) {
-  std::deque<PartitionPlace> under_way;
+  struct Sent {
+    PartitionPlace place;
+    std::int32_t last_offset_delta = 0;
+  };
+  std::deque<Sent> under_way;
   const auto receive = [&]() -> Result<void> {
-    TRY(receive_produced(server, under_way.front()));
+    const auto& [place, delta] = under_way.front();
+    TRY_ASSIGN(const auto stored, receive_produced(server, place));
+    last_written_[{place.topic, place.partition}] = Offset(stored.base_offset) + delta;
     under_way.pop_front();
     return {};
   };
@@ -315,7 +326,7 @@ Result<void> Transaction::write_there(Connection& server, const Consumed* consum
     place.topic_id = lane.topic_id;
     const std::int16_t acks = synced_ ? -1 : 1;
     TRY(send_produce(server, place, Bytes(batch), acks, id_));
-    under_way.push_back(std::move(place));
+    under_way.push_back({std::move(place), BatchHeader::decode(batch.data()).last_offset_delta});
     return {};
   });
   TRY(sent);

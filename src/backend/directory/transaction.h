@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "backend/consumer.h"
 #include "backend/directory/dir_server.h"
 #include "backend/directory/txn_files.h"
 #include "backend/held_batches.h"
@@ -44,6 +45,10 @@ class Transaction {
   /// Lets go of what is held, to hold something else.
   void drop() { held_.clear(); }
   [[nodiscard]] bool empty() const { return held_.empty(); }
+
+  /// If set, each attempt to commit calls it once its records are on disk, before the outcome is
+  /// decided. It gets the offset of the last record in each partition. An error aborts.
+  std::function<Result<void>(const kafka::TxnProducer&, const PartitionOffsets&)> before_decision;
 
   /// What a group has consumed for it.
   struct Consumed {
@@ -101,8 +106,9 @@ class Transaction {
   HeldBatches held_;
   std::vector<Lane> lanes_;
   std::map<TopicPartition, std::size_t> lane_of_;
-  kafka::TxnProducer producer_;  ///< of the attempt under way
-  std::uint64_t line_ = 0;       ///< the connection on which the server told us producer_
+  PartitionOffsets last_written_;  ///< by the attempt under way
+  kafka::TxnProducer producer_;    ///< of the attempt under way
+  std::uint64_t line_ = 0;         ///< the connection on which the server told us producer_
   /// Who asked for a commit, and does not know what came of it.
   std::optional<kafka::TxnProducer> unknown_;
   bool open_ = false;  ///< an attempt may have left something

@@ -217,6 +217,18 @@ void UnsavedTail::note_stored(const StoredRun& run) {
   if (file_.on_stored) file_.on_stored(run);
 }
 
+void UnsavedTail::note_transaction(const TopicPartition& at, Witness last, std::int64_t records) {
+  Partition& partition = partitions_.at(at);
+  partition.end = {last.offset + 1, last};
+  partition.records += records;
+  count_ += records;
+}
+
+bool UnsavedTail::has_unpassed() const {
+  return std::ranges::any_of(
+      ahead_, [&](const auto& a) { return a.second.last >= file_.source(a.first).next; });
+}
+
 const ResumeState& UnsavedTail::snapshot() {
   if (file_.before_checkpoint) file_.before_checkpoint();
   ResumePoint& next = file_.next;

@@ -44,6 +44,10 @@ class UnsavedTail {
   /// Makes a batch that ends with this record one that can be found.
   void mark(BatchBuilder& batch, const RecordOrigin& last);
   void note_stored(const StoredRun& run);
+  /// A transaction has written so many records to the partition, up to `last`.
+  void note_transaction(const TopicPartition& at, Witness last, std::int64_t records);
+  /// Whether any record was found that a checkpoint has yet to pass.
+  [[nodiscard]] bool has_unpassed() const;
   void note_end(const TopicPartition& at, Offset end) { partitions_[at].end = {end}; }
   /// Records that all runs have stored.
   [[nodiscard]] std::int64_t count() const { return count_; }

@@ -1,6 +1,8 @@
 #include "backend/kafka/kafka_producer.h"
 
 #include <algorithm>
+#include <array>
+#include <cstring>
 #include <malloc.h>
 #include <sys/eventfd.h>
 
@@ -77,7 +79,21 @@ class KafkaProducer::Topic final : public TopicProducer {
     owner_.sending_.store(true, std::memory_order_relaxed);
     if (handle_ != nullptr && !owner_.make_room(record.bytes())) return false;
     if (options_.transactional) return hold(partition, record);
+    return owner_.resume_ ? produce_resumed(partition, record) : produce(partition, record);
+  }
+
+  /// With a resume file, the record's last header is its origin, as hold() has added it.
+  bool produce_held(PartitionId partition, const RecordView& held) {
+    ProducerRecord record{held.timestamp, held.key, held.value, *held.headers};
     if (!owner_.resume_) return produce(partition, record);
+    std::array<std::int64_t, 2> origin{};
+    std::memcpy(origin.data(), record.headers.back().value->data(), sizeof origin);
+    record.origin = {static_cast<std::int32_t>(origin[0]), Offset(origin[1])};
+    record.headers = record.headers.first(record.headers.size() - 1);
+    return produce_resumed(partition, record);
+  }
+
+  bool produce_resumed(PartitionId partition, const ProducerRecord& record) {
     checksum(partition) = record_checksum(record.key, record.value);
     return owner_.begin_record() && (produce(partition, record) || spoil());
   }
@@ -105,7 +121,7 @@ class KafkaProducer::Topic final : public TopicProducer {
                                                      const RecordOrigin& first) override {
     owner_.sending_.store(true, std::memory_order_relaxed);
     // librdkafka's batch call takes no timestamps.
-    if (!owner_.native_only_ && (timestamp || options_.transactional || owner_.resume_))
+    if (options_.transactional || (!owner_.native_only_ && (timestamp || owner_.resume_)))
       return BatchBuilder::Taken{};
     const PartitionId partition = partition_for(std::nullopt);
     const auto taken =
@@ -161,7 +177,15 @@ class KafkaProducer::Topic final : public TopicProducer {
         is_new ? owner_.held_partitions_.emplace_back() : owner_.held_partitions_[at->second];
     held.topic = this;
     held.partition = partition;
-    held.builder.add(r.timestamp, r.key, r.value, r.headers);
+    std::span<const HeaderView> headers = r.headers;
+    // A broker's refusal must be traced to the record's place in its file.
+    const std::array<std::int64_t, 2> origin{r.origin.source, r.origin.offset.value()};
+    if (owner_.resume_) {
+      held_headers_.assign(headers.begin(), headers.end());
+      held_headers_.push_back({"", as_text(std::as_bytes(std::span(origin)))});
+      headers = held_headers_;
+    }
+    held.builder.add(r.timestamp, r.key, r.value, headers);
     if (held.builder.size() < owner_.held_batch_bytes()) return true;
     rotate();
     if (owner_.status_) owner_.status_ = owner_.seal(at->second);
@@ -173,6 +197,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   remote::NativeProducer::Topic* native_ = nullptr;
   std::vector<std::uint64_t> checksums_;  ///< of each partition's last record, with a resume file
   std::map<PartitionId, std::size_t> held_index_;  ///< into held_partitions_
+  std::vector<HeaderView> held_headers_;
   std::int64_t committed_records_ = 0;
   bool warned_ = false;
 };
@@ -482,7 +507,7 @@ Result<void> KafkaProducer::unless_timed_out(Result<void> done) const {
 }
 
 Result<void> KafkaProducer::finish() {
-  if (!status_ || options_.transactional) return status_;
+  if (!status_ || (options_.transactional && !resume_)) return status_;
   wait_.finishing = true;
   if (native_) status_ = native_->finish();
   if (rdkafka_)
@@ -507,7 +532,7 @@ Result<void> KafkaProducer::seal(std::size_t index) {
   return {};
 }
 
-Result<void> KafkaProducer::send_held() {
+Result<void> KafkaProducer::produce_held() {
   Decompressor decompressor;
   Buffer scratch;
   const auto send_batch = [&](std::size_t index, MutableBytes raw) -> Result<void> {
@@ -515,12 +540,23 @@ Result<void> KafkaProducer::send_held() {
     const BatchView batch{BatchHeader::decode(raw.data()), raw};
     TRY_ASSIGN(RecordIterator records, open_records(batch, decompressor, raw.size(), scratch));
     while (const RecordView* r = records.next())
-      if (!to.topic->produce(to.partition, {r->timestamp, r->key, r->value, *r->headers}))
-        return fail(Errc::kCancelled, "cancelled");
+      if (!to.topic->produce_held(to.partition, *r)) return fail(Errc::kCancelled, "cancelled");
     return {};
   };
+  return held_.each(client::HeldBatches::Order::kAsAdded, send_batch);
+}
+
+Result<void> KafkaProducer::send_and_drop_held() {
+  for (std::size_t i = 0; i < held_partitions_.size(); ++i)
+    TRY(seal(i));
+  const auto sent = produce_held();
+  held_.clear();
+  return !sent && failed() ? KafkaProducer::finish() : sent;
+}
+
+Result<void> KafkaProducer::send_held() {
   const std::int64_t began = steady_ms();
-  auto sent = held_.each(client::HeldBatches::Order::kAsAdded, send_batch);
+  auto sent = produce_held();
   TRY(rdkafka_->finish());  // has the cause of a failed send
   const auto bytes = static_cast<std::size_t>(held_.bytes());
   window_.note(bytes, bytes, steady_ms() - began);

@@ -55,6 +55,8 @@ class KafkaProducer : public Producer {
   /// Between two transactions of librdkafka: replaces it if a delayed request could reach the next
   /// one. True if so; Transactions::init() must follow.
   [[nodiscard]] Result<bool> replace_if_unsafe();
+  /// With a resume file and transactions: sends the held records, and lets go of them.
+  [[nodiscard]] Result<void> send_and_drop_held();
   /// With a resume file: called before each record. False on failure.
   [[nodiscard]] virtual bool begin_record() { return true; }
   /// With a resume file: the record_checksum() of the last record sent to a partition.
@@ -84,6 +86,7 @@ class KafkaProducer : public Producer {
   [[nodiscard]] Result<TopicInfo> metadata(remote::Client& client, const std::string& name) const;
   [[nodiscard]] std::size_t held_batch_bytes() const;
   [[nodiscard]] Result<void> seal(std::size_t index);
+  [[nodiscard]] Result<void> produce_held();
   [[nodiscard]] Result<void> send_held();
   [[nodiscard]] Result<void> reopen();
   [[nodiscard]] bool make_room(std::size_t record_bytes);

@@ -10,6 +10,8 @@
 /// epoch for many transactions; its pending transaction is aborted instead, if it is still open,
 /// and it is replaced after it has repeated a commit.
 ///
+/// With ProducerOptions::transactional, the records are held until their checkpoint is asked for.
+///
 /// At least once, a checkpoint only waits for the acknowledgements and is saved as done.
 
 #include <fmt/format.h>
@@ -35,6 +37,7 @@ class ResumingProducer final : public KafkaProducer {
     return timed || (phase_ == Phase::kOpen && SystemClock().now() - opened_ > kOpenDueMs);
   }
   Result<void> checkpoint(Save save) override;
+  void discard() override { discarded_ = true; }
   Result<void> finish() override;
   std::string_view doubt() const override { return {}; }
   Result<void> close() override;
@@ -53,9 +56,9 @@ class ResumingProducer final : public KafkaProducer {
   bool begin_record() override;
   [[nodiscard]] bool transacts() const { return !config_.transactional_id.empty(); }
   /// librdkafka keeps one epoch, and with it one timeout, for many transactions.
-  [[nodiscard]] bool counts_commits() const { return native_only_ && !short_timeout_ms_; }
+  [[nodiscard]] bool counts_commits() const { return native_only_ && !given_timeout_ms_; }
   [[nodiscard]] std::int32_t next_timeout_ms() const {
-    return short_timeout_ms_ ? *short_timeout_ms_ : timeout_after(*resume_->state.commits);
+    return given_timeout_ms_ ? *given_timeout_ms_ : timeout_after(*resume_->state.commits);
   }
   Result<void> settle_pending();
   Result<void> take_first_epoch();
@@ -73,8 +76,10 @@ class ResumingProducer final : public KafkaProducer {
   kafka::TxnProducer producer_;  ///< as far as it is known
   TimestampMs opened_;           ///< the last transaction; by a clock that runs during a suspend
   bool committed_ = false;       ///< by this run
-  /// A transaction.timeout.ms that is too short to count the commits.
-  std::optional<std::int32_t> short_timeout_ms_;
+  bool discarded_ = false;
+  /// A transaction.timeout.ms that cannot count the commits: a short one, or a long one for files
+  /// that must fit into one transaction.
+  std::optional<std::int32_t> given_timeout_ms_;
   std::vector<Stored> reported_;  ///< by librdkafka, record by record
 };
 
@@ -91,10 +96,12 @@ Result<void> ResumingProducer::open() {
       backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
   const auto given = remote::number_property(config_.client.settings, "transaction.timeout.ms");
   const std::int64_t timeout_ms = given && transacts() ? *given : remote::kTransactionTimeoutMs;
-  if (timeout_ms < remote::kTransactionTimeoutMs)
-    short_timeout_ms_ = static_cast<std::int32_t>(timeout_ms);
+  if (timeout_ms < remote::kTransactionTimeoutMs ||
+      (timeout_ms > remote::kTransactionTimeoutMs && options_.transactional))
+    given_timeout_ms_ = static_cast<std::int32_t>(timeout_ms);
   native_only_ = may_send_natively();
-  if (native_only_ && timeout_ms > remote::kTransactionTimeoutMs && options_.notice)
+  if (native_only_ && timeout_ms > remote::kTransactionTimeoutMs && !given_timeout_ms_ &&
+      options_.notice)
     options_.notice(fmt::format("warning: --resume lowers transaction.timeout.ms to at most {}",
                                 remote::kTransactionTimeoutMs));
   if (!native_only_ && options.traces_refusal) {
@@ -314,6 +321,7 @@ Result<void> ResumingProducer::save_checkpoint(Save save) {
     }
     TRY(taken);
   }
+  if (options_.transactional) TRY(send_and_drop_held());
   if (phase_ == Phase::kOpen) return commit(save);
   CHECK(phase_ == Phase::kIdle);
   prepare_checkpoint();
@@ -323,6 +331,7 @@ Result<void> ResumingProducer::save_checkpoint(Save save) {
 
 Result<void> ResumingProducer::checkpoint(Save save) {
   if (failed()) return finish();
+  if (options_.transactional && (save == Save::kBeside || discarded_)) return {};
   status_ = save_checkpoint(save);
   return classified(status_);
 }
@@ -339,8 +348,12 @@ Result<void> ResumingProducer::classified(Result<void> done) {
   if (!done && done.error().code == Errc::kCancelled && phase_ == Phase::kOpen)
     return fail(Errc::kUnreachable, done.error().message() + "; the open transaction is aborted");
   if (done || done.error().code != Errc::kFenced) return done;
-  if (SystemClock().now() - opened_ >= short_timeout_ms_.value_or(timeout_after(0))) {
-    if (short_timeout_ms_) done.error().context += "; transaction.timeout.ms may be too short";
+  if (SystemClock().now() - opened_ >= given_timeout_ms_.value_or(timeout_after(0))) {
+    if (given_timeout_ms_) {
+      done.error().context += "; transaction.timeout.ms may be too short";
+    } else if (options_.transactional) {
+      done.error().context += "; for a large file, use -X transaction.timeout.ms=900000";
+    }
   } else if (!checks_->detects_copies()) {
     done.error().code = Errc::kConflict;
     done.error().context += fmt::format("; is a copy of '{}' in use?", resume_->options.path);
