@@ -43,7 +43,10 @@ void JsonTranscoder::convert(Buffer& buffer, std::size_t start, bool eof) {
         code = 0x10000 + ((code & 0x3ff) << 10) + (unit(at) & 0x3ff);
       }
     }
-    if (code >= 0xd800 && code <= 0xdfff) code = 0;  // JSON allows a raw NUL nowhere
+    if (code >= 0xd800 && code <= 0xdfff) {
+      code = 0;  // JSON allows a raw NUL nowhere
+      replaced_ = true;
+    }
     int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
     text += static_cast<char>(more == 0 ? code : 0xff80U >> more | code >> (6 * more));
     while (more-- > 0)

@@ -19,6 +19,10 @@ class JsonTranscoder {
     return start.starts_with("\xff\xfe") || start.starts_with("\xfe\xff");
   }
   [[nodiscard]] bool passes_unchanged() const { return form_ == Form::kUtf8; }
+  /// Whether the end of the input so far is not in the converted text.
+  [[nodiscard]] bool holds_back() const { return !held_.empty(); }
+  /// Whether invalid UTF-16 was replaced.
+  [[nodiscard]] bool replaced() const { return replaced_; }
   /// Converts the bytes of `buffer` from `start` on. An incomplete character is held back.
   void convert(Buffer& buffer, std::size_t start, bool eof);
   /// The number of input bytes read since the start of `tail`, a suffix of the converted text.
@@ -29,6 +33,7 @@ class JsonTranscoder {
   [[nodiscard]] std::uint32_t unit(std::size_t at) const;
 
   bool marked_only_;
+  bool replaced_ = false;
   Form form_ = Form::kUnknown;
   std::string held_;
 };

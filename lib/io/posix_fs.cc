@@ -215,6 +215,15 @@ constexpr std::array kFsKinds =
         {0x2fc12fc1, {"zfs", false}},
     });
 
+FsKind kind_by_magic(const struct statfs& st) {
+  const auto magic = static_cast<std::uint32_t>(st.f_type);
+  for (const auto& [known, kind] : kFsKinds)
+    if (known == magic) return FsKind{kind.first, kind.second};
+  std::array<char, 16> text{};
+  (void)std::snprintf(text.data(), text.size(), "0x%x", magic);
+  return FsKind{text.data(), false};
+}
+
 class PosixFs final : public Fs {
  public:
   explicit PosixFs(bool shares) : shares_(shares) {}
@@ -340,12 +349,7 @@ class PosixFs final : public Fs {
   [[nodiscard]] Result<FsKind> kind(const std::string& path) override {
     struct statfs st{};
     if (::statfs(path.c_str(), &st) != 0) return sys_fail("stat the file system of", path);
-    const auto magic = static_cast<std::uint32_t>(st.f_type);
-    for (const auto& [known, kind] : kFsKinds)
-      if (known == magic) return FsKind{kind.first, kind.second};
-    std::array<char, 16> text{};
-    (void)std::snprintf(text.data(), text.size(), "0x%x", magic);
-    return FsKind{text.data(), false};
+    return kind_by_magic(st);
   }
 
   [[nodiscard]] Result<std::string> boot_id() override {
@@ -371,6 +375,11 @@ Fs& posix_fs() {
 Fs& log_dir_fs() {
   static PosixFs fs(true);
   return fs;
+}
+
+FsKind kind_of_fs(int fd) {
+  struct statfs st{};
+  return ::fstatfs(fd, &st) == 0 ? kind_by_magic(st) : FsKind();
 }
 
 }  // namespace spool

@@ -12,4 +12,7 @@ namespace spool {
 /// not lock them out.
 [[nodiscard]] Fs& log_dir_fs();
 
+/// Of the file system that has an open file. The name is empty if the kernel does not tell.
+[[nodiscard]] FsKind kind_of_fs(int fd);
+
 }  // namespace spool

@@ -17,6 +17,10 @@ namespace {
 constexpr std::size_t kJsonGrowth = 6;
 constexpr std::size_t kJsonFrame = std::size_t{64} << 10;
 
+bool separates_json(std::string_view text) {
+  return text.find_first_not_of(" \t\r\n,[]\xef\xbb\xbf") == std::string_view::npos;
+}
+
 }  // namespace
 
 Result<Framer> Framer::make(FramingOptions options) {
@@ -138,7 +142,7 @@ Framer::Step Framer::skip_line(std::string_view buffer, bool eof) {
   const bool found = end != std::string_view::npos;
   const bool rest_of_crlf = buffer.front() == '\n' && mark().context == 1;
   resume({number_ + (found && !rest_of_crlf ? 1 : 0), found && buffer[end] == '\r' ? 1 : 0}, {});
-  return {Got::kSkipped, found ? end + 1 : buffer.size()};
+  return {Got::kSkipped, found ? end + 1 : buffer.size(), SkippedText::kHeader};
 }
 
 Result<Framer::Step> Framer::next_piece(std::string_view buffer, bool eof, ParsedRecord& out) {
@@ -147,6 +151,7 @@ Result<Framer::Step> Framer::next_piece(std::string_view buffer, bool eof, Parse
   if (!reader_->warning.empty()) {
     if (options_.warn) options_.warn(fmt::format("warning: {}: {}", place(), reader_->warning));
     reader_->warning.clear();
+    if (std::exchange(reader_->may_lose, false)) risky_guess_ = true;
   }
   if (piece.kind == Kind::kRecord) return shape(piece.text, piece.consumed, out);
   if (piece.kind == Kind::kNeedMore) return Step{Got::kNeedMore, 0};
@@ -156,7 +161,7 @@ Result<Framer::Step> Framer::next_piece(std::string_view buffer, bool eof, Parse
   if (piece.kind == Kind::kBad) TRY(bad(Errc::kInvalid, std::string(piece.text)));
   if (piece.kind == Kind::kTooLarge)
     TRY(bad(Errc::kTooLarge, too_long(options_.record_bytes_max + 1)));
-  return Step{Got::kSkipped, piece.consumed};
+  return Step{Got::kSkipped, piece.consumed, piece.skipped};
 }
 
 Result<Framer::Step> Framer::next_delimited(std::string_view buffer, bool eof, ParsedRecord& out) {
@@ -187,6 +192,8 @@ Result<Framer::Step> Framer::next_delimited(std::string_view buffer, bool eof, P
 Result<Framer::Step> Framer::next_json(std::string_view buffer, bool eof, ParsedRecord& out) {
   using Kind = JsonSplitter::Kind;
   const JsonSplitter::Step step = splitter_.next(buffer, eof);
+  if (step.kind == Kind::kSkipped && separates_json(buffer.substr(0, step.consumed)))
+    return Step{Got::kSkipped, step.consumed, SkippedText::kFraming};
   if (step.kind == Kind::kPiece) {
     const auto parsed = json_->parse(text_ = step.text, out, options_.padded);
     if (parsed) return give(step.consumed, out);
@@ -257,7 +264,7 @@ Result<Framer::Step> Framer::shape(std::string_view text, std::size_t consumed, 
     const bool null = (options_.tombstones && text.empty()) || options_.null_marker == text;
     if (!null && text.find_first_not_of(" \t\r\n") == std::string_view::npos &&
         !(options_.key_delimiter && text.find(*options_.key_delimiter) != std::string_view::npos))
-      return Step{Got::kSkipped, consumed};
+      return Step{Got::kSkipped, consumed, SkippedText::kFraming};
   }
   out.value = text_ = text;
   out.value_given = true;

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/json_splitter.h"
 #include "base/result.h"
@@ -58,6 +59,7 @@ class Framer {
   struct Step {
     Got got = Got::kNeedMore;
     std::size_t consumed = 0;  ///< bytes at the front of the buffer that are done with
+    SkippedText skipped = SkippedText::kUnexplained;  ///< with Got::kSkipped
   };
   /// Looks at the front of `buffer`. `out` borrows from it until it changes or next() is called
   /// again. Errc::kInvalid and Errc::kTooLarge name the record; only where on_bad says stop, or
@@ -86,7 +88,7 @@ class Framer {
   /// For the files that begin from now on.
   [[nodiscard]] CsvOptions& csv() { return options_.csv; }
   void set_on_bad(FramingOptions::OnBad on_bad) { options_.on_bad = on_bad; }
-  /// Whether the input is text that JsonTranscoder must convert first.
+  /// Whether the input is text that may be UTF-16 without a byte order mark.
   [[nodiscard]] bool transcodes() const { return options_.mode >= FramingOptions::Mode::kJson; }
   /// Whether a record may be complete although next() waits for the line that follows it.
   [[nodiscard]] bool joins_lines() const { return record_start_ != nullptr; }
@@ -97,6 +99,8 @@ class Framer {
   std::function<Result<void>(Error)> on_skip;
   /// What place() names: a line or record, and an element of an array on it.
   [[nodiscard]] std::pair<std::int64_t, std::int64_t> position() const;
+  /// Whether, since the last call, a guess about the input's form was made that may lose text.
+  [[nodiscard]] bool take_risky_guess() { return std::exchange(risky_guess_, false); }
   /// Lines that became one record, because the format has no end; 0 where there was no such record.
   [[nodiscard]] std::int64_t lines_in_one() const { return lines_in_one_; }
   /// The record of the last next(), from 1, as messages name it.
@@ -149,6 +153,7 @@ class Framer {
   std::size_t searched_ = 0;  ///< of an unfinished record: no delimiter begins below this
   bool discarding_ = false;   ///< in a record that does not fit
   bool whole_done_ = false;
+  bool risky_guess_ = false;
 };
 
 }  // namespace spool

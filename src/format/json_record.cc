@@ -80,6 +80,7 @@ struct JsonRecordParser::Impl {
   std::string_view unknown;  ///< the first unrecognized field of the record
   std::string_view dropped;  ///< the first one that no dump has
   std::string warning;
+  bool drops_field = false;
   enum Warning : std::uint8_t {
     kLetterCase,
     kNoValue,
@@ -159,7 +160,7 @@ tl::unexpected<Error> not_json(std::string_view line, simdjson::error_code code)
   std::string_view cause;
   if (line[*at] == '\0') cause = " (a NUL byte or invalid UTF-16)";
   if (!is_ascii(line.substr(*at, 1)) && !is_utf8(line))
-    cause = " (invalid UTF-8; convert the input with iconv)";
+    cause = " (invalid UTF-8; --encoding NAME converts another encoding)";
   return fail(Errc::kInvalid, fmt::format("not a JSON record: error at byte {}{}", *at + 1, cause));
 }
 
@@ -188,19 +189,25 @@ void JsonRecordParser::Impl::fit(std::size_t bytes) {
 Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool padded) {
   impl_->fit(line.size());
   impl_->warning.clear();
+  drops_field_ = false;
   const bool direct = !impl_->embedded.any();
   if (direct && padded && parse_simple_record(line, impl_->simple_strings, out)) return {};
   dom::element root;
   const simdjson::error_code code =
       impl_->parser.parse(line.data(), line.size(), !padded).get(root);
-  if (direct && code == simdjson::SUCCESS && impl_->record(root, line, out)) return {};
+  const auto read = [&] {
+    auto done = impl_->record(root, line, out);
+    drops_field_ = impl_->drops_field;
+    return done;
+  };
+  if (direct && code == simdjson::SUCCESS && read()) return {};
   const simdjson::error_code second =
       impl_->parser.parse(normalize_json_record(line, impl_->embedded)).get(root);
   // --on-bad skip would drop a valid record that was reported as invalid.
   if (second == simdjson::MEMALLOC) throw std::bad_alloc();
   if (second != simdjson::SUCCESS)
     return not_json(line, code == simdjson::MEMALLOC ? second : code);
-  return impl_->record(root, line, out);
+  return read();
 }
 
 const std::string& JsonRecordParser::warning() const {
@@ -231,6 +238,7 @@ Result<> JsonRecordParser::Impl::other_field(dom::key_value_pair member, dom::ob
         fmt::format("JSON field '{}' shows that the dump omits this record's data; dump the "
                     "topic again without {}",
                     name, name == "value_size" ? "rpk's --meta-only" : "kcat's -s"));
+  drops_field = drops_field || !is_dump_metadata(name);
   std::string lower;
   if (!name.empty() && name[0] >= 'A' && name[0] <= 'Z')
     for (const char c : name)
@@ -249,6 +257,7 @@ Result<> JsonRecordParser::Impl::record(dom::element root, std::string_view line
                                         ParsedRecord& out) {
   out.clear();
   unknown = dropped = {};
+  drops_field = false;
   // simdjson takes some halves of surrogate pairs, which no UTF-8 can hold.
   if (const std::optional<std::size_t> at = lone_surrogate_position(line))
     return lone_surrogate(*at);

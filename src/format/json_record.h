@@ -46,12 +46,15 @@ class JsonRecordParser {
 
   /// What may be wrong with the record last parsed, or empty. Each kind is reported only once.
   [[nodiscard]] const std::string& warning() const;
+  /// Whether that record has a field that is neither stored nor a tool's own metadata.
+  [[nodiscard]] bool drops_field() const { return drops_field_; }
   /// The error message for the record last parsed, if it has no value.
   [[nodiscard]] std::string missing_value() const;
 
  private:
   struct Impl;
   std::unique_ptr<Impl> impl_;
+  bool drops_field_ = false;
 };
 
 }  // namespace spool

@@ -114,9 +114,10 @@ std::vector<std::string> check_stream(const FramingOptions& options, std::string
   // Until the separator is known, a quote after any candidate may start a cell.
   if (options.mode == Mode::kCsv && options.csv.separator == '\0' && input.find('"') != input.npos)
     return whole.values;
-  // A row of blanks does not tell whether the single cell above it is a header or a title.
+  // A row of blanks and separators does not tell whether the single cell above it is a header or a
+  // title.
   const auto blank = [](const std::string& row) {
-    return row.substr(0, row.find_last_not_of(' ', row.size() - 3) + 1).ends_with(":\"");
+    return row.substr(0, row.find_last_not_of(" ,;|", row.size() - 3) + 1).ends_with(":\"");
   };
   if (options.mode == Mode::kCsv && std::ranges::all_of(whole.values, blank)) return whole.values;
   auto framer = Framer::make(options);

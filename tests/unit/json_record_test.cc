@@ -179,7 +179,8 @@ TEST(JsonRecord, WhatIsNoJsonIsRefusedWithItsByte) {
   EXPECT_EQ(error_of(R"({"a":1}{)"), "not a JSON record: error at byte 8");
   EXPECT_EQ(error_of("{\"a\":\"\n\"}"), "not a JSON record: error at byte 7");
   EXPECT_EQ(error_of("{\"a\":\"\xc3\"}"),
-            "not a JSON record: error at byte 7 (invalid UTF-8; convert the input with iconv)");
+            "not a JSON record: error at byte 7 (invalid UTF-8; --encoding NAME converts another "
+            "encoding)");
   EXPECT_EQ(error_of(R"({"a":18446744073709551616})"),
             "not a JSON record: a number is out of range");
   EXPECT_EQ(error_of(R"({"value":"\ud800"})"), "not a JSON record: unpaired surrogate at byte 11");

@@ -13,6 +13,7 @@
 #include "base/csv.h"
 #include "format/escapes.h"
 #include "format/json_record.h"
+#include "format/readers/column_names.h"
 #include "format/utf8.h"
 
 namespace spool {
@@ -44,7 +45,7 @@ std::int64_t count_csv_lines(std::string_view text) {
 std::string_view csv_encoding_problem(std::string_view row) {
   if (row.find('\0') != row.npos) return "found a NUL byte or invalid UTF-16, so this is not text";
   if (is_utf8(row)) return {};
-  return "invalid UTF-8; convert the file, for example with iconv -f WINDOWS-1252 -t UTF-8";
+  return "invalid UTF-8; name the file's encoding, for example with --encoding WINDOWS-1252";
 }
 
 /// Takes the escape after a backslash, by the rules of PostgreSQL, which include those of MySQL.
@@ -100,7 +101,7 @@ class CsvObjectReader final : public RecordReader {
     }
     if (header_.empty() && buffer.starts_with(kUtf8Bom)) {
       searched_ = 0;
-      return {Kind::kSkipped, kUtf8Bom.size(), {}};
+      return {Kind::kSkipped, kUtf8Bom.size(), {}, SkippedText::kFraming};
     }
     const bool over = buffer.size() > kCsvInputBytesMax;
     buffer = buffer.substr(0, kCsvInputBytesMax + 1);
@@ -158,15 +159,46 @@ class CsvObjectReader final : public RecordReader {
     return text.size() - rest.size();
   }
 
+  /// The cells that were just scanned.
+  std::vector<std::string> scanned_names() {
+    std::vector<std::string> out;
+    for (const CsvCell& cell : scanner_.cells())
+      out.emplace_back(cell.value(scratch_));
+    return out;
+  }
+
+  [[nodiscard]] std::string header_of(const std::vector<std::string>& names, char separator) const {
+    std::string out;
+    for (const std::string& name : names) {
+      if (&name != names.data()) out += separator;
+      if (!options_.escaped) out += '"';
+      for (const char c : name) {
+        if (options_.escaped ? std::string_view("\\\t\r\n").find(c) != std::string_view::npos
+                             : c == '"')
+          out += options_.escaped ? '\\' : '"';
+        out += c;
+      }
+      if (!options_.escaped) out += '"';
+    }
+    return out;
+  }
+
   /// Before the first row: finds the header, unless the options or a rotation supply it.
   Piece begin_table(std::string_view buffer, bool eof) {
+    std::vector<std::string> columns;
+    for (const CsvOptions::Column& column : options_.columns)
+      known_.add(columns.emplace_back(column.name));
     if (!options_.has_header) {
       const std::string separator(1, options_.separator != '\0' ? options_.separator : ',');
-      std::string header;
-      for (const CsvOptions::Column& column : options_.columns)
-        header += (header.empty() ? "" : separator) +
-                  (options_.escaped ? column.name : '"' + column.name + '"');
-      return begin_with(separator, header, buffer, eof);
+      scanner_ = CsvScanner(separator, kCsvInputColumnsMax);
+      const std::size_t end = scan(buffer);
+      if (end == buffer.size() && !eof) return {};
+      if (scanner_.malformed() || !known_.are(scanned_names()))
+        return begin_with(separator, header_of(columns, separator[0]), buffer, eof);
+      if (const std::string problem = set_header(separator, buffer.substr(0, end));
+          !problem.empty())
+        return fatal(problem);
+      return consume(Kind::kSkipped, buffer, end, count_csv_lines(buffer.substr(0, end)));
     }
     const std::size_t end = options_.inherited.find('\n');
     if (end == std::string::npos) return find_header(buffer, eof);
@@ -174,15 +206,13 @@ class CsvObjectReader final : public RecordReader {
     const std::string header = options_.inherited.substr(end + 1);
     scanner_ = CsvScanner(separators, kCsvInputColumnsMax);
     (void)scan(header);
-    std::set<std::string, std::less<>> names;
-    for (const CsvCell& cell : scanner_.cells())
-      names.emplace(cell.text);
-    const std::size_t count = scanner_.cells().size();
+    const std::vector<std::string> inherited = scanned_names();
+    for (const std::string& name : inherited)
+      known_.add(name);
     if (scan(buffer) == buffer.size() && !eof) return {};
     // A header that has changed keeps some of its names, or their number changes too.
-    if (scanner_.malformed() || scanner_.cells().size() != count ||
-        std::ranges::any_of(scanner_.cells(),
-                            [&](auto& c) { return !c.text.empty() && names.contains(c.text); }))
+    if (scanner_.malformed() || scanner_.cells().size() != inherited.size() ||
+        std::ranges::any_of(scanned_names(), [&](const auto& name) { return known_.knows(name); }))
       return find_header(buffer, eof);
     const Piece piece = begin_with(separators, header, buffer, eof);
     warning = fmt::format("storing this line as data, with the columns of the rotated file: {}",
@@ -203,7 +233,8 @@ class CsvObjectReader final : public RecordReader {
     lines_ += inner_lines + (end > 0 ? 1 : 0);
     after_cr_ = buffer[bytes + end - 1] == '\r';
     searched_ = 0;
-    return {kind, bytes + end, kind == Kind::kRecord ? object_.text() : problem_};
+    return {kind, bytes + end, kind == Kind::kRecord ? object_.text() : problem_,
+            kind == Kind::kSkipped ? SkippedText::kFraming : SkippedText::kUnexplained};
   }
 
   static bool is_empty_row(const CsvScanner& scanner) {
@@ -287,26 +318,37 @@ class CsvObjectReader final : public RecordReader {
     if (const std::string problem = set_header(separators, header.text); !problem.empty())
       return fatal(problem);
     header_line_ = line;
-    warning = doubt_about_header(titled ? first.text : std::string_view());
+    const bool expected = known_.are(scanned_names());
+    warn_about_header(titled ? first.text : std::string_view(), expected);
     const std::size_t end = header.start + header.text.size();
-    return consume(Kind::kSkipped, buffer, end, count_csv_lines(buffer.substr(0, end)));
+    Piece piece = consume(Kind::kSkipped, buffer, end, count_csv_lines(buffer.substr(0, end)));
+    if (!expected) piece.skipped = SkippedText::kHeader;
+    return piece;
   }
 
-  /// A warning about the header that was just scanned, or empty.
-  [[nodiscard]] std::string doubt_about_header(std::string_view title) const {
-    if (!title.empty())
-      return fmt::format(
+  /// For the header that was just scanned. It is `expected` if it has the known names.
+  void warn_about_header(std::string_view title, bool expected) {
+    const auto has_blanks = [](const CsvCell& cell) {
+      return cell.text.starts_with(' ') || cell.text.ends_with(' ');
+    };
+    const auto blank = std::ranges::find_if(scanner_.cells(), has_blanks);
+    if (!title.empty()) {
+      warn_of_loss(fmt::format(
           "using this line as the header, and skipping the title {}; --skip-lines {} confirms that",
-          in_quotes(title), line - 1);
-    if (options_.titles && has_number())
-      return fmt::format(
+          in_quotes(title), line - 1));
+    } else if (options_.titles && has_number() && !expected) {
+      warn_of_loss(fmt::format(
           "using {} as the header, although it looks like data; --skip-lines {} confirms that",
-          in_quotes(header_), line - 1);
-    for (const CsvCell& cell : scanner_.cells())
-      if (cell.text.starts_with(' ') || cell.text.ends_with(' '))
-        return fmt::format("the column name {} keeps its blanks, and so do all values",
-                           in_quotes(cell.text));
-    return {};
+          in_quotes(header_), line - 1));
+    } else if (blank != scanner_.cells().end()) {
+      warning = fmt::format("the column name {} keeps its blanks, and so do all values",
+                            in_quotes(blank->text));
+    }
+  }
+
+  void warn_of_loss(std::string text) {
+    warning = std::move(text);
+    may_lose = true;
   }
 
   /// The separators that split both rows into the same number of cells. A tab is rarely text.
@@ -332,6 +374,8 @@ class CsvObjectReader final : public RecordReader {
     if (const auto what = csv_encoding_problem(text); !what.empty()) return std::string(what);
     if (scanner_.malformed()) return problem(scanner_.problem());
     if (!whole) return "cannot tell where the header ends; give the separator with --separator";
+    if (std::vector<std::string> names = scanned_names(); known_.respell(names))
+      return set_header(separators, respelled_ = header_of(names, separators[0]));
     std::set<std::string> seen;
     names_.clear();
     types_.clear();
@@ -381,10 +425,10 @@ class CsvObjectReader final : public RecordReader {
   void check_first_row() {
     if (header_line_ == 0 || !options_.titles || has_number()) return;
     if (line > header_line_ + count_csv_lines(header_) + 1)
-      warning = fmt::format(
-          "storing this row as data; if it is the header and {} is a title, use "
-          "--skip-lines {}",
-          in_quotes(header_), line - 1);
+      warn_of_loss(
+          fmt::format("storing this row as data; if it is the header and {} is a title, use "
+                      "--skip-lines {}",
+                      in_quotes(header_), line - 1));
   }
 
   /// Warns once of a total, and once of rows of a TSV file that quotes have joined.
@@ -401,7 +445,7 @@ class CsvObjectReader final : public RecordReader {
     if (separators_ == "\t" && !options_.escaped && !warned_of_joining_ &&
         text.find('\n') != text.npos && std::ranges::any_of(cells, has_rows)) {
       warned_of_joining_ = true;
-      warning = fmt::format("quotes join the next lines to this row{}", kEscapedAdvice);
+      warn_of_loss(fmt::format("quotes join the next lines to this row{}", kEscapedAdvice));
     }
   }
 
@@ -485,7 +529,9 @@ class CsvObjectReader final : public RecordReader {
   CsvScanner scanner_{",", kCsvInputColumnsMax};
   std::string
       separators_;      ///< several if the header has one column, so that any of them is noticed
-  std::string header_;  ///< as written; empty until it is consumed
+  std::string header_;  ///< as written, but for known names; empty until it is consumed
+  ColumnNames known_;
+  std::string respelled_;           ///< the text of such a header, which `scanner_` borrows
   std::vector<std::string> names_;  ///< `"name":`, or empty for a column without a name
   std::vector<CellType> types_;
   std::string requoted_;            ///< the last row with escapes

@@ -213,7 +213,8 @@ class JsonValueReader final : public RecordReader {
     } else if (eof) {
       piece.kind = Kind::kEnd;
     }
-    if (start > 0 && piece.kind >= Kind::kNeedMore) piece.kind = Kind::kSkipped;
+    if (start > 0 && (piece.kind == Kind::kNeedMore || piece.kind == Kind::kEnd))
+      piece = {Kind::kSkipped, 0, {}, SkippedText::kFraming};
     piece.consumed += start;
     return piece;
   }
@@ -303,7 +304,8 @@ class JsonValueReader final : public RecordReader {
       piece.text = compact_.text();
     }
     if (scan_.unicode && !is_utf8(piece.text))
-      piece = {Kind::kBad, end, "not JSON: invalid UTF-8; convert the input with iconv"};
+      piece = {Kind::kBad, end,
+               "not JSON: invalid UTF-8; --encoding NAME converts another encoding"};
     else if (scan_.unicode && lone_surrogate_position(piece.text))
       piece = {Kind::kBad, end, "not JSON: a \\u escape is an unpaired surrogate"};
     lines_ += scan_.lines;

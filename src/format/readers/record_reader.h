@@ -18,6 +18,14 @@ struct InputMark {
   std::int64_t context = 0;
 };
 
+/// What is known of input that is consumed, and is no record. --after deletes a file only if all of
+/// that is explained.
+enum class SkippedText : std::uint8_t {
+  kUnexplained,  ///< it may be data
+  kFraming,  ///< separators, empty lines, what --skip-lines names, or a header that was expected
+  kHeader,   ///< it names the columns, if there are any rows
+};
+
 /// Splits one file into records. The result does not depend on how the file is divided into reads.
 class RecordReader {
  public:
@@ -34,6 +42,7 @@ class RecordReader {
     Kind kind = Kind::kNeedMore;
     std::size_t consumed = 0;
     std::string_view text;  ///< borrowed from the buffer or the reader until the next call
+    SkippedText skipped = SkippedText::kUnexplained;
   };
 
   virtual ~RecordReader() = default;
@@ -46,6 +55,7 @@ class RecordReader {
   std::int64_t element = 0;  ///< its position in a top-level array, from 1; else 0
   bool discarding = false;   ///< within a rejected record, where mark() is not valid
   std::string warning;       ///< a guess that the user should know of; the caller clears it
+  bool may_lose = false;     ///< if that guess is wrong, text is lost; the caller clears it
 };
 
 }  // namespace spool
