@@ -64,10 +64,10 @@ struct HelpSection {
 constexpr auto kHelpSections = std::to_array<HelpSection>({
     {"produce", "input options",
      "value delimiter null whole lines key-delimiter format json null-marker on-bad count "
-     "max-record-bytes input separator columns no-header skip-lines record-start"},
+     "max-record-bytes input separator columns no-header skip-lines record-start encoding"},
     {"produce", "file options",
      "resume resend-doubtful skip-doubtful at-least-once complete settle follow source-header "
-     "source-key"},
+     "source-key after skip-existing exclude"},
     {"produce", "record options",
      "key key-from header tombstone timestamp timestamp-from partition partitioner"},
     {"produce", "delivery options", "compression acks fsync linger batch-bytes transaction rate"},

@@ -25,7 +25,7 @@ Result<TopicProducer*> open_dead_letters(Producer& producer, const std::string& 
               "--dead-letter: topic '" + name + "' is compacted, but bad records have no key");
 }
 
-DeadLetter::DeadLetter(std::string_view text, const FramingOptions& framing,
+DeadLetter::DeadLetter(std::string_view text, bool whole, const FramingOptions& framing,
                        const TopicProducer& topic, const std::string& file, std::int64_t line,
                        const Error& why)
     : line_(std::to_string(line)), why_(why.message().substr(0, kDeadLetterErrorBytes)) {
@@ -40,7 +40,7 @@ DeadLetter::DeadLetter(std::string_view text, const FramingOptions& framing,
   const std::size_t room =
       topic.record_bytes_max() - std::min(topic.record_bytes_max() / 2, kDeadLetterFactsBytes);
   const std::size_t most = std::min(framing.record_bytes_max, room);
-  truncated = text.size() > most || (text.size() == most && why.code == Errc::kTooLarge);
+  truncated = !whole || text.size() > most;
   if (!file.empty()) headers_.push_back({"spool.dlq.file", file});
   headers_.push_back({"spool.dlq.line", line_});
   headers_.push_back({"spool.dlq.error", why_});

@@ -17,9 +17,10 @@ namespace spool {
 /// Its value depends only on the input, so that a rerun can compare it with the stored one.
 class DeadLetter {
  public:
-  /// `text` is what the framer has consumed for the bad record.
-  DeadLetter(std::string_view text, const FramingOptions& framing, const TopicProducer& topic,
-             const std::string& file, std::int64_t line, const Error& why);
+  /// `text` is what the framer has consumed for the bad record, or the start of that.
+  DeadLetter(std::string_view text, bool whole, const FramingOptions& framing,
+             const TopicProducer& topic, const std::string& file, std::int64_t line,
+             const Error& why);
   DeadLetter(const DeadLetter&) = delete;
   DeadLetter& operator=(const DeadLetter&) = delete;
   ~DeadLetter() = default;

@@ -23,8 +23,6 @@ namespace spool {
 namespace {
 
 constexpr int kFeedPause = 16;
-/// Attempts that may send a dead letter in place of a record that a broker has refused.
-constexpr int kRefusedLettersMax = 20;
 /// Linux keeps so much of a line that is being edited, and drops the rest without a sign.
 constexpr std::size_t kTerminalLineMax = 4095;
 constexpr std::size_t kBufferKeep = std::size_t{1} << 20;
@@ -34,7 +32,7 @@ constexpr TopicProducer::Hints kProduceHints{
     " (-K DELIM or -k KEY gives keys)",
     ", as --partitions N does for a new topic; --partitioner repartitions the records"};
 
-FileLoader::Settings load_settings(const Args& args) {
+LoadSettings load_settings(const Args& args) {
   const auto text = [&](std::initializer_list<std::string_view> names) {
     std::string out;
     for (const std::string_view name : names)
@@ -44,81 +42,12 @@ FileLoader::Settings load_settings(const Args& args) {
   return {text({"delimiter", "null", "whole", "json", "format", "input", "no-header"}),
           text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
                 "key-schema", "null-marker", "on-bad", "partition", "partitioner", "columns",
-                "source-key", "dead-letter"}),
+                "source-key", "dead-letter", "encoding"}),
           text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
                 "source-header", "subject", "schema-id", "columns", "source-key"})};
 }
 
 }  // namespace
-
-/// Whether an earlier attempt has counted this bad record.
-bool ProduceLoop::is_counted() {
-  if (!numbers_) return false;
-  const std::int32_t source = numbers_->upcoming().first;
-  const auto earlier = skipped_earlier_.find(source);
-  if (earlier != skipped_earlier_.end() && framer_.position() <= earlier->second) return true;
-  if (earlier != skipped_earlier_.end()) skipped_earlier_.erase(earlier);
-  run_.skipped[source] = framer_.position();
-  return false;
-}
-
-Result<void> ProduceLoop::on_skip(Error why) {
-  if (skips_) return {};
-  if (dead_letters_ != nullptr) {
-    bad_ = std::move(why);
-    return {};
-  }
-  lacking_ = lacking_ || !account_.strict();
-  if (is_counted()) return {};
-  account_.take();
-  return account_.skip(Account::Cause::kBadInput, std::move(why));
-}
-
-/// Sends the text of the record that `bad_` is about to the dead-letter topic.
-Result<ProduceLoop::Flow> ProduceLoop::set_aside(std::string_view text) {
-  Error why = *std::exchange(bad_, std::nullopt);
-  TRY(stop_if_failed_here());
-  // The program's stage names the place by itself.
-  if (const std::string place = framer_.place() + ": ";
-      program_ != nullptr && why.context.starts_with(place))
-    why.context.erase(0, place.size());
-  const TopicProducer& limits =
-      program_ != nullptr ? *program_->target().topics().at(dead_letters_->name()) : *dead_letters_;
-  DeadLetter letter(text, options_.framing, limits, source_name_, framer_.position().first, why);
-  if (numbers_ && run_.restarts.refusals.contains(numbers_->upcoming()) &&
-      ++run_.refused_letters[numbers_->upcoming()] > kRefusedLettersMax)
-    return fail(Errc::kConflict, fmt::format("{}; '{}' does not take it either", why.message(),
-                                             dead_letters_->name()));
-  lacking_ = lacking_ || letter.truncated;
-  const PartitionId partition = dead_letters_->info().partitions.front();
-  const bool stored =
-      numbers_ && dead_letters_->stored_ahead(numbers_->upcoming().first, partition) >=
-                      numbers_->upcoming().second;
-  if (program_ == nullptr && !stored && !is_counted()) {
-    account_.take();
-    account_.dead_letter();
-    if (numbers_) run_.unsaved_letters.push_back(numbers_->upcoming());
-    forget_saved_letters();
-    if (account_.totals().dead_lettered == 1 && !common_.quiet)
-      say(fmt::format("{}; sending it, and further bad records, to '{}'", why.message(),
-                      dead_letters_->name()));
-  }
-  // Each record number stands for one choice of the partitioner.
-  if (numbers_ && !std::exchange(chose_partition_, false))
-    (void)topic_->partition_for(std::nullopt);
-  const bool sent = numbers_ ? numbers_->send(*dead_letters_, partition, letter.record)
-                             : dead_letters_->send(partition, letter.record);
-  return sent ? Flow::kOn : Flow::kStop;
-}
-
-void ProduceLoop::forget_saved_letters() {
-  for (auto& letters = run_.unsaved_letters; !letters.empty(); letters.pop_front()) {
-    const auto& saved = producer_.resume_file()->state.done.sources;
-    const auto [source, number] = letters.front();
-    if (source >= std::ssize(saved) || saved[static_cast<std::size_t>(source)].next <= number)
-      break;
-  }
-}
 
 /// Sets the account to what the target has. Dead letters that it lacks stay counted only if the
 /// command `goes_on` to send them again.
@@ -141,7 +70,9 @@ Result<void> ProduceLoop::drop_cut_line(std::size_t from) {
   TRY(framer_.bad(Errc::kTooLarge, fmt::format("the terminal has cut the line at {} bytes; put "
                                                "it in a file, or pipe it to spool",
                                                kTerminalLineMax)));
-  if (bad_) TRY(set_aside(line));
+  if (!bad_) return {};
+  collect_bad_text(line);
+  TRY(set_aside());
   return {};
 }
 
@@ -241,6 +172,9 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
       topic_->assign(record, program_ != nullptr ? std::nullopt : parsed.partition, kProduceHints);
   if (!partition) return reject(partition.error().code, partition.error().context);
   if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
+  if (framer_.json() != nullptr && program_ == nullptr && framer_.json()->drops_field())
+    cast_doubt(Doubt::kDroppedField);
+  if (expiry_ms_ && now_ - record.timestamp > *expiry_ms_) cast_doubt(Doubt::kExpired);
   if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
     if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
       TRY(reject(refusal->second.code, refusal->second.context));
@@ -268,16 +202,19 @@ ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& ta
     if (sent->records == 0) return Flow::kOn;
     note_taken(sent->records);
     framer_.count_lines(sent->records);
-    taken = {taken.used + sent->bytes, taken.used + sent->bytes,
-             numbers_ && producer_.checkpoint_due(false), framer_.mark()};
+    taken.used += sent->bytes;
+    taken.accounted += sent->bytes;
+    taken.settle(framer_);
+    if (expiry_ms_ && options_.timestamp && now_ - *options_.timestamp > *expiry_ms_)
+      cast_doubt(Doubt::kExpired);
+    taken.partial = numbers_ && producer_.checkpoint_due(false);
     if (taken.partial) return Flow::kOn;
   }
 }
 
 /// Stores part of a large file of plain lines on two threads. False if it stored nothing.
 bool ProduceLoop::feed() {
-  if (!at_plain_lines() || options_.tee || (transcodes() && !transcoder_.passes_unchanged()))
-    return false;
+  if (!at_plain_lines() || options_.tee || !decoder_.passes_unchanged()) return false;
   if (feed_pause_ > 0) {
     --feed_pause_;
     return false;
@@ -293,6 +230,38 @@ bool ProduceLoop::feed() {
   return records > 0;
 }
 
+/// `text` is what the step has consumed. Each kind of step that stores or explains it counts it in
+/// Taken::accounted.
+Result<ProduceLoop::Flow> ProduceLoop::take_step(const Framer::Step& step, std::string_view text,
+                                                 const ParsedRecord& record, Taken& taken) {
+  Flow flow = Flow::kOn;
+  std::size_t accounted = 0;
+  bool settles = !text.empty();
+  if (step.got == Framer::Got::kRecord) {
+    const std::int64_t before = taken_;
+    TRY_ASSIGN(flow, accept(record));
+    if (taken_ > before) accounted = text.size();
+    taken.has_record = taken.has_record || taken_ > before;
+  }
+  if (bad_) {
+    collect_bad_text(text);
+    if (framer_.at_record() || step.got == Framer::Got::kEnd) {
+      accounted = bad_bytes_;
+      settles = true;
+      TRY_ASSIGN(flow, set_aside());
+    }
+  } else if (step.got == Framer::Got::kSkipped && step.skipped != SkippedText::kUnexplained) {
+    accounted = text.size();
+    taken.has_header = taken.has_header || step.skipped == SkippedText::kHeader;
+  }
+  taken.used += text.size();
+  if (framer_.at_record() && (settles || step.got == Framer::Got::kEnd)) {
+    taken.accounted += accounted;
+    taken.settle(framer_);
+  }
+  return flow;
+}
+
 /// Takes the records that `text` holds. JsonRecordParser::kPadding bytes behind it must be
 /// readable.
 Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool eof, Taken& taken) {
@@ -302,17 +271,9 @@ Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool 
   ParsedRecord record;
   for (;;) {
     TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, record));
-    if (step.got == Framer::Got::kEnd) return Flow::kOn;
-    Flow flow = Flow::kOn;
-    if (step.got == Framer::Got::kRecord) {
-      TRY_ASSIGN(flow, accept(record));
-    }
-    if (bad_) {
-      TRY_ASSIGN(flow, set_aside(text.substr(taken.used, step.consumed)));
-    }
-    taken.used += step.consumed;
-    if (step.consumed > 0 && framer_.at_record())
-      taken = {taken.used, taken.used, false, framer_.mark()};
+    TRY_ASSIGN(const Flow flow,
+               take_step(step, text.substr(taken.used, step.consumed), record, taken));
+    if (step.got == Framer::Got::kEnd) return flow;
     taken.partial = numbers_ && step.got == Framer::Got::kRecord &&
                     (options_.rate || (taken.used % kDueCheckBytes < step.consumed &&
                                        producer_.checkpoint_due(false)));
@@ -331,19 +292,32 @@ Result<ProduceLoop::Flow> ProduceLoop::take_buffer(std::size_t bytes, bool eof) 
 }
 
 Result<bool> ProduceLoop::take(std::string_view text, bool eof, Taken& taken) {
-  TRY_ASSIGN(const Flow flow, take_records(text, eof, taken));
+  const auto flow = take_records(text, eof, taken);
+  if (framer_.take_risky_guess()) cast_doubt(Doubt::kGuessedForm);
+  taken.doubt = std::exchange(doubt_, Doubt::kNone);
+  TRY(flow);
   if (taken.used > 0) last_input_ms_ = steady_ms();
   producer_.poll();
   return flow == Flow::kOn && pending_signal() == 0 && !any_failed();
 }
 
 void ProduceLoop::begin_file(const std::string& path, const std::string& name, bool skips) {
-  lacking_ = skips_ = skips;
+  skips_ = skips;
+  bad_.reset();
+  bad_text_.clear();
+  bad_bytes_ = 0;
   framer_.set_on_bad(skips ? FramingOptions::OnBad::kSkip : options_.framing.on_bad);
   framer_.begin_file(path);
-  transcoder_ = JsonTranscoder(!framer_.transcodes());
+  if (!loader_) decoder_ = TextDecoder(decoding(!name.empty()));
+  told_of_encoding_ = false;
   source_name_ = name;
   if (program_ != nullptr) program_->begin_file(name);
+}
+
+std::optional<Error> ProduceLoop::program_failure() {
+  if (program_ == nullptr || !program_->program_failed() || pending_signal() != 0)
+    return std::nullopt;
+  return program_->failure();
 }
 
 void ProduceLoop::inspect(const std::string& path, std::string_view start) {
@@ -375,7 +349,8 @@ Result<void> ProduceLoop::send_given() {
     TRY_ASSIGN(const bool fits, framer_.take_given(value, record));
     TRY_ASSIGN(Flow flow, fits ? accept(record) : Flow::kOn);
     if (bad_) {
-      TRY_ASSIGN(flow, set_aside(value.value_or("")));
+      collect_bad_text(value.value_or(""));
+      TRY_ASSIGN(flow, set_aside());
     }
     if (flow == Flow::kStop) return {};
   }
@@ -415,10 +390,14 @@ Result<void> ProduceLoop::pump() {
     } else {
       tee(fresh);
     }
-    if (transcodes()) transcoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
+    decoder_.convert(buffer_, before, got == Input::Got::kFileEnd);
+    if (const std::string doubt = decoder_.doubt();
+        !doubt.empty() && !std::exchange(told_of_encoding_, true) && !common_.quiet)
+      say(fmt::format("warning: {} {}",
+                      input_.name().empty() ? "standard input" : "'" + input_.name() + "'", doubt));
     const auto flow = take_buffer(buffer_.size(), got == Input::Got::kFileEnd);
     if (flow && *flow == Flow::kStop && count_reached()) {
-      const std::size_t rest = transcoder_.input_bytes(buffer_.text());
+      const std::size_t rest = decoder_.input_bytes(buffer_.text());
       input_.give_back(rest);
       held.resize(held.size() - std::min(held.size(), rest));
     }
@@ -478,8 +457,8 @@ bool ProduceLoop::check(const Result<void>& done) {
   if (run_.restarts.absorb_refusal(producer_, error) ||
       ((options_.resume || (options_.follow && taken_ == 0)) && run_.restarts.absorb(error)))
     return false;
-  if (program_ != nullptr && program_->stopped_within_file() && !run_.failure &&
-      pending_signal() == 0) {
+  if (program_ != nullptr && !options_.deliveries && program_->stopped_within_file() &&
+      !run_.failure && pending_signal() == 0) {
     run_.failure = error;
     run_.restarts.again();
     return false;
@@ -496,6 +475,21 @@ bool ProduceLoop::check(const Result<void>& done) {
   }
   if (std::exchange(last_error_, error.message()) != error.message()) status_ = report_error(error);
   return false;
+}
+
+/// After a delivery that has failed or changed: the next attempt reads again what was held.
+void ProduceLoop::start_over(std::int32_t dropped_source) {
+  (void)producer_.finish();
+  (void)producer_.close();
+  forget_saved_letters();
+  account_.dead_letter(-static_cast<std::int64_t>(std::erase_if(
+      run_.unsaved_letters, [&](const auto& letter) { return letter.first == dropped_source; })));
+  run_.skipped.erase(dropped_source);
+  std::erase_if(run_.restarts.refusals,
+                [&](const auto& refusal) { return refusal.first.first == dropped_source; });
+  count_stored(true);
+  account_.give_back_pending();
+  run_.restarts.again();
 }
 
 /// Waits for the acknowledgements, and reports the records that were not stored.
@@ -521,7 +515,8 @@ void ProduceLoop::finish(const Result<void>& pumped) {
     if (program_ == nullptr)
       say_counts(producer_, taken_ + rest + account_.totals().dead_lettered,
                  closing_failed || output_failed);
-  } else if (program_ != nullptr && (run_.failure || program_->program_failed())) {
+  } else if (program_ != nullptr && !options_.deliveries &&
+             (run_.failure || program_->program_failed())) {
     say("any earlier results are stored; once the cause is fixed, a rerun goes on from there");
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
     say("run the same command again to store the rest");
@@ -567,16 +562,15 @@ int ProduceLoop::run() {
   const auto open_input = [&]() -> Result<void> {
     if (!options_.read_input || !options_.command.empty()) return {};
     if (!options_.tracks_files()) return input_.open_next();
-    FileTracker::Options tracking{options_.files,
-                                  options_.resume.value_or(""),
-                                  {unpacks_, framer_.transcodes(), unpacks_},
-                                  options_.framing.mode == FramingOptions::Mode::kWhole,
-                                  options_.follow,
-                                  common_.quiet,
-                                  &account_,
-                                  say};
-    TRY_ASSIGN(loader_, FileLoader::open(options_, std::move(tracking), framer_, *this, producer_,
-                                         run_.handles));
+    const Notice notice = common_.quiet ? Notice([](std::string_view /*message*/) {}) : say;
+    TRY_ASSIGN(loader_, FileLoader::open({options_,
+                                          {unpacks_, decoding(true)},
+                                          framer_,
+                                          *this,
+                                          producer_,
+                                          account_,
+                                          run_.files,
+                                          notice}));
     return {};
   };
   // Do not create a topic for an input that cannot be read.
@@ -599,6 +593,8 @@ int ProduceLoop::run() {
     if (program_ != nullptr) TRY(start_program(*program_, options_, framer_, fields_));
     if (ResumeFile* const file = producer_.resume_file()) {
       numbers_.emplace(*file, *topic_);
+      expiry_ms_ = expiry_of_records(
+          program_ != nullptr ? *program_->target().topics().at(topic_->name()) : *topic_);
       std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
         return refusal.first.second < file->source(refusal.first.first).next;
       });
@@ -615,10 +611,16 @@ int ProduceLoop::run() {
     if (run_.failure) program_->leave_unfinished();
     Result<void> pumped = pump();
     if (run_.failure) pumped = fail(*run_.failure);
-    options_.producer.transactional ? finish_transaction(pumped) : finish(pumped);
+    if (const auto dropped = loader_ ? loader_->dropped_delivery() : std::nullopt) {
+      start_over(*dropped);
+    } else if (options_.producer.transactional && !options_.deliveries) {
+      finish_transaction(pumped);
+    } else {
+      finish(pumped);
+    }
   }
   if (run_.restarts.wanted() && status_ == status::kOk) {
-    if (loader_) run_.handles = loader_->handles();
+    if (loader_) loader_->remember_handles();
     return status_;
   }
   fields_.report();

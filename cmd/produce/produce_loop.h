@@ -8,11 +8,11 @@
 #include <string>
 
 #include "base/clock.h"
-#include "base/json_transcoder.h"
 #include "cli/progress.h"
 #include "endpoint/restarts.h"
 #include "files/file_loader.h"
 #include "files/input.h"
+#include "format/text_decoder.h"
 #include "pipeline/program_stage.h"
 #include "produce/produce_options.h"
 #include "produce/record_fields.h"
@@ -30,7 +30,7 @@ namespace spool {
 /// What outlasts the ProduceLoops of a command.
 struct ProduceRun {
   Restarts restarts;
-  FileLoader::Handles handles = {};
+  FileLoader::Memory files = {};
   std::optional<std::int64_t> stored_before = {};  ///< by earlier commands with the resume file
   /// By source, the place of the last skipped record, which a restart may read again.
   std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>> skipped = {};
@@ -83,9 +83,13 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] std::size_t line_bytes_max() const {
     return std::min(options_.framing.record_bytes_max, topic_->record_bytes_max());
   }
-  /// Lines are transcoded only in named files.
-  [[nodiscard]] bool transcodes() const {
-    return framer_.transcodes() || (unpacks_ && !input_.name().empty());
+  /// Lines are taken for UTF-16 only in named files.
+  [[nodiscard]] TextDecoder::Options decoding(bool named) const {
+    using Utf16 = TextDecoder::Utf16;
+    return {framer_.transcodes() ? Utf16::kByMarkOrZeros
+            : unpacks_ && named  ? Utf16::kByMark
+                                 : Utf16::kNever,
+            options_.encoding};
   }
   void flush() {
     if (producer_.flush()) flush_at_ms_ = 0;
@@ -110,12 +114,16 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] bool is_counted();
   void forget_saved_letters();
   void count_stored(bool goes_on);
-  [[nodiscard]] Result<Flow> set_aside(std::string_view text);
+  void collect_bad_text(std::string_view text);
+  [[nodiscard]] Result<Flow> set_aside();
+  void cast_doubt(Doubt why) {
+    if (doubt_ == Doubt::kNone) doubt_ = why;
+  }
   [[nodiscard]] Result<void> drop_cut_line(std::size_t from);
   [[nodiscard]] bool any_failed();
   [[nodiscard]] Flow wait_for_input(std::int64_t until_ms, int watch_fd);
   void begin_file(const std::string& path, const std::string& name, bool skips) override;
-  bool take_lacking() override { return std::exchange(lacking_, false); }
+  std::optional<Error> program_failure() override;
   void inspect(const std::string& path, std::string_view start) override;
   Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
   bool pause(std::int64_t until_ms, int fd) override {
@@ -130,6 +138,8 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
   [[nodiscard]] Flow take_plain_lines(std::string_view text, Taken& taken);
   [[nodiscard]] bool feed();
+  [[nodiscard]] Result<Flow> take_step(const Framer::Step& step, std::string_view text,
+                                       const ParsedRecord& record, Taken& taken);
   [[nodiscard]] Result<Flow> take_records(std::string_view text, bool eof, Taken& taken);
   [[nodiscard]] Result<Flow> take_buffer(std::size_t bytes, bool eof);
   [[nodiscard]] Result<Flow> wait_for_text();
@@ -138,6 +148,7 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] std::int64_t count_rest();
   void say_lost_output();
   bool check(const Result<void>& done);
+  void start_over(std::int32_t dropped_source);
   void finish(const Result<void>& pumped);
   void finish_transaction(const Result<void>& pumped);
 
@@ -160,14 +171,19 @@ class ProduceLoop final : private TextTaker {
   RecordEncoder encoder_;
   RecordFields fields_{options_, framer_, encoder_, common_.quiet};
   decltype(ProduceRun::skipped) skipped_earlier_;
-  JsonTranscoder transcoder_;
+  TextDecoder decoder_;
+  bool told_of_encoding_ = false;  ///< of the present input
   Buffer buffer_;
   TopicProducer* topic_ = nullptr;  ///< of the last record
   TopicProducer* dead_letters_ = nullptr;
   std::optional<Error> bad_;      ///< why the last record is to go there
   bool chose_partition_ = false;  ///< for that record
   bool skips_ = false;            ///< the present file's text existed before --skip-existing
-  bool lacking_ = false;
+  /// Its text so far, which may come in several pieces. Beyond a limit only `bad_bytes_` grows.
+  std::string bad_text_;
+  std::size_t bad_bytes_ = 0;
+  Doubt doubt_ = Doubt::kNone;             ///< about the text since the last take()
+  std::optional<std::int64_t> expiry_ms_;  ///< of the topic, with --resume
   std::string program_text_;
   std::string source_name_;
   SystemClock clock_;

@@ -12,7 +12,9 @@
 #include "cli/config_values.h"
 #include "cli/context.h"
 #include "endpoint/restarts.h"
+#include "files/file_names.h"
 #include "format/escapes.h"
+#include "format/text_decoder.h"
 #include "format/utf8.h"
 #include "log/lookup.h"
 #include "reader/group_args.h"
@@ -329,17 +331,22 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
                   fmt::format("--{} requires named files, not standard input: spool produce TOPIC "
                               "FILE...",
                               name));
-  for (const std::string_view name : {"transaction", "tee", "whole"})
+  out.deliveries = out.resume && args.has("transaction");
+  if (args.has("follow") && args.has("transaction") && !out.resume)
+    return fail(Errc::kUsage,
+                "--follow can be used with --transaction only if --resume makes each file one");
+  for (const std::string_view name : {"tee", "whole"})
     TRY(exclusive(args, {"follow", name}));
   for (const std::string_view name : {"key", "key-delimiter", "key-from"})
     TRY(exclusive(args, {"source-key", name}));
   out.source_key = args.has("source-key");
   // A follower looks so often that it would fall between two appends that each open the file.
   constexpr std::int64_t kFollowedSettleMs = 1000;
-  if (args.has("complete")) out.settle_ms = out.follow ? kFollowedSettleMs : 0;
+  if (args.has("complete") || out.deliveries) out.settle_ms = out.follow ? kFollowedSettleMs : 0;
   if (const auto text = args.value("settle")) {
     TRY_ASSIGN(out.settle_ms, parse_duration_ms(*text));
   }
+  out.settle_given = args.has("settle");
   if (out.settle_ms && !out.tracks_files())
     return fail(Errc::kUsage, fmt::format("--{} requires --resume or -f",
                                           args.has("settle") ? "settle" : "complete"));
@@ -359,12 +366,42 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   }
   if (!out.resume) return {};
   out.producer.resume->side_target = out.dead_letter.value_or("");
-  for (const std::string_view name : {"transaction", "tee", "report"})
+  for (const std::string_view name : {"tee", "report"})
     TRY(exclusive(args, {"resume", name}));
+  for (const std::string_view name : {"count", "at-least-once"})
+    if (out.deliveries && args.has(name))
+      return fail(Errc::kUsage, fmt::format("--{} cannot be used with --resume --transaction, "
+                                            "which stores each file whole or not at all",
+                                            name));
   if (out.producer.fsync.value_or(Fsync::kBatch) != Fsync::kBatch)
     return fail(Errc::kUsage, "--resume syncs at each checkpoint, and requires --fsync batch");
   if (const std::string acks = out.producer.acks.value_or("all"); acks != "all" && acks != "-1")
     return fail(Errc::kUsage, "--resume requires --acks all");
+  return {};
+}
+
+/// --encoding and --exclude.
+Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
+  if (const auto name = args.value("encoding")) {
+    if (!out.read_input)
+      return fail(Errc::kUsage, "--encoding cannot be used with --value, or with -Z and -k");
+    TRY(TextDecoder::check_encoding(*name));
+    out.encoding = *name;
+  }
+  out.excluded = args.list("exclude");
+  if (out.excluded.empty()) return {};
+  if (out.files.empty())
+    return fail(Errc::kUsage,
+                "--exclude requires named files, not standard input: spool produce TOPIC FILE...");
+  if (std::ranges::count(out.excluded, "") > 0)
+    return fail(Errc::kUsage, "--exclude needs a glob, not ''");
+  if (out.tracks_files()) return {};
+  std::erase_if(out.files, [&](const std::string& name) {
+    return name != "-" && is_excluded(out.excluded, name);
+  });
+  out.read_input = !out.files.empty();
+  if (!out.read_input && !args.has("quiet"))
+    say("--exclude matches all the files, so none is loaded");
   return {};
 }
 
@@ -421,6 +458,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_creation(args, validate_config, out));
   TRY(read_dead_letter(args, out));
   TRY(read_tracking(args, out));
+  TRY(read_file_choice(args, out));
   TRY(read_program(args, out));
   TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");

@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "base/clock.h"
+#include "files/load_notes.h"
 #include "produce/produce_hints.h"
 
 namespace spool {
@@ -25,6 +27,12 @@ FramingOptions framing_of_results(const FramingOptions& input) {
 
 }  // namespace
 
+std::optional<std::int64_t> expiry_of_records(const TopicProducer& topic) {
+  constexpr std::int64_t kFreshMs = 1000;
+  const auto ms = expiry_ms(topic.info());
+  return ms ? std::optional(std::max(*ms, kFreshMs)) : std::nullopt;
+}
+
 Result<void> start_program(ProgramStage& program, const ProduceOptions& options,
                            const Framer& framer, RecordFields& fields) {
   const std::string& topic = *options.topic;
@@ -38,9 +46,23 @@ Result<void> start_program(ProgramStage& program, const ProduceOptions& options,
   upstream.routes[topic] = {topic, ResultPartition::kNamed};
   upstream.framing = framing_of_results(options.framing);
   upstream.file_and_line = std::bind_front(&ProgramStage::place_of, &program);
+  const auto cast_doubt = [&program](Offset offset, Doubt why) {
+    ResumeFile* const state = program.resume_file();
+    if (state == nullptr) return;
+    const PartitionId file = state->source(program.source_of(offset)).at.partition;
+    program.add_note(LoadNotes::doubt_note(file.value(), why));
+  };
+  upstream.on_unread = [cast_doubt](Offset from, Offset to) {
+    for (Offset offset = from; offset < to; offset = offset + 1)
+      cast_doubt(offset, Doubt::kUnreadByProgram);
+  };
+  const auto expiry = expiry_of_records(*program.target().topics().at(topic));
   if (options.sets_fields() || options.timestamp)
-    upstream.shape = [&](Offset offset, ProducerRecord& record) {
-      return fields.apply(topic, program.place_of(offset).first, record);
+    upstream.shape = [&, cast_doubt, expiry](Offset offset, ProducerRecord& record) {
+      auto applied = fields.apply(topic, program.place_of(offset).first, record);
+      if (applied && expiry && SystemClock().now() - record.timestamp > *expiry)
+        cast_doubt(offset, Doubt::kExpired);
+      return applied;
     };
   program.begin_file("");
   program.line = [&framer] { return framer.position().first; };

@@ -8,6 +8,10 @@
 
 namespace spool {
 
+/// Records older than this may be deleted as soon as they are stored, so they are no proof for
+/// --after.
+[[nodiscard]] std::optional<std::int64_t> expiry_of_records(const TopicProducer& topic);
+
 /// Borrows everything for as long as the program runs.
 [[nodiscard]] Result<void> start_program(ProgramStage& program, const ProduceOptions& options,
                                          const Framer& framer, RecordFields& fields);

@@ -1,5 +1,7 @@
 #include "files/file_disposal.h"
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <fcntl.h>
@@ -8,7 +10,10 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "files/file_names.h"
+#include "format/values.h"
+#include "io/posix_fs.h"
 
 namespace spool {
 namespace {
@@ -36,50 +41,164 @@ Result<std::string> rename_beside(const std::string& from, const std::string& wa
   }
 }
 
+bool is_hidden(const TrackedFile& file) {
+  return base_name(file.path).starts_with(kLeavingPrefix);
+}
+
+/// Each of spool's state files begins with a line such as `spool produce 2`.
+bool is_state_file(const OpenFile& open) {
+  constexpr std::size_t kFirstLineMax = 32;
+  constexpr auto kKinds =
+      std::to_array<std::string_view>({"produce", "replay", "results", "offsets", "undo"});
+  Buffer start;
+  if (!open.read(0, kFirstLineMax, start)) return false;
+  const auto words = split(start.text().substr(0, start.text().find('\n')), ' ');
+  return words.size() == 3 && words[0] == "spool" && std::ranges::count(kKinds, words[1]) > 0 &&
+         std::ranges::all_of(words[2], is_digit);
+}
+
+/// Whether the file has the stored text and nothing else.
+Result<bool> is_all_stored(const TrackedFile& file, const OpenFile& open,
+                           const FileText::Decoding& decoding) {
+  TRY_ASSIGN(FileText text, FileText::open(open, decoding));
+  text.set_finished();
+  Sample all;
+  const auto read = text.skip_to(INT64_MAX, &all);
+  if (!read && read.error().code != Errc::kInvalid) return fail(read.error());
+  return read && text.end() && all == file.stored;
+}
+
 }  // namespace
 
-std::string_view reason_to_stay(const TrackedFile& file) {
+Result<void> FileDisposal::prepare(std::span<TrackedFile* const> files) {
+  if (folder_.empty()) return {};
+  for (const TrackedFile* file : files) {
+    if (file->begun() && !checked_folders_.empty()) continue;
+    const std::string name = folder_ + '/' + name_before_leaving(*file);
+    if (finder_.covers(absolute_name(name)) || real_name(name) == file->home)
+      return fail(Errc::kUsage, fmt::format("--after: '{}' would be loaded again; choose a folder "
+                                            "that the arguments do not match",
+                                            name));
+  }
+  if (checked_folders_.insert(folder_).second) {
+    std::error_code problem;
+    std::filesystem::create_directories(folder_, problem);
+    if (problem)
+      return fail(
+          Error{Errc::kIo, problem.value(), fmt::format("--after: cannot create '{}'", folder_)});
+    if (::access(folder_.c_str(), W_OK | X_OK) != 0)
+      return fail(Error{Errc::kIo, errno, fmt::format("--after: cannot write to '{}'", folder_)});
+  }
+  for (const TrackedFile* file : files) {
+    const std::string from = folder_name(file->path);
+    if (!applies_to(*file) || !checked_folders_.insert(from).second) continue;
+    // The kernel compares the mounts before it looks at the names, and `.` is never renamed.
+    if (::rename((from + '.').c_str(), (folder_ + "/.").c_str()) != 0 && errno == EXDEV)
+      return fail(Errc::kUsage, fmt::format("--after: '{}' is on another file system than '{}', so "
+                                            "files cannot be moved there safely",
+                                            folder_, file->path));
+  }
+  return {};
+}
+
+bool FileDisposal::applies_to(const TrackedFile& file) {
+  return file.scope == TrackedFile::Scope::kNamed ||
+         (file.place == TrackedFile::Place::kRotated && is_hidden(file));
+}
+
+std::string_view FileDisposal::missing_proof(const TrackedFile& file) {
+  switch (file.doubt) {
+    case Doubt::kNone:
+      return file.accounted == file.stored.bytes ? "" : "some of its text is in no record";
+    case Doubt::kHeaderOnly:
+      return "its text was skipped as a header, and no row was stored";
+    case Doubt::kSkippedRecord:
+      return "a bad record was skipped";
+    case Doubt::kPartialDeadLetter:
+      return "a dead letter does not have all of a bad record, or a JSON array has no end";
+    case Doubt::kGuessedForm:
+      return "of a warning about its header or its quotes";
+    case Doubt::kDroppedField:
+      return "-J has left out a field of it";
+    case Doubt::kEncoding:
+      return "of a warning about its encoding";
+    case Doubt::kExpired:
+      return "a record of it is older than the topic's retention";
+    case Doubt::kUnreadByProgram:
+      return "the program did not read all of it";
+    case Doubt::kSkippedDoubtful:
+      return "--skip-doubtful may have left out records of it";
+    case Doubt::kSplitRecord:
+      return "a record of it was stored in two parts";
+    case Doubt::kOlderRelease:
+      return "an older release of spool loaded it, and kept no proof that all of it is stored";
+  }
+  return "its state is unknown";
+}
+
+std::string_view FileDisposal::protection(const TrackedFile& file, const OpenFile& open) {
   std::error_code ignored;
-  if (file.fate == TrackedFile::Fate::kLacking) return "not all of its records may be stored";
-  if (file.twinned) return "its copy would then be loaded as a new file";
-  return std::filesystem::is_symlink(file.origin, ignored) ? "it is named by a symbolic link" : "";
+  if (std::filesystem::is_symlink(file.origin, ignored)) return "it is named by a symbolic link";
+  if (is_in_log_directory(file.path)) return "it belongs to a log directory";
+  return is_state_file(open) ? "it is a state file of spool" : "";
 }
 
-Result<void> prepare_destination(const std::string& folder, const TrackedFile& file,
-                                 const FileFinder& finder) {
-  const std::string name = folder + '/' + name_before_leaving(file);
-  if (finder.covers(absolute_name(name)) || real_name(name) == file.home)
-    return fail(Errc::kUsage, fmt::format("--after: '{}' would be loaded again; choose a folder "
-                                          "that the arguments do not match",
-                                          name));
-  std::error_code problem;
-  std::filesystem::create_directories(folder, problem);
-  if (!problem) return {};
-  return fail(
-      Error{Errc::kIo, problem.value(), fmt::format("--after: cannot create '{}'", folder)});
+Result<void> FileDisposal::keep(TrackedFile& file) {
+  if (file.progress == TrackedFile::Progress::kLeaving)
+    file.progress = TrackedFile::Progress::kStored;
+  if (!is_hidden(file)) return {};
+  TRY_ASSIGN(file.path,
+             rename_beside(file.path, folder_name(file.path) + name_before_leaving(file)));
+  file.place = file.path == file.home ? TrackedFile::Place::kHome : TrackedFile::Place::kRotated;
+  return {};
 }
 
-Result<void> dispose_of(TrackedFile& file, const std::string& folder) {
-  const std::string name = name_before_leaving(file);
-  TRY_ASSIGN(const auto open, OpenFile::open(file.path, file.version.id));
-  if (file.path == folder_name(file.path) + name) {
-    TRY_ASSIGN(file.path, rename_beside(file.path, fmt::format("{}{}{}", folder_name(file.path),
-                                                               kLeavingPrefix, name)));
-  }
-  if (const auto now = version_of(file.path); now && now->id != file.version.id) {
-    // Another file took the name just before the rename.
-    TRY(rename_beside(file.path, folder_name(file.path) + name));
-    return {};
-  }
-  if (open->writers() == OpenFile::Writers::kSome || version_of(file.path) != file.version)
-    return {};
-  if (!folder.empty()) {
-    TRY(rename_beside(file.path, folder + '/' + name));
+Result<void> FileDisposal::remove_hidden(TrackedFile& file, const OpenFile& open,
+                                         const FileText::Decoding& decoding) {
+  // Another file may have taken the name just before the rename.
+  const auto is_as_stored = [&] {
+    const auto now = version_of(file.path);
+    return now && now->has_same_text(file.version) && open.writers() != OpenFile::Writers::kSome;
+  };
+  if (!is_as_stored()) return {};
+  TRY_ASSIGN(const bool same, is_all_stored(file, open, decoding));
+  if (!same) file.version.modified_ns = 0;  // so that the next look compares all of it too
+  if (!same || !is_as_stored()) return {};
+  if (!folder_.empty()) {
+    std::error_code ignored;
+    std::filesystem::create_directories(folder_, ignored);  // it may have been removed since
+    changed_folders_.insert(folder_);
+    TRY(rename_beside(file.path, folder_ + '/' + name_before_leaving(file)));
   } else if (::unlink(file.path.c_str()) != 0) {
     return fail(Error{Errc::kIo, errno, fmt::format("--after: cannot delete '{}'", file.path)});
   }
-  file.gone = true;
+  file.place = TrackedFile::Place::kGone;
+  file.scope = TrackedFile::Scope::kFollowed;
   file.open.reset();
+  return {};
+}
+
+Result<void> FileDisposal::dispose_of(TrackedFile& file, const FileText::Decoding& decoding) {
+  CHECK(file.progress == TrackedFile::Progress::kLeaving && applies_to(file) &&
+        missing_proof(file).empty());
+  TRY_ASSIGN(const auto open, OpenFile::open(file.path, file.version.id));
+  const std::string folder = folder_name(file.path);
+  changed_folders_.insert(folder);
+  if (!is_hidden(file)) {
+    TRY_ASSIGN(file.path, rename_beside(file.path, fmt::format("{}{}{}", folder, kLeavingPrefix,
+                                                               base_name(file.path))));
+    file.place = TrackedFile::Place::kRotated;
+  }
+  const auto removed = remove_hidden(file, *open, decoding);
+  if (!file.gone()) TRY(keep(file));
+  return removed;
+}
+
+Result<void> FileDisposal::sync() {
+  for (const std::string& folder : std::exchange(changed_folders_, {}))
+    if (auto synced = posix_fs().sync_dir(folder);
+        !synced && synced.error().code != Errc::kNotFound)
+      return synced;
   return {};
 }
 

@@ -10,117 +10,189 @@
 #include "io/owner.h"
 
 namespace spool {
+namespace {
 
-FileFinder::FileFinder(const std::vector<std::string>& arguments, const std::string& state,
-                       bool follow, bool quiet, Notice say)
-    : state_(state.empty() ? state : real_name(state)),
-      follow_(follow),
-      quiet_(quiet),
-      say_(std::move(say)) {
-  for (const std::string& text : arguments) {
+/// `name` is a match of `glob`.
+std::uint16_t count_wild_folders(std::string_view glob, std::string_view name) {
+  const auto folders = [](std::string_view path) {
+    return std::ranges::count(absolute_name(std::string(path) + "x"), '/');
+  };
+  const std::string_view fixed = glob.substr(0, glob.find_first_of("*?["));
+  return static_cast<std::uint16_t>(std::max<std::ptrdiff_t>(folders(name) - folders(fixed), 0));
+}
+
+/// Gives each named rotation the name and the home of its log.
+void assign_homes(const std::vector<TrackedFile>& tracked, FileSnapshot& snapshot) {
+  // A look may fall between a rotation and the creation of the new file.
+  std::map<std::string_view, const TrackedFile*> vacant;
+  for (const TrackedFile& f : tracked)
+    if (f.wanted() && !f.gone() && snapshot.named(f.home) == nullptr) vacant[f.home] = &f;
+  for (auto& [path, file] : snapshot.found) {
+    if (!file.named()) continue;
+    for (const std::string& base : rotation_bases(path))
+      if (const FoundFile* const home = snapshot.named(base)) {
+        file.rank = home->rank;
+        file.name = home->name;
+        file.home = home->home;
+      } else if (const auto left = vacant.find(base); left != vacant.end()) {
+        file.name = left->second->name;
+        file.home = base;
+      }
+  }
+}
+
+}  // namespace
+
+const FoundFile* FileSnapshot::at(std::string_view path) const {
+  const auto file = found.find(path);
+  return file == found.end() ? nullptr : &file->second;
+}
+
+const FoundFile* FileSnapshot::named(std::string_view path) const {
+  for (const FoundFiles* files : {&found, &absent})
+    if (const auto file = files->find(path); file != files->end() && file->second.named())
+      return &file->second;
+  return nullptr;
+}
+
+FileFinder::FileFinder(Options options)
+    : options_(std::move(options)),
+      state_(options_.state.empty() ? "" : real_name(options_.state)) {
+  for (const std::string& text : options_.arguments) {
     arguments_.push_back({text, absolute_name(text), is_file_glob(text)});
     if (!arguments_.back().glob) literals_.insert(arguments_.back().absolute);
   }
+  for (const int fd : {STDOUT_FILENO, STDERR_FILENO})
+    if (const auto version = version_of(fd)) own_output_.push_back(version->id);
 }
 
 bool FileFinder::covers(const std::string& origin) const {
-  return literals_.contains(origin) || std::ranges::any_of(arguments_, [&](const Argument& a) {
-           return a.glob && file_glob_matches(a.absolute, origin);
-         });
-}
-
-bool FileFinder::names(const std::string& name) const {
-  return literals_.contains(absolute_name(name));
+  const auto matches = [&](const Argument& a) {
+    return a.glob && file_glob_matches(a.absolute, origin);
+  };
+  return (literals_.contains(origin) || std::ranges::any_of(arguments_, matches)) &&
+         !is_excluded(options_.excluded, origin);
 }
 
 void FileFinder::warn_once(const std::string& text) {
-  if (!quiet_ && warned_.insert(text).second) say_(text);
+  if (warned_.insert(text).second) options_.notice(text);
 }
 
-/// Null for the state file.
-Result<FoundFile*> FileFinder::add(const std::string& path, FoundFiles& out) const {
+/// Null for a file that this command writes.
+Result<FoundFile*> FileFinder::add(const std::string& path, FoundFiles& out) {
+  FoundFile* const none = nullptr;
   if (const auto known = out.find(path); known != out.end()) return &known->second;
-  if (is_state(path)) return static_cast<FoundFile*>(nullptr);
+  if (is_state(path)) return none;
   TRY_ASSIGN(const FileVersion version, version_of(path));
+  if (std::ranges::count(own_output_, version.id) > 0) {
+    if (literals_.contains(path))
+      warn_once(
+          fmt::format("warning: '{}' is the output of this command, and is not loaded", path));
+    return none;
+  }
   if (::access(path.c_str(), R_OK) != 0)
     return fail(Error{errno == ENOENT ? Errc::kNotFound : Errc::kIo, errno,
                       fmt::format("cannot open '{}'{}", path, owner_note(path))});
-  FoundFile& found = out[path];
-  found.path = path;
-  found.version = version;
-  return &found;
+  return &out.try_emplace(path, FoundFile{path, version}).first->second;
 }
 
-/// `absent` gets the names that the arguments give, but that lead to no readable file.
-Result<void> FileFinder::add_named(const std::vector<TrackedFile>& tracked, FoundFiles& absent,
-                                   FoundFiles& out) {
-  for (const Argument& a : arguments_) {
-    const auto [names, folders, unreadable] =
-        a.glob ? expand_file_glob(a.text) : GlobMatches{{a.text}, {folder_name(a.absolute)}, {}};
-    folders_.insert(folders.begin(), folders.end());
-    for (const Error& error : unreadable)
-      if (warned_.insert(error.context).second) unreadable_.push_back(error);
-    const bool none = std::ranges::all_of(
-        names, [&](const std::string& name) { return a.glob && is_state(real_name(name)); });
-    if (none && warned_.insert(a.text).second && !quiet_)
-      say_(fmt::format("no file matches '{}'{}", a.text, follow_ ? " yet" : ""));
-    if (a.glob) warned_.insert(a.text);
-    for (const std::string& name : names) {
-      const std::string path = real_name(name);
-      const auto found = add(path, out);
-      const bool missing = !found && found.error().code == Errc::kNotFound;
-      const bool special = !found && found.error().code == Errc::kUnsupported;
-      if (a.glob && (missing || special)) continue;
-      folders_.insert(folder_name(path));
-      if (FoundFile& home = found && *found != nullptr ? **found : absent[path]; !home.named())
-        home = {path, home.version, name, path, out.size() + absent.size()};
-      const auto is_its = [&](const TrackedFile& f) { return f.origin == a.absolute; };
-      // A file that was loaded before may have been rotated or compressed.
-      if (found || (missing && std::ranges::any_of(tracked, is_its))) continue;
-      Error error = found.error();
-      error.code = special ? Errc::kUsage : Errc::kIo;
-      if (special || (!follow_ && !a.glob)) return fail(error);
-      if (follow_) warn_once(fmt::format("warning: {}; waiting for it", error.message()));
-      if (!follow_ && warned_.insert(error.context).second) unreadable_.push_back(error);
+Result<void> FileFinder::add_named(const Argument& a, const std::vector<TrackedFile>& tracked,
+                                   FileSnapshot& out) {
+  GlobMatches matches =
+      a.glob ? expand_file_glob(a.text) : GlobMatches{{a.text}, {folder_name(a.absolute)}, {}, {}};
+  folders_.insert(matches.folders.begin(), matches.folders.end());
+  for (const Error& error : matches.unreadable)
+    if (warned_.insert(error.context).second) unreadable_.push_back(error);
+  const bool none = std::ranges::all_of(
+      matches.names, [&](const std::string& name) { return a.glob && is_state(real_name(name)); });
+  if (a.glob && warned_.insert(a.text).second && none)
+    options_.notice(fmt::format("no file matches '{}'{}", a.text, options_.follow ? " yet" : ""));
+  const bool wild_folders = a.glob && a.text.find('/', a.text.find_first_of("*?[")) != a.text.npos;
+  for (const std::string& name : matches.names) {
+    if (is_excluded(options_.excluded, name)) continue;
+    const std::string path = real_name(name);
+    if (a.glob && is_in_log_directory(path)) {
+      warn_once(fmt::format("'{}' matches the files of a log directory; skipping those", a.text));
+      continue;
     }
+    const auto found = add(path, out.found);
+    const bool missing = !found && found.error().code == Errc::kNotFound;
+    const bool special = !found && found.error().code == Errc::kUnsupported;
+    if (found ? *found == nullptr : a.glob && (missing || special)) continue;
+    folders_.insert(folder_name(path));
+    FoundFile& file = found ? **found : out.absent[path];
+    if (!file.named())
+      file = {.path = path,
+              .version = file.version,
+              .naming = FoundFile::Naming::kArgument,
+              .wild_folders = wild_folders ? count_wild_folders(a.text, name) : std::uint16_t{0},
+              .rank = static_cast<std::uint32_t>(out.found.size() + out.absent.size()),
+              .name = name,
+              .home = path};
+    file.literal = file.literal || !a.glob;
+    const auto is_its = [&](const TrackedFile& f) { return f.origin == a.absolute; };
+    // A file that was loaded before may have been rotated or compressed.
+    if (found || (missing && std::ranges::any_of(tracked, is_its))) continue;
+    Error error = found.error();
+    error.code = special ? Errc::kUsage : Errc::kIo;
+    if (special || (!options_.follow && !a.glob)) return fail(error);
+    if (options_.follow) warn_once(fmt::format("warning: {}; waiting for it", error.message()));
+    if (!options_.follow && warned_.insert(error.context).second) unreadable_.push_back(error);
   }
+  for (const std::string& name : matches.rotations)
+    if (FoundFile* const file = add(real_name(name), out.found).value_or(nullptr);
+        file != nullptr && !file->named())
+      file->naming = FoundFile::Naming::kOrphan;
   return {};
 }
 
-Result<FoundFiles> FileFinder::find(const std::vector<TrackedFile>& tracked, bool all) {
-  FoundFiles out;
-  FoundFiles absent;
-  folders_.clear();
-  TRY(add_named(tracked, absent, out));
-  const auto named = [&](const std::string& path) -> const FoundFile* {
-    for (const FoundFiles* files : {&out, &absent})
-      if (const auto at = files->find(path); at != files->end() && at->second.named())
-        return &at->second;
-    return nullptr;
-  };
-  for (auto& [path, file] : out)
-    for (const std::string& base : rotation_bases(path))
-      if (const FoundFile* const home = named(base))
-        file = {path, file.version, home->name, home->home, home->rank};
-  std::map<std::string, std::set<std::string>> changed;  // homes by folder
+/// Adds the tracked files, and all files that are named like one of those or like a named one.
+/// Folders are listed after the files in them are measured, so that a copy that is begun later has
+/// all the text that this look lets the loader read.
+void FileFinder::add_neighbours(const std::vector<TrackedFile>& tracked, bool all,
+                                FileSnapshot& out) {
+  std::set<std::string> folders;
   std::set<std::uint64_t> moved;
+  std::vector<std::string_view> homes;
+  for (const FoundFiles* files : {&out.found, &out.absent})
+    for (const auto& [path, file] : *files)
+      if (file.named()) homes.push_back(path);
   for (const TrackedFile& f : tracked) {
-    if (f.gone ? named(f.home) == nullptr : !f.wanted && !all) continue;
-    const FoundFile* const now = f.gone ? nullptr : add(f.path, out).value_or(nullptr);
+    if (f.place == TrackedFile::Place::kGone || (!f.wanted() && !all)) continue;
+    const FoundFile* const now = add(f.path, out.found).value_or(nullptr);
     if (now == nullptr || now->version.id != f.version.id) moved.insert(f.version.id.inode);
-    if (f.wanted && (now == nullptr || now->version != f.version || f.rotated()))
-      changed[folder_name(f.home)].insert(f.home);
+    if (f.wanted() && out.named(f.home) == nullptr) homes.push_back(f.home);
   }
-  for (const auto& [folder, its_homes] : changed) {
+  for (std::string_view& home : homes) {
+    folders.emplace(home.substr(0, home.rfind('/') + 1));
+    home = stem_of(home);
+  }
+  std::ranges::sort(homes);
+  const auto is_like_a_home = [&](std::string_view path, std::size_t folder_size) {
+    for (; path.size() > folder_size; path.remove_suffix(1))
+      if (std::ranges::binary_search(homes, path)) return true;
+    return false;
+  };
+  for (const std::string& folder : folders) {
     folders_.insert(folder);
-    for (const auto& [path, inode] : list_folder(folder)) {
-      if (out.contains(path)) continue;
-      const auto is_like = [&file = path](const std::string& home) {
-        return is_named_like(file, home);
-      };
-      if (moved.contains(inode) || std::ranges::any_of(its_homes, is_like)) (void)add(path, out);
-    }
+    list_folder(folder, [&](const std::string& path, std::uint64_t inode) {
+      if (!out.found.contains(path) &&
+          (moved.contains(inode) || is_like_a_home(path, folder.size())))
+        (void)add(path, out.found);
+    });
   }
+}
+
+Result<FileSnapshot> FileFinder::find(const std::vector<TrackedFile>& tracked, bool all) {
+  FileSnapshot out;
+  folders_.clear();
+  for (const Argument& argument : arguments_)
+    TRY(add_named(argument, tracked, out));
+  assign_homes(tracked, out);
+  add_neighbours(tracked, all, out);
+  for (auto& [path, file] : out.found)
+    if (!file.named() && is_excluded(options_.excluded, path))
+      file.naming = FoundFile::Naming::kExcluded;
   return out;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 /// Lists the files that --resume and -f have to consider: those that the arguments name, and those
-/// that a tracked file may have been rotated to. Reads no content.
+/// that such a file may have been rotated to. Reads no content.
 
 #include <map>
 #include <set>
@@ -14,30 +14,51 @@
 namespace spool {
 
 struct FoundFile {
+  enum class Naming : std::uint8_t {
+    kNone,      ///< it is beside a named or tracked file, and may be that file's rotation
+    kArgument,  ///< an argument is its name, or is a glob that matches it
+    kOrphan,    ///< it is named as a rotation of a name that a glob would match
+    kExcluded,
+  };
   std::string path;
   FileVersion version;
-  // Only if an argument names it. Rotations of a named file share these with that file.
-  std::string name;
-  std::string home;
-  std::size_t rank = 0;  ///< of the home on the command line
+  Naming naming = Naming::kNone;
+  bool literal = false;  ///< the argument is no glob
+  // With Naming::kArgument. Rotations of a named file share these with that file.
+  std::uint16_t wild_folders = 0;  ///< the folders of `name` from the first wildcard on
+  std::uint32_t rank = 0;          ///< of the home on the command line
+  std::string name = {};
+  std::string home = {};
 
-  [[nodiscard]] bool named() const { return !home.empty(); }
+  [[nodiscard]] bool named() const { return naming == Naming::kArgument; }
 };
 /// By path.
-using FoundFiles = std::map<std::string, FoundFile>;
+using FoundFiles = std::map<std::string, FoundFile, std::less<>>;
+
+struct FileSnapshot {
+  FoundFiles found;
+  FoundFiles absent;  ///< the names that the arguments give, but that lead to no readable file
+
+  [[nodiscard]] const FoundFile* at(std::string_view path) const;
+  /// Whether it is found or absent.
+  [[nodiscard]] const FoundFile* named(std::string_view path) const;
+};
 
 class FileFinder {
  public:
-  /// Never finds the file `state`. With `follow`, a file that cannot be read is only a warning.
-  FileFinder(const std::vector<std::string>& arguments, const std::string& state, bool follow,
-             bool quiet, Notice say);
+  struct Options {
+    std::vector<std::string> arguments;
+    std::vector<std::string> excluded;
+    std::string state;    ///< never found, as standard output and standard error are not
+    bool follow = false;  ///< a file that cannot be read is only a warning
+    Notice notice;        ///< does nothing with -q
+  };
+  explicit FileFinder(Options options);
 
   /// Whether an argument is, or matches, this absolute name.
   [[nodiscard]] bool covers(const std::string& origin) const;
-  /// Whether an argument is this very name, and no glob.
-  [[nodiscard]] bool names(const std::string& name) const;
-  /// `all`: also look for the tracked files that are not wanted.
-  [[nodiscard]] Result<FoundFiles> find(const std::vector<TrackedFile>& tracked, bool all);
+  /// `all`: also look for the tracked files that the arguments do not cover.
+  [[nodiscard]] Result<FileSnapshot> find(const std::vector<TrackedFile>& tracked, bool all);
   [[nodiscard]] bool is_state(const std::string& path) const {
     return path == state_ || path == state_ + ".tmp" || path == state_ + kResultsSuffix;
   }
@@ -52,17 +73,17 @@ class FileFinder {
     std::string absolute;
     bool glob = false;
   };
-  [[nodiscard]] Result<FoundFile*> add(const std::string& path, FoundFiles& out) const;
-  [[nodiscard]] Result<void> add_named(const std::vector<TrackedFile>& tracked, FoundFiles& absent,
-                                       FoundFiles& out);
+  [[nodiscard]] Result<FoundFile*> add(const std::string& path, FoundFiles& out);
+  [[nodiscard]] Result<void> add_named(const Argument& argument,
+                                       const std::vector<TrackedFile>& tracked, FileSnapshot& out);
+  void add_neighbours(const std::vector<TrackedFile>& tracked, bool all, FileSnapshot& out);
   void warn_once(const std::string& text);
 
+  const Options options_;
   std::vector<Argument> arguments_;
   std::set<std::string> literals_;
   std::string state_;
-  bool follow_;
-  bool quiet_;
-  Notice say_;
+  std::vector<FileId> own_output_;
   std::set<std::string> folders_;
   std::set<std::string> warned_;
   std::vector<Error> unreadable_;

@@ -1,3 +1,5 @@
+/// The passes of FileLoader over its files. file_reading.cc has the reading of one file.
+
 #include "files/file_loader.h"
 
 #include <algorithm>
@@ -5,11 +7,10 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "base/clock.h"
-#include "files/file_disposal.h"
+#include "files/file_kinship.h"
 #include "files/file_names.h"
-#include "files/input.h"
-#include "io/posix_fs.h"
 
 namespace spool {
 namespace {
@@ -19,99 +20,92 @@ using Save = Producer::Save;
 constexpr std::int64_t kCheckpointMs = 500;
 /// A checkpoint copies the notes of all files, so with many they are further apart.
 constexpr std::int64_t kFilesPerCheckpointMs = 25;
-/// From the start of one reading to the next: at least, and while a record waits for a timeout.
+/// From the start of one reading to the next, at least.
 constexpr std::int64_t kLookRestMs = 10;
-constexpr std::int64_t kLookTimedMs = 200;
-/// A follower turns to the other files after so much text, or more where a look takes long.
-constexpr std::int64_t kTurnBytes = std::int64_t{16} << 20;
+/// The kernel does not tell when a writer closes a file, so that is polled: at most so often, and
+/// with many files so much later for each of them.
+constexpr std::int64_t kWriterPollMs = 200;
+constexpr std::int64_t kWriterPollMsPerFile = 4;
+/// Where its writers cannot be seen, a file that has changed within this time gets a warning.
+constexpr std::int64_t kRecentChangeMs = 60'000;
 /// At most so many files stay open, and at most this fraction of the limit on descriptors.
 constexpr rlim_t kOpenFilesMax = 4096;
 constexpr rlim_t kOpenFilesShare = 8;
-constexpr std::string_view kSettingsNote = "options ";
+constexpr std::size_t kToldMax = 100'000;
 
-/// Makes the next look check the file's content, even if its size and time are the same.
-tl::unexpected<Error> changed_since_look(TrackedFile& file) {
-  file.version.modified_ns = 0;
-  return fail(Errc::kDeleted, "changed since the look");
-}
-
-std::string_view last_bytes(std::string_view text) {
-  return text.substr(text.size() - std::min(text.size(), FileText::kTailBytes));
+/// Whether an older release could skip or cut text with these options, and not note it.
+bool had_sound_proof(const FileOptions& options, const ResumeFile& file) {
+  return options.framing.mode < FramingOptions::Mode::kJson && !file.options.has_program;
 }
 
 }  // namespace
 
-FileLoader::FileLoader(const FileOptions& options, FileTracker::Options tracking,
-                       std::vector<TrackedFile> files, Framer& framer, TextTaker& taker,
-                       Producer& producer)
-    : options_(options),
-      quiet_(tracking.quiet),
-      say_(tracking.say),
-      tracker_(std::move(tracking), std::move(files)),
-      framer_(framer),
-      taker_(taker),
-      producer_(producer),
-      watch_(tracker_.finder(), options.follow) {}
+FileLoader::FileLoader(const Parts& parts, LoadNotes::Saved saved)
+    : options_(parts.options),
+      whole_(options_.framing.mode == FramingOptions::Mode::kWhole),
+      unpacks_(parts.decoding.unpack),
+      framer_(parts.framer),
+      taker_(parts.taker),
+      producer_(parts.producer),
+      memory_(parts.memory),
+      notice_(parts.notice),
+      tracker_({{options_.files, options_.excluded, options_.resume.value_or(""), options_.follow,
+                 notice_},
+                parts.decoding,
+                whole_,
+                options_.settle_ms,
+                &parts.account},
+               std::move(saved.files), saved.times),
+      watch_(tracker_.finder(), options_.follow) {
+  if (options_.after) disposal_.emplace(*options_.after, tracker_.finder());
+}
 
-Result<std::unique_ptr<FileLoader>> FileLoader::open(const FileOptions& options,
-                                                     FileTracker::Options tracking, Framer& framer,
-                                                     TextTaker& taker, Producer& producer,
-                                                     const Handles& handles) {
-  const ResumeFile* const resume = producer.resume_file();
-  const std::vector<std::string> none;
-  const auto& notes = resume != nullptr ? resume->next.notes : none;
-  std::vector<TrackedFile> files;
-  files.reserve(notes.size());
-  for (const std::string& note : notes) {
-    if (note.starts_with(kSettingsNote)) continue;
-    auto file = TrackedFile::from_note(note);
-    if (!file)
-      return fail(Errc::kConflict,
-                  fmt::format("'{}' was written by a newer spool, or is damaged", tracking.state));
-    if (const auto open = handles.find(file->source); open != handles.end())
-      if (const auto version = open->second->version(); version && version->id == file->version.id)
-        file->open = open->second;
-    files.push_back(std::move(*file));
-  }
-  std::unique_ptr<FileLoader> out(
-      new FileLoader(options, std::move(tracking), std::move(files), framer, taker, producer));
-  out->skipping_ = options.skip_existing && notes.empty();
+Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
+  const ResumeFile* const resume = parts.producer.resume_file();
+  auto saved = resume != nullptr
+                   ? LoadNotes::parse(resume->next.notes, had_sound_proof(parts.options, *resume))
+                   : LoadNotes::Saved();
+  if (!saved)
+    return fail(Errc::kConflict, fmt::format("'{}' was written by a newer spool, or is damaged",
+                                             *parts.options.resume));
+  for (TrackedFile& file : saved->files)
+    if (const auto open = parts.memory.handles.find(file.source);
+        open != parts.memory.handles.end())
+      if (const auto version = open->second->version(); version && version->id == file.version.id)
+        file.open = open->second;
+  parts.memory.handles.clear();
+  std::unique_ptr<FileLoader> out(new FileLoader(parts, std::move(*saved)));
+  if (parts.options.skip_existing && (resume == nullptr || resume->next.notes.empty()))
+    out->skipped_.emplace();
   TRY(out->tracker_.check());
   return out;
 }
 
-FileLoader::Handles FileLoader::handles() {
-  Handles out;
+void FileLoader::remember_handles() {
   for (const TrackedFile& f : tracker_.files())
-    if (f.open) out[f.source] = f.open;
-  return out;
+    if (f.open) memory_.handles[f.source] = f.open;
 }
 
-void FileLoader::notice(TrackedFile& file, const std::string& text) const {
-  if (!std::exchange(file.noticed, true) && !quiet_) say_(text);
+void FileLoader::touch(const TrackedFile& file) {
+  if (notes_) notes_->touch(file);
 }
 
 Result<void> FileLoader::checkpoint(Save save) {
-  if (numbers_ == nullptr || skipping_) return {};
+  CHECK(!in_delivery_);
+  if (!notes_ || skipped_) return {};
   ResumeFile& file = *producer_.resume_file();
-  std::vector<std::string>& notes = file.next.notes;
-  const std::vector<TrackedFile>& files = tracker_.files();
-  bool changed = notes.size() != files.size() + 1;
-  notes.resize(files.size() + 1);
-  notes.front() = settings_note_;
-  const auto update = [&](const TrackedFile& f) {
-    std::string& note = notes[static_cast<std::size_t>(&f - files.data()) + 1];
-    const std::string before = std::exchange(note, f.note());
-    changed = changed || note != before;
-  };
-  if (!touched_) std::ranges::for_each(files, update);
-  if (touched_) std::ranges::for_each(*touched_, [&](const TrackedFile* f) { update(*f); });
-  touched_.emplace();
+  // Which files have lost records is not known.
+  if (std::exchange(file.skipped_doubtful, false)) {
+    for (TrackedFile& f : tracker_.files())
+      if (f.begun()) f.cast_doubt(Doubt::kSkippedDoubtful);
+    notes_->touch_all();
+  }
+  const bool changed = notes_->update(tracker_.files());
   dirty_ = false;
   if (save != Save::kBeside || changed) {
     file.ended = save == Save::kLast;
     const std::int64_t before = file.state.done.count;
-    TRY(producer_.checkpoint(save));
+    TRY(producer_.checkpoint(options_.deliveries && save == Save::kBeside ? Save::kNow : save));
     if (file.state.done.count > before) taker_.note_working();
   }
   checkpointed_ms_ = steady_ms();
@@ -120,7 +114,7 @@ Result<void> FileLoader::checkpoint(Save save) {
 }
 
 Result<void> FileLoader::checkpoint_if_due() {
-  if (numbers_ == nullptr || !dirty_) return {};
+  if (!notes_ || !dirty_ || in_delivery_) return {};
   checkpoint_ms_ = std::max(
       checkpoint_ms_, checkpointed_ms_ + std::ssize(tracker_.files()) / kFilesPerCheckpointMs);
   if (steady_ms() < checkpoint_ms_ && !producer_.checkpoint_due(false)) return {};
@@ -138,7 +132,7 @@ void FileLoader::keep_recent_open() {
   (void)::getrlimit(RLIMIT_NOFILE, &limit);
   std::vector<TrackedFile*> files;
   for (TrackedFile& f : tracker_.files())
-    if (f.wanted && !f.rotated()) files.push_back(&f);
+    if (f.wanted() && !f.rotated()) files.push_back(&f);
   const auto kept =
       files.begin() + static_cast<std::ptrdiff_t>(std::min<rlim_t>(
                           {files.size(), kOpenFilesMax, limit.rlim_cur / kOpenFilesShare}));
@@ -151,362 +145,317 @@ void FileLoader::keep_recent_open() {
     (*f)->open = open_file(**f).value_or(nullptr);  // reading it reports a failure
 }
 
+/// Whether the user has yet to be told about this topic of the file.
+bool FileLoader::is_first(const TrackedFile& file, std::string_view topic) {
+  if (memory_.told.size() >= kToldMax) memory_.told.clear();
+  return memory_.told
+      .insert(fmt::format("{} {} {}", file.version.id.inode, file.version.id.birth, topic))
+      .second;
+}
+
+void FileLoader::notice_once(const TrackedFile& file, std::string_view topic,
+                             const std::string& text) {
+  if (is_first(file, topic)) notice_(text);
+}
+
 /// Reports what is wrong with one file or folder. The others are loaded, and the command fails at
 /// its end.
-Result<void> FileLoader::set_aside(const Error& why) {
-  set_aside_ = why.code;
-  if (!told_.insert(why.message()).second) return {};
+Result<void> FileLoader::set_aside(const Error& why, const TrackedFile* file) {
+  memory_.failure = why.code;
+  if (!is_first(file != nullptr ? *file : TrackedFile(), why.message())) return {};
   return tracker_.account().skip_file(why.message(), true);
 }
 
-/// The one rule for --settle, --complete and -w.
-bool FileLoader::is_finished(const TrackedFile& file, const OpenFile& open) {
-  if (!file.idle_for(options_.settle_ms.value_or(0))) return false;
-  const OpenFile::Writers writers = open.writers();
-  if (writers == OpenFile::Writers::kUnknown && options_.settle_ms > 0 && !quiet_ &&
-      !std::exchange(told_of_writers_, true))
-    say_(
-        fmt::format("cannot see whether '{}' is open for writing, which only its owner and root "
-                    "can on a local file system; time alone decides that it is finished",
-                    file.path));
-  // A writer may have added more before it left.
-  return writers != OpenFile::Writers::kSome &&
-         open.version().value_or(file.version).size == file.version.size;
-}
-
-/// Notes how a file begins that has nothing stored yet. True if that must be saved.
-Result<bool> FileLoader::fingerprint(TrackedFile& file) {
-  if (file.stored.bytes > 0 || file.stalled) return false;
-  TRY_ASSIGN(const auto open, open_file(file));
-  TRY_ASSIGN(FileText text,
-             FileText::open(*open, tracker_.decoding(file.path, file.path == file.home),
-                            file.version.size));
-  TRY_ASSIGN(const std::string start, text.start(TrackedFile::kHeadBytes));
-  if (!file.head.begins(start)) return changed_since_look(file);
-  if (const auto packing = packing_of(start);
-      !packing.empty() && tracker_.decoding({}, true).unpack) {
-    file.failed = true;
-    TRY(set_aside({Errc::kInvalid, 0,
-                   fmt::format("cannot load '{}', because {} files cannot be unpacked", file.path,
-                               packing)}));
-    return false;
+/// The one rule for --settle, --complete, -w and deliveries.
+Finish FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
+  const Finish finish =
+      judge_finish(open, file.version, file.last_change, options_.settle_ms.value_or(0));
+  if (!finish.writers_unseen || (options_.deliveries && !options_.settle_given)) return finish;
+  constexpr std::string_view kWhoCanSee =
+      "which only its owner and root can on a local file system";
+  if (options_.settle_given && options_.settle_ms > 0) {
+    notice_once(TrackedFile(), "writers",
+                fmt::format("cannot see whether '{}' is open for writing, {}; time alone decides "
+                            "that it is finished",
+                            file.path, kWhoCanSee));
+  } else if (finish.finished() && file.last_change.until_idle(kRecentChangeMs) > 0) {
+    notice_once(
+        file, "recent",
+        fmt::format("warning: '{}' counts as finished, although it has changed in the last minute "
+                    "and spool "
+                    "cannot see whether it is open for writing, {}; --settle with more than 0s "
+                    "waits for it",
+                    file.path, kWhoCanSee));
   }
-  if (tracker_.may_be_draft(file, start)) {
-    timed_.insert(file.path);
-    return false;
+  return finish;
+}
+
+void FileLoader::look_again(TrackedFile& file, std::int64_t in_ms) {
+  if (!options_.follow) return;
+  const std::int64_t now = steady_ms();
+  file.due_ms = now + std::min(in_ms, TrackedFile::kNever - now);
+  // A file that keeps changing would leave a timer for each change.
+  if (timers_.size() > 2 * tracker_.files().size() + kOpenFilesMax) {
+    timers_.clear();
+    for (const TrackedFile& f : tracker_.files())
+      if (f.due_ms != 0 && f.due_ms != TrackedFile::kNever) timers_.emplace(f.due_ms, f.path);
   }
-  if (!start.empty() && !std::exchange(file.inspected, true)) taker_.inspect(file.path, start);
-  file.lead = TrackedFile::lead_of(start);
-  file.head = Sample::of(start);
-  return true;
+  timers_.emplace(file.due_ms, file.path);
 }
 
-/// Notes where the end of a file will end a record, so that one checkpoint serves all such files.
-/// True if that must be saved.
-bool FileLoader::plan_cut(TrackedFile& f) {
-  if (numbers_ == nullptr || f.failed || numbers_->is_ahead(f.source)) return false;
-  if (f.cut > f.stored.bytes) f.cut = 0;
-  if ((!options_.settle_ms && !framer_.joins_lines()) || f.version.size <= f.stored.bytes ||
-      options_.framing.mode == FramingOptions::Mode::kWhole)
-    return false;
-  const auto open = open_file(f);
-  if (!open) return false;
-  const auto text = FileText::open(**open, tracker_.decoding(f.path, f.path == f.home));
-  Buffer last;
-  if (!text || !text->plain() || (*open)->read(f.version.size - 1, 1, last) != 1U) return false;
-  const bool ended = last.text().back() == options_.framing.delimiter.back();
-  if (ended ? !framer_.joins_lines() || !f.idle_for(kRecordIdleMs)
-            : !options_.settle_ms || !is_finished(f, **open))
-    return false;
-  f.cut = f.version.size;
-  return true;
+void FileLoader::await_finish(TrackedFile& file, const Finish& finish) {
+  const std::int64_t poll_ms =
+      std::max(kWriterPollMs, std::ssize(tracker_.files()) * kWriterPollMsPerFile);
+  look_again(file, finish.state == Finish::State::kRecent ? finish.wait_ms : poll_ms);
 }
 
-/// Moves the file's position behind what was taken.
-void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
-  const auto pass = [&](std::string_view text) {
-    r.used.extend(text);
-    r.recent = last_bytes(r.recent + std::string(last_bytes(text)));
-  };
-  pass(buffer_.text().substr(0, taken.settled));
-  if (taken.settled > 0) {
-    TrackedFile& f = r.file;
-    if (touched_) touched_->insert(&f);
-    f.stored = r.used;
-    f.tail = Sample::of(r.recent);
-    f.mark = taken.mark;
-    f.dialect = framer_.dialect();
-    if (f.stored.bytes <= std::int64_t{TrackedFile::kHeadBytes} && f.stored.bytes > f.head.bytes)
-      f.head = f.stored;
+/// Whether an error of a file lets the others go on.
+bool FileLoader::is_its_own(const Error& error) {
+  return (error.code == Errc::kInvalid || error.code == Errc::kTooLarge ||
+          error.code == Errc::kIo) &&
+         !producer_.failed();
+}
+
+/// Stores what the file has gained. Errc::kDeleted if it changed since the look.
+Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
+  const auto next = read(f);
+  const bool moved = !next && next.error().code == Errc::kDeleted;
+  // Text that is not stored may still be corrected.
+  const bool ahead = numbers_ != nullptr && numbers_->is_ahead(f.source);
+  if (!ahead && f.stored.bytes < f.head.bytes && !moved) f.head = f.stored;
+  if (next || !is_its_own(next.error())) return next;
+  if (f.scope != TrackedFile::Scope::kNamed && f.path != f.home &&
+      !is_rotation_name('/' + std::string(base_name(f.path)),
+                        '/' + std::string(base_name(f.home)))) {
+    f.progress = Progress::kAbandoned;
     dirty_ = true;
-  }
-  pass(buffer_.text().substr(taken.settled, taken.used - taken.settled));
-  buffer_.consume_front(taken.used);
-}
-
-/// Makes records of the first `bytes` of the buffer. False to stop.
-Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
-  buffer_.make_room(JsonRecordParser::kPadding);
-  for (;;) {
-    TextTaker::Taken taken;
-    auto more = taker_.take(buffer_.text().substr(0, bytes), eof, taken);
-    if (taker_.take_lacking()) r.file.fate = TrackedFile::Fate::kLacking;
-    advance(r, taken);
-    if (!more || !*more) return more;
-    TRY(checkpoint_if_due());
-    if (!taken.partial) return true;
-    bytes -= taken.used;
-  }
-}
-
-/// Errc::kDeleted if the file was truncated, so that what was read may belong to its new content.
-Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
-  std::size_t bytes =
-      options_.rate ? Input::kRatedReadBytes : std::max(Input::kReadBytes, buffer_.size() / 2);
-  if (r.file.cut > r.file.stored.bytes)
-    bytes = std::min(bytes, static_cast<std::size_t>(r.file.cut - r.text.position()));
-  const std::int64_t before = r.text.file_position();
-  TRY_ASSIGN(got, r.text.read(buffer_, bytes));
-  bytes_done_ += r.text.file_position() - before;
-  if (!r.text.plain()) return {};
-  Buffer again;
-  TRY(r.open.read(r.guard_at, static_cast<std::size_t>(r.guard.bytes), again));
-  if (Sample::of(again.text()) != r.guard ||
-      (got == 0 && bytes > 0 && r.text.position() < r.file.version.size))
-    return fail(Errc::kDeleted, "truncated");
-  if (got == 0) return {};
-  r.guard = Sample::of(last_bytes(buffer_.text()));
-  r.guard_at = r.text.position() - r.guard.bytes;
-  return {};
-}
-
-/// Decides about the rest of the buffer, which is not a record unless the text ends here.
-Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
-  TrackedFile& f = r.file;
-  if (const auto ended = r.text.end(); !ended) {
-    if (!options_.follow) return fail(ended.error());
-    notice(f, fmt::format("warning: {}; waiting for the rest", ended.error().message()));
-    f.stalled = true;
+    TRY(tracker_.account().skip_file(
+        next.error().message() +
+            "; no argument matches that file any more, so the rest of it is not loaded",
+        true));
     return Next::kOn;
   }
-  const bool whole = options_.framing.mode == FramingOptions::Mode::kWhole;
-  const bool complete = r.text.packed() || (whole && is_finished(f, r.open));
-  const bool settles = options_.settle_ms && !whole && !buffer_.empty();
-  const bool resumed = f.cut > f.stored.bytes && f.cut == r.text.position();
-  const bool closed =
-      complete ||
-      (!resumed && !whole &&
-       ((options_.settle_ms && (settles || !options_.follow) && is_finished(f, r.open)) ||
-        tracker_.is_closed(f, r.open)));
-  const std::size_t lines = framer_.joins_lines() ? buffer_.text().rfind('\n') + 1 : 0;
-  const bool idle = f.skips || f.idle_for(kRecordIdleMs);
-  if (closed || resumed || (idle && lines > 0)) {
-    const std::size_t bytes = closed || resumed ? buffer_.size() : lines;
-    if (!complete && !resumed && bytes > 0) {
-      f.cut = r.used.bytes + static_cast<std::int64_t>(bytes);
-      if (touched_) touched_->insert(&f);
-      TRY(checkpoint(Save::kNow));
-    }
-    const auto more = take(r, bytes, true);
-    if (!more) f.cut = 0;
-    TRY(more);
-    if (!*more) return Next::kStop;
-    if (resumed && !(r.text.plain() && f.cut == f.version.size)) return Next::kLookAgain;
-  }
-  // Of the records that a program has processed, only the last can be compared.
-  if (ResumeFile* const file = producer_.resume_file();
-      numbers_ != nullptr && file->options.has_program && numbers_->is_ahead(f.source))
-    TRY(file->decide(
-        fmt::format(
-            "'{}' has fewer records than an interrupted run processed, so its last ones may be new",
-            f.path),
-        "", "leave them out, which may lose them"));
-  if (numbers_ != nullptr) numbers_->abandon(f.source);
-  if (closed && f.rotated()) f.open.reset();
-  f.done = buffer_.empty() && framer_.at_record() && (complete || !whole);
-  const bool timed = !f.done && (f.rotated() || (settles && options_.follow) ||
-                                 (!idle && (lines > 0 || options_.follow)));
-  if (timed) timed_.insert(f.path);
-  f.stalled = !f.done && !timed;
-  dirty_ = true;
-  if (!f.done && (last_pass_ || !timed) && (settles || whole))
-    notice(f, fmt::format("'{}': the {}-byte tail is held back, because the file is still being "
-                          "written or has not settled",
-                          f.path, r.text.position() - f.stored.bytes));
-  if (!f.done && (last_pass_ || !timed))
-    notice(f, fmt::format("'{}': an unfinished {}-byte record at the end is held back "
-                          "until it is complete or the file is rotated{}",
-                          f.path, r.text.position() - f.stored.bytes,
-                          options_.follow ? "; --settle DUR stores it once the file is finished"
-                                          : "; use --complete if the file is finished"));
+  const bool alone = options_.files.size() == 1 && !is_file_glob(options_.files.front());
+  if (tracker_.account().strict() ||
+      (options_.framing.on_bad != FramingOptions::OnBad::kSkip && (!options_.follow || alone)))
+    return next;
+  f.progress = Progress::kRefused;
+  TRY(set_aside(next.error(), &f));
   return Next::kOn;
 }
 
-Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
-  TRY_ASSIGN(const auto open, open_file(f));
-  TRY_ASSIGN(FileText text,
-             FileText::open(*open, tracker_.decoding(f.path, f.path == f.home), f.version.size));
-  TRY_ASSIGN(std::string recent, text.skip_to(f.stored.bytes));
-  bytes_done_ += text.file_position();
-  if (Sample::of(recent) != f.tail) {
-    if (!f.gone) return changed_since_look(f);
+/// Whether a delivery may be read now. If not, sees to it that it is looked at again.
+Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
+  // What its owner has deleted, or renamed so that no argument matches it, is withdrawn.
+  if (f.gone() || (f.scope != TrackedFile::Scope::kNamed && f.path != f.home &&
+                   !FileDisposal::applies_to(f) && !is_rotation_name(f.path, f.home))) {
+    if (!f.gone()) f.progress = Progress::kAbandoned;
+    if (f.version.size > 0)
+      notice_(fmt::format("'{}' was {} before it was stored, and is not loaded", f.home,
+                          f.gone() ? "deleted" : fmt::format("renamed to '{}'", f.path)));
     f.open.reset();
-    return Next::kOn;
+    dirty_ = true;
+    return false;
   }
-  const Sample guard = f.stored.bytes > 0 ? f.tail : f.head;
-  Reading r{
-      f, *open, std::move(text), f.stored, std::move(recent), f.stored.bytes - f.tail.bytes, guard};
-  buffer_.clear();
-  const bool blank = r.recent.find_first_not_of('\0') == std::string::npos;
-  const TrackedFile* const before = blank ? tracker_.predecessor(f) : nullptr;
-  framer_.csv().inherited = before != nullptr && before->path != f.home ? before->dialect : "";
-  // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
-  bool in_hole = before != nullptr && r.text.plain() && tracker_.decoding({}, true).unpack;
-  taker_.begin_file(f.path, f.name, f.skips);
-  // Reaching the position in a compressed file again costs as much as the turn.
-  const std::int64_t turn_end =
-      f.stored.bytes + std::max(kTurnBytes * (1 + watch_.look_ms() / kLookRestMs),
-                                r.text.plain() ? 0 : f.stored.bytes);
-  if (f.stored.bytes > 0) framer_.resume(f.mark, f.dialect);
-  if (numbers_ != nullptr) numbers_->select(f.source);
-  for (;;) {
-    std::size_t got = 0;
-    TRY(read_more(r, got));
-    if (got == 0) return finish_text(r);
-    if (in_hole) {
-      const std::size_t zeros = std::min(buffer_.text().find_first_not_of('\0'), buffer_.size());
-      advance(r, {zeros, zeros, false, framer_.mark()});
-      in_hole = buffer_.empty();
+  if (const auto rejected = memory_.rejected.find(f.version.id);
+      rejected != memory_.rejected.end()) {
+    if (rejected->second.has_same_text(f.version)) {
+      f.progress = Progress::kRefused;
+      // The next bad file would make the command read the earlier ones yet again.
+      if (dirty_) TRY(checkpoint(Save::kNow));
+      return false;
     }
-    if (f.cut == f.stored.bytes && f.cut > 0 && !r.recent.ends_with('\n') && !framer_.transcodes())
-      notice(f, fmt::format("warning: '{}' grew after its unfinished last record was stored; the "
-                            "rest becomes another record",
-                            f.path));
-    TRY_ASSIGN(const bool more, take(r, buffer_.size(), false));
-    if (!more) return Next::kStop;
-    taker_.show_progress(bytes_done_, bytes_total_);
-    if (options_.follow && !f.skips && f.stored.bytes >= turn_end && f.stored == r.used)
-      return Next::kBacklog;
+    memory_.rejected.erase(rejected);
   }
+  TRY_ASSIGN(const auto open, open_file(f));
+  const Finish finish = judge(f, *open);
+  if (finish.writers_unseen && !options_.settle_given) {
+    f.progress = Progress::kRefused;
+    TRY(set_aside(
+        {Errc::kUsage, 0,
+         fmt::format(
+             "'{}' is not loaded, because spool cannot see whether it is still being written; "
+             "--settle DUR says how long to wait for that",
+             f.path)},
+        &f));
+    return false;
+  }
+  if (finish.finished()) return true;
+  await_finish(f, finish);
+  dirty_ = true;  // when it was first seen
+  if (!options_.follow)
+    notice_once(
+        f, "held",
+        fmt::format("'{}' is not loaded yet, because it is still being written or has not settled",
+                    f.path));
+  return false;
+}
+
+Result<FileLoader::Next> FileLoader::deliver(TrackedFile& f) {
+  TRY_ASSIGN(const bool ready, is_deliverable(f));
+  if (!ready) return Next::kOn;
+  TRY(fingerprint(f));
+  if (f.progress == Progress::kRefused) return Next::kOn;
+  const bool has_program = producer_.resume_file()->options.has_program;
+  const bool continues = f.stored.bytes > 0;
+  in_delivery_ = true;
+  Result<Next> next = read(f);
+  if (next == Next::kOn && f.done()) {
+    in_delivery_ = false;
+    touch(f);
+    // A program's failure must belong to one file.
+    const auto committed = has_program ? checkpoint(Save::kNow) : checkpoint_if_due();
+    if (committed) return next;
+    next = fail(committed.error());
+  }
+  in_delivery_ = true;  // for good
+  std::optional<Error> why = taker_.program_failure();
+  if (!why && !next && is_its_own(next.error())) why = next.error();
+  const bool changed = !next && next.error().code == Errc::kDeleted && !producer_.failed();
+  producer_.discard();
+  if (!why && !changed) return next ? Result<Next>(Next::kStop) : next;
+  if (why) {
+    memory_.rejected[f.version.id] = f.version;
+    *why = {why->code, 0,
+            fmt::format("{}; {} '{}' is stored", why->message(),
+                        continues ? "none of the new text of" : "nothing of", f.path)};
+    TRY(set_aside(*why, &f));
+  }
+  dropped_ = f.source;
+  return Next::kStop;
 }
 
 Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   const std::int64_t began = steady_ms();
-  const bool first = tracker_.files().empty();
-  touched_.reset();
+  if (notes_) notes_->take_doubts(tracker_.files());  // before their sources may be reused
+  if (notes_) notes_->touch_all();
   TRY_ASSIGN(std::vector<TrackedFile*> files, tracker_.look());
   watch_.looked(began);
   for (const Error& error : tracker_.take_unreadable())
     TRY(set_aside(error));
-  if (!options_.after.value_or("").empty())
-    for (const TrackedFile* f : files)
-      TRY(prepare_destination(*options_.after, *f, tracker_.finder()));
+  if (disposal_) TRY(disposal_->prepare(files));
   if (options_.follow) keep_recent_open();
   rotating_ = false;
   for (TrackedFile& f : tracker_.files()) {
-    if (f.rotated() && f.open && f.done && tracker_.is_closed(f, *f.open) && !f.gone)
+    const bool idle = f.done() || f.progress == Progress::kAbandoned;
+    if (f.place == TrackedFile::Place::kRotated && f.open && idle && tracker_.is_closed(f, *f.open))
       f.open.reset();
     rotating_ = rotating_ || (f.rotated() && f.open);
-    if (skipping_ && first) f.skips = true;
+    if (skipped_ && !looked_) skipped_->insert(f.source);
     if (numbers_ == nullptr) continue;
     numbers_->add(f.source);
-    if (std::exchange(f.fresh, false) || (f.gone && !f.open)) numbers_->abandon(f.source);
+    if (f.gone() && !f.open) numbers_->abandon(f.source);
   }
+  for (const std::int32_t source : tracker_.take_added())
+    if (numbers_ != nullptr) numbers_->abandon(source);
+  looked_ = true;
   return files;
 }
 
-/// The files to read, in that order.
+/// The files that may need work, in the order to read them.
 Result<std::vector<TrackedFile*>> FileLoader::look(const Written& written) {
-  if (written && !rotating_ && !options_.after)
+  if (written && !rotating_)
     if (auto grown = tracker_.look_at(*written)) return std::move(*grown);
   if (options_.follow && steady_ms() < watch_.rested_ms() && !taker_.pause(watch_.rested_ms(), -1))
     return std::vector<TrackedFile*>();
   return look_at_all();
 }
 
-/// Whether an error of a file lets the others go on.
-bool FileLoader::is_its_own(const Error& error) {
-  const bool alone = options_.files.size() == 1 && !is_file_glob(options_.files.front());
-  return (error.code == Errc::kInvalid || error.code == Errc::kTooLarge ||
-          error.code == Errc::kIo) &&
-         !producer_.failed() && !tracker_.account().strict() &&
-         (options_.framing.on_bad == FramingOptions::OnBad::kSkip || (options_.follow && !alone));
-}
-
 /// Errc::kDeleted if a file changed since the look.
 Result<FileLoader::Next> FileLoader::read_all(const Written& written) {
   TRY_ASSIGN(const std::vector<TrackedFile*> files, look(written));
-  timed_.clear();
+  needs_last_pass_ = false;
   bytes_total_ = bytes_done_;
+  const std::int64_t now = steady_ms();
+  const auto has_text = [&](const TrackedFile* f) {
+    const bool unread = f->progress == Progress::kUnread || f->progress == Progress::kHeldBack;
+    return (unread || (f->done() && f->gone())) && f->due_ms <= now;
+  };
   for (TrackedFile* f : files) {
+    if (f->progress == Progress::kWaiting && f->due_ms <= now)
+      if (const auto open = open_file(*f)) await_finish(*f, judge(*f, **open));
+    if (!has_text(f)) continue;
+    touch(*f);
+    bytes_total_ += f->version.size;
+    if (options_.deliveries) continue;
     TRY_ASSIGN(const bool changed, fingerprint(*f));
     unsaved_start_ = plan_cut(*f) || changed || unsaved_start_;
-    if (touched_) touched_->insert(f);
-    bytes_total_ += f->version.size;
   }
-  if (!skipping_ && std::exchange(unsaved_start_, false)) TRY(checkpoint(Save::kNow));
+  if (!skipped_ && std::exchange(unsaved_start_, false)) TRY(checkpoint(Save::kNow));
   std::set<std::string_view> behind;  // the homes of files with a backlog
   for (TrackedFile* f : files) {
-    const bool draft = f->head.bytes == 0 && timed_.contains(f->path);
-    if (draft || (f->stalled && !f->rotated()) || (f->done && !f->gone) || f->failed ||
-        f->skips != skipping_ || behind.contains(f->home))
+    if (!has_text(f) || (skipped_ && !skipped_->contains(f->source)) || behind.contains(f->home))
       continue;
-    auto next = read(*f);
-    if (touched_) touched_->insert(f);
-    const bool moved = !next && next.error().code == Errc::kDeleted;
-    // Text that is not stored may still be corrected.
-    const bool ahead = numbers_ != nullptr && numbers_->is_ahead(f->source);
-    if (!ahead && f->stored.bytes < f->head.bytes && !moved) f->head = f->stored;
-    f->failed = !next && is_its_own(next.error());
-    if (f->failed) TRY(set_aside(next.error()));
+    if (options_.deliveries && skipped_) TRY(fingerprint(*f));
+    const auto next = options_.deliveries && !skipped_ ? deliver(*f) : read_growing(*f);
+    touch(*f);
     if (next == Next::kBacklog) behind.insert(f->home);
-    if (!f->failed && next != Next::kOn && next != Next::kBacklog) return next;
-    f->skips = false;
+    if (next != Next::kOn && next != Next::kBacklog) return next;
+    if (skipped_) skipped_->erase(f->source);
   }
-  if (std::exchange(skipping_, false)) {
-    for (TrackedFile& f : tracker_.files())
-      f.skips = false;
-    return Next::kLookAgain;
+  if (std::exchange(skipped_, std::nullopt)) return Next::kLookAgain;
+  if (!behind.empty()) return Next::kBacklog;
+  if (disposal_) TRY(dispose(files));
+  return Next::kOn;
+}
+
+/// For a file that is all stored. If it stays, says why, or sees to it that it is looked at again.
+Result<bool> FileLoader::may_leave(TrackedFile& f) {
+  const auto stays = [&](std::string_view why) -> Result<bool> {
+    if (const auto kept = FileDisposal::keep(f); !kept && kept.error().code != Errc::kDeleted)
+      TRY(set_aside(kept.error(), &f));
+    if (!why.empty())
+      notice_once(f, why, fmt::format("--after: '{}' stays, because {}", f.path, why));
+    return false;
+  };
+  if (!FileDisposal::applies_to(f)) return stays({});
+  if (const std::string_view why = FileDisposal::missing_proof(f); !why.empty()) return stays(why);
+  if (tracker_.has_named_copy(f))
+    return stays(
+        "its compressed or rotated copy would then be loaded as a new file; remove one of them");
+  TRY_ASSIGN(const auto open, open_file(f));
+  if (const Finish finish = judge(f, *open); !finish.finished()) {
+    await_finish(f, finish);
+    if (!options_.follow)
+      notice_once(f, "held",
+                  fmt::format("--after: '{}' stays until a run finds it finished", f.path));
+    return false;
   }
-  return behind.empty() ? Next::kOn : Next::kBacklog;
+  const std::string_view why = FileDisposal::protection(f, *open);
+  return why.empty() ? true : stays(why);
 }
 
 /// --after
-Result<void> FileLoader::dispose() {
-  const std::string& folder = *options_.after;
+Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
   std::vector<TrackedFile*> leaving;
-  for (TrackedFile& f : tracker_.files()) {
-    if (!f.wanted || !f.done || f.gone || f.failed) continue;
-    const auto open = open_file(f);
-    if (const std::string_view why = reason_to_stay(f); !why.empty()) {
-      notice(f, fmt::format("--after: '{}' stays, because {}", f.path, why));
-    } else if (open && is_finished(f, **open)) {
-      if (!folder.empty()) TRY(prepare_destination(folder, f, tracker_.finder()));
-      f.fate = TrackedFile::Fate::kLeaving;
-      leaving.push_back(&f);
-    } else if (options_.follow) {
-      timed_.insert(f.path);
-    } else {
-      notice(f, fmt::format("--after: '{}' stays until a run finds it finished", f.path));
-    }
+  const std::int64_t now = steady_ms();
+  for (TrackedFile* f : files) {
+    if (!f->done() || f->gone() || f->due_ms > now) continue;
+    TRY_ASSIGN(const bool leaves, may_leave(*f));
+    if (leaves) leaving.push_back(f);
   }
   if (leaving.empty()) return {};
-  touched_.reset();
+  for (TrackedFile* f : leaving)
+    f->progress = Progress::kLeaving;
+  notes_->touch_all();
   TRY(checkpoint(Save::kNow));
-  std::set<std::string> folders;
-  if (!folder.empty()) folders.insert(folder);
+  notes_->take_doubts(tracker_.files());  // a program has only now finished with them
   for (TrackedFile* f : leaving) {
-    folders.insert(folder_name(f->path));
-    const auto done = dispose_of(*f, folder);
-    f->failed = !done && done.error().code != Errc::kDeleted;
-    if (f->failed) TRY(set_aside(done.error()));
+    if (!FileDisposal::missing_proof(*f).empty()) {
+      TRY(may_leave(*f));
+      continue;
+    }
+    const auto done = disposal_->dispose_of(*f, tracker_.decoding(*f));
+    if (!done && done.error().code == Errc::kCancelled) return done;
+    if (!done && done.error().code != Errc::kDeleted) {
+      TRY(set_aside(done.error(), f));
+      f->due_ms = TrackedFile::kNever;
+    }
   }
-  for (const std::string& changed : folders)
-    TRY(posix_fs().sync_dir(changed));
-  tracker_.forget([](const TrackedFile& f) {
-    return f.gone && !f.open && f.fate == TrackedFile::Fate::kLeaving;
-  });
-  touched_.reset();
+  TRY(disposal_->sync());
+  tracker_.forget(
+      [](const TrackedFile& f) { return f.gone() && !f.open && f.progress == Progress::kLeaving; });
+  notes_->touch_all();
   dirty_ = true;
   return {};
 }
@@ -515,14 +464,17 @@ Result<void> FileLoader::dispose() {
 bool FileLoader::wait(Written& written, std::int64_t began_ms) {
   const std::int64_t now = steady_ms();
   std::int64_t until = watch_.due_ms();
-  if (!timed_.empty()) until = std::min(until, now + kLookTimedMs);
-  if (dirty_ && numbers_ != nullptr) until = std::min(until, checkpoint_ms_);
+  if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
+  if (dirty_ && notes_) until = std::min(until, checkpoint_ms_);
   if (!dirty_) taker_.note_working();
   if (!taker_.pause(std::max(now + 1, began_ms + kLookRestMs), -1) ||
-      !taker_.pause(until, watch_.fd()))
+      !taker_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
     return false;
   written = watch_.take_written();
-  if (written) written->insert(timed_.begin(), timed_.end());
+  const auto later = timers_.upper_bound(steady_ms());
+  for (auto due = timers_.begin(); due != later && written; ++due)
+    written->insert(std::move(due->second));
+  timers_.erase(timers_.begin(), later);
   return true;
 }
 
@@ -530,11 +482,10 @@ Result<void> FileLoader::load() {
   for (Written written;;) {
     const std::int64_t began_ms = steady_ms();
     const auto next = read_all(std::exchange(written, std::nullopt));
-    if (!next && (next.error().code != Errc::kDeleted || producer_.failed()))
+    if (!next && (next.error().code != Errc::kDeleted || producer_.failed() || in_delivery_))
       return fail(next.error());
     if (next == Next::kStop) return {};
-    if (next == Next::kOn && options_.after) TRY(dispose());
-    // A cluster shows records only once they are committed.
+    // Transactions show records only once they are committed.
     if (next == Next::kOn && options_.follow && producer_.directory() == nullptr)
       checkpoint_ms_ = 0;
     TRY(checkpoint_if_due());
@@ -542,33 +493,25 @@ Result<void> FileLoader::load() {
       if (!taker_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {
       if (!wait(written, began_ms)) return {};
-    } else if (timed_.empty() || std::exchange(last_pass_, true) ||
+    } else if (!needs_last_pass_ || std::exchange(last_pass_, true) ||
                !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
-      return set_aside_ ? fail(*set_aside_, options_.after
-                                                ? "not every file could be loaded and disposed of"
-                                                : "not every file could be loaded")
-                        : Result<void>();
+      if (!memory_.failure) return {};
+      return fail(*memory_.failure, options_.after
+                                        ? "not every file could be loaded and disposed of"
+                                        : "not every file could be loaded");
     }
   }
 }
 
-Result<void> FileLoader::run(const Settings& settings, RecordNumbers* numbers) {
-  numbers_ = numbers;
-  if (numbers_ == nullptr) return load();
-  const std::string framing =
-      fmt::format("{}{:08x} ", kSettingsNote, Sample::of(settings.framing).crc);
-  const std::string contents = fmt::format(" {:08x}", Sample::of(settings.contents).crc);
-  const std::string records = fmt::format("{}{:08x}", framing, Sample::of(settings.records).crc);
-  settings_note_ = records + contents;
-  const std::vector<std::string>& saved = producer_.resume_file()->next.notes;
+Result<void> FileLoader::check_settings() {
   for (const TrackedFile& f : tracker_.files()) {
     numbers_->add(f.source);
-    if (f.stored.bytes > 0 && !saved.front().starts_with(framing))
+    if (f.stored.bytes > 0 && !notes_->has_same_framing())
       return fail(Errc::kConflict,
                   fmt::format("'{}' belongs to a load with other framing options, such as --input: "
                               "use the same options, or another file to load everything again",
                               *options_.resume));
-    if (numbers_->is_ahead(f.source) && !saved.front().starts_with(records))
+    if (numbers_->is_ahead(f.source) && !notes_->has_same_records())
       return fail(
           Errc::kConflict,
           fmt::format("the load of '{}' was interrupted, and had other options for "
@@ -576,16 +519,25 @@ Result<void> FileLoader::run(const Settings& settings, RecordNumbers* numbers) {
                       f.path));
   }
   const auto begun = [](const TrackedFile& f) { return f.stored.bytes > 0; };
-  if (!quiet_ && std::ranges::any_of(tracker_.files(), begun) && !saved.front().ends_with(contents))
-    say_(
+  if (std::ranges::any_of(tracker_.files(), begun) && !notes_->has_same_contents())
+    notice_(
         fmt::format("warning: the last run with '{}' had other options for keys, schemas, "
                     "timestamps or --source-header; the new ones apply only to new records",
                     *options_.resume));
+  return {};
+}
+
+Result<void> FileLoader::run(const LoadSettings& settings, RecordNumbers* numbers) {
+  numbers_ = numbers;
+  if (numbers_ == nullptr) return load();
+  notes_.emplace(producer_.resume_file()->next.notes, settings, tracker_.times());
+  TRY(check_settings());
   // Marks the run as unfinished before its first record.
   unsaved_start_ = true;
   auto loaded = load();
-  touched_.reset();
-  if (!producer_.failed()) (void)checkpoint(Save::kLast);  // finish() has its error
+  notes_->touch_all();
+  if (!producer_.failed() && !in_delivery_)
+    (void)checkpoint(Save::kLast);  // finish() has its error
   return producer_.failed() ? Result<void>() : loaded;
 }
 

@@ -1,12 +1,15 @@
 #include "files/file_names.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <dirent.h>
 #include <filesystem>
 #include <fnmatch.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "base/text_file.h"
 
 namespace spool {
 namespace {
@@ -39,11 +42,18 @@ void walk_glob(const std::string& folder, std::string_view glob, GlobMatches& ou
   }
   out.folders.push_back(absolute_name(folder.empty() ? "./" : folder));
   std::vector<std::string> found;
+  const auto matches = [&](const std::string& name) {
+    return name != "." && name != ".." && ::fnmatch(part.c_str(), name.c_str(), FNM_PERIOD) == 0;
+  };
   // NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's own
-  while (const dirent* entry = ::readdir(dir))
-    if (const std::string name = static_cast<const char*>(entry->d_name);
-        name != "." && name != ".." && ::fnmatch(part.c_str(), name.c_str(), FNM_PERIOD) == 0)
+  while (const dirent* entry = ::readdir(dir)) {
+    const std::string name = static_cast<const char*>(entry->d_name);
+    if (matches(name)) {
       found.push_back(folder + name);
+    } else if (rest.empty() && std::ranges::any_of(rotation_bases(name), matches)) {
+      out.rotations.push_back(folder + name);
+    }
+  }
   ::closedir(dir);
   if (part == "**" && !rest.empty()) walk_glob(folder, rest, out);
   for (const std::string& path : found) {
@@ -74,6 +84,10 @@ std::string folder_name(const std::string& path) {
   return path.substr(0, path.rfind('/') + 1);
 }
 
+std::string_view base_name(std::string_view path) {
+  return path.substr(path.rfind('/') + 1);
+}
+
 bool is_file_glob(const std::string& argument) {
   return argument.find_first_of("*?[") != std::string::npos &&
          ::access(argument.c_str(), F_OK) != 0;
@@ -99,6 +113,16 @@ bool file_glob_matches(std::string_view glob, std::string_view path) {
     if (::fnmatch(part.c_str(), take_path_part(path).c_str(), 0) != 0) return false;
   }
   return glob.empty() && path.empty();
+}
+
+bool is_excluded(const std::vector<std::string>& globs, const std::string& name) {
+  return std::ranges::any_of(globs, [&](const std::string& glob) {
+    if (glob.find('/') == std::string::npos) return file_glob_matches(glob, base_name(name));
+    std::string whole = glob.starts_with("**/") ? '/' + glob : absolute_name(glob);
+    if (whole.ends_with('/')) whole.pop_back();
+    const std::string path = absolute_name(name);
+    return file_glob_matches(whole, path) || file_glob_matches(whole + "/**", path);
+  });
 }
 
 std::string_view unpacked_name(std::string_view path) {
@@ -135,6 +159,31 @@ bool is_rotation_with_extension(std::string_view path, std::string_view base) {
          is_rotation_of(path.substr(0, path.size() - (base.size() - dot)), base.substr(0, dot));
 }
 
+std::vector<std::string> rotation_homes(std::string_view path) {
+  std::vector<std::string> out = rotation_bases(path);
+  const std::string_view plain = unpacked_name(path);
+  const std::string_view stem = stem_of(plain);
+  if (stem != plain)
+    for (const std::string& base : rotation_bases(stem))
+      if (std::string home = base + std::string(plain.substr(stem.size()));
+          is_rotation_with_extension(path, home))
+        out.push_back(std::move(home));
+  return out;
+}
+
+std::optional<int> rotation_number(std::string_view path, std::string_view base) {
+  constexpr int kNumberMax = 99'999;  // a longer one is a date
+  std::string_view text = unpacked_name(path);
+  if (is_rotation_with_extension(path, base)) {
+    text = stem_of(text).substr(stem_of(base).size());
+  } else if (text.starts_with(base)) {
+    text.remove_prefix(base.size());
+  }
+  int n = 0;
+  if (!text.starts_with('.') || !number(text.substr(1), n) || n > kNumberMax) return std::nullopt;
+  return n;
+}
+
 bool is_backup_of(std::string_view path, std::string_view base) {
   if (!path.starts_with(base)) return false;
   path.remove_prefix(base.size());
@@ -142,21 +191,49 @@ bool is_backup_of(std::string_view path, std::string_view base) {
 }
 
 bool is_named_like(std::string_view path, std::string_view base) {
-  const std::size_t name = base.rfind('/') + 1;
-  const std::size_t dot = base.rfind('.');
-  const std::string_view stem = base.substr(0, dot > name ? dot : base.size());
-  return path.starts_with(stem) && path.rfind('/') + 1 == name;
+  return path.starts_with(stem_of(base)) && path.rfind('/') == base.rfind('/');
 }
 
-std::map<std::string, std::uint64_t> list_folder(const std::string& folder) {
-  std::map<std::string, std::uint64_t> out;
+std::string_view backup_base(std::string_view path) {
+  return path.substr(0, path.find_last_of(".~"));
+}
+
+std::string_view stem_of(std::string_view base) {
+  const std::size_t name = base.rfind('/') + 1;
+  const std::size_t dot = base.rfind('.');
+  return base.substr(0, dot > name ? dot : base.size());
+}
+
+bool is_in_log_directory(const std::string& path) {
+  constexpr std::size_t kOffsetDigits = 20;
+  const auto is_log_directory = [](const std::string& folder) {
+    return std::ranges::any_of(
+        std::array{"spool.topics", "spool.locks", "recovery-point-offset-checkpoint"},
+        [&](const char* mark) { return ::access((folder + mark).c_str(), F_OK) == 0; });
+  };
+  for (std::size_t at = path.find("/spool."); at != std::string::npos;
+       at = path.find("/spool.", at + 1))
+    if (is_log_directory(path.substr(0, at + 1))) return true;
+  // The user's own files may share the directory, so the name counts too.
+  const std::string_view name = base_name(path);
+  if (!name.starts_with("spool.") && name.find_first_not_of("0123456789") != kOffsetDigits &&
+      name.find("checkpoint") == std::string_view::npos &&
+      !name.starts_with("partition.metadata") && name != "meta.properties" && name != ".lock" &&
+      name != ".kafka_cleanshutdown")
+    return false;
+  const std::string folder = folder_name(path);
+  return is_log_directory(folder) || is_log_directory(folder + "../");
+}
+
+void list_folder(const std::string& folder,
+                 const std::function<void(const std::string& path, std::uint64_t inode)>& visit) {
   DIR* const dir = ::opendir(folder.c_str());
-  if (dir == nullptr) return out;
+  if (dir == nullptr) return;
   // NOLINTNEXTLINE(concurrency-mt-unsafe): the stream is this thread's own
   while (const dirent* entry = ::readdir(dir))
-    out.emplace(folder + static_cast<const char*>(entry->d_name), entry->d_ino);
+    if (entry->d_type != DT_DIR)
+      visit(folder + static_cast<const char*>(entry->d_name), entry->d_ino);
   ::closedir(dir);
-  return out;
 }
 
 }  // namespace spool

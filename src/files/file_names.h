@@ -2,7 +2,7 @@
 /// The names that the files of --resume and -f have: as given, by a glob, and after rotation.
 
 #include <cstdint>
-#include <map>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,17 +17,21 @@ namespace spool {
 /// Absolute, and with all symbolic links followed that exist.
 [[nodiscard]] std::string real_name(const std::string& name);
 [[nodiscard]] std::string folder_name(const std::string& path);
+[[nodiscard]] std::string_view base_name(std::string_view path);
 
 /// Whether an argument has wildcards and is not the name of a file.
 [[nodiscard]] bool is_file_glob(const std::string& argument);
 struct GlobMatches {
-  std::vector<std::string> names;    ///< sorted
-  std::vector<std::string> folders;  ///< in which a change can change the matches; absolute
-  std::vector<Error> unreadable;     ///< such folders
+  std::vector<std::string> names;      ///< sorted
+  std::vector<std::string> folders;    ///< in which a change can change the matches; absolute
+  std::vector<Error> unreadable;       ///< such folders
+  std::vector<std::string> rotations;  ///< that do not match, of a name that does
 };
 /// As the shell does; `**` as a whole part is any number of folders, but for links to them.
 [[nodiscard]] GlobMatches expand_file_glob(const std::string& glob);
 [[nodiscard]] bool file_glob_matches(std::string_view glob, std::string_view path);
+/// For --exclude: a glob without a slash applies to the base name, and another to the whole path.
+[[nodiscard]] bool is_excluded(const std::vector<std::string>& globs, const std::string& name);
 
 /// Without `.gz` or `.zst`.
 [[nodiscard]] std::string_view unpacked_name(std::string_view path);
@@ -38,13 +42,26 @@ struct GlobMatches {
 /// The same with the number or the date before the extension: `app.1.log` or
 /// `app-2026-01-31.log.gz`.
 [[nodiscard]] bool is_rotation_with_extension(std::string_view path, std::string_view base);
+/// The names that `path` may be a rotation of in either way.
+[[nodiscard]] std::vector<std::string> rotation_homes(std::string_view path);
+/// Of a rotation that is renamed at each later rotation: 2 for `app.log.2.gz` or `app.2.log`.
+[[nodiscard]] std::optional<int> rotation_number(std::string_view path, std::string_view base);
 /// Whether an editor, patch(1) or rsync(1) keeps an old version of `base` there.
 [[nodiscard]] bool is_backup_of(std::string_view path, std::string_view base);
 /// Whether `path` is in the folder of `base` and begins with its name without the extension, as
 /// `app-2026-01-31.log` does for `app.log`. Such a file may just as well be unrelated.
 [[nodiscard]] bool is_named_like(std::string_view path, std::string_view base);
 
-/// Inode numbers by path; empty if the folder cannot be read.
-[[nodiscard]] std::map<std::string, std::uint64_t> list_folder(const std::string& folder);
+/// The name that an editor's backup may belong to.
+[[nodiscard]] std::string_view backup_base(std::string_view path);
+/// What is_named_like() requires a path to begin with.
+[[nodiscard]] std::string_view stem_of(std::string_view base);
+
+/// Whether it is one of the files that spool or Kafka keeps in a log directory.
+[[nodiscard]] bool is_in_log_directory(const std::string& path);
+
+/// Calls `visit` for each entry but folders; for none if the folder cannot be read.
+void list_folder(const std::string& folder,
+                 const std::function<void(const std::string& path, std::uint64_t inode)>& visit);
 
 }  // namespace spool

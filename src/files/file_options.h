@@ -12,9 +12,14 @@ namespace spool {
 
 struct FileOptions {
   std::vector<std::string> files;
+  std::vector<std::string> excluded;  ///< globs
+  std::string encoding;               ///< empty unless --encoding names one
   std::optional<std::string> resume;  ///< the state file
-  /// By --settle or --complete: a file without writers is finished after so long without a change.
+  /// By --settle, --complete or `deliveries`: a file without writers is finished after so long
+  /// without a change.
   std::optional<std::int64_t> settle_ms;
+  bool settle_given = false;  ///< the user has chosen that time, so it may decide alone
+  bool deliveries = false;    ///< --resume --transaction: each file is stored whole or not at all
   std::optional<std::string> after;  ///< the folder for finished files; empty to delete them
   bool skip_existing = false;
   bool follow = false;

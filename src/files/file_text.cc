@@ -1,8 +1,10 @@
 #include "files/file_text.h"
 
+#include <array>
 #include <cerrno>
 #include <csignal>
 #include <fcntl.h>
+#include <filesystem>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -12,6 +14,7 @@
 #include "backend/signals.h"
 #include "base/crc32c.h"
 #include "io/owner.h"
+#include "io/posix_fs.h"
 
 namespace spool {
 namespace {
@@ -40,14 +43,22 @@ Result<FileVersion> version_at(int fd, const char* relative, const std::string& 
       (st.stx_mask & STATX_BTIME) != 0
           ? nanos(st.stx_btime)
           : static_cast<std::int64_t>(makedev(st.stx_dev_major, st.stx_dev_minor));
-  return FileVersion{
-      {st.stx_ino, birth}, static_cast<std::int64_t>(st.stx_size), nanos(st.stx_mtime)};
+  const std::array<std::uint32_t, 4> attributes{st.stx_mode, st.stx_uid, st.stx_gid, st.stx_nlink};
+  return FileVersion{{st.stx_ino, birth},
+                     static_cast<std::int64_t>(st.stx_size),
+                     nanos(st.stx_mtime),
+                     nanos(st.stx_ctime),
+                     crc32c(std::as_bytes(std::span(attributes)))};
 }
 
 }  // namespace
 
 Result<FileVersion> version_of(const std::string& path) {
   return version_at(AT_FDCWD, path.c_str(), path);
+}
+
+Result<FileVersion> version_of(int fd) {
+  return version_at(fd, "", "");
 }
 
 Result<std::shared_ptr<OpenFile>> OpenFile::open(const std::string& path, FileId id) {
@@ -82,12 +93,22 @@ Result<std::size_t> OpenFile::read(std::int64_t at, std::size_t bytes, Buffer& o
 }
 
 OpenFile::Writers OpenFile::writers() const {
+  // NFS refuses a lease without a delegation, and no lease shows the writers on other hosts.
+  if (kind_of_fs(fd_).shared_host) return Writers::kUnknown;
   // A writer that opens the file during the lease causes a signal; SIGURG is ignored by default.
   if (::fcntl(fd_, F_SETSIG, SIGURG) != 0) return Writers::kUnknown;
   if (::fcntl(fd_, F_SETLEASE, F_RDLCK) != 0)
     return errno == EAGAIN ? Writers::kSome : Writers::kUnknown;
   (void)::fcntl(fd_, F_SETLEASE, F_UNLCK);
   return Writers::kNone;
+}
+
+std::string OpenFile::present_path() const {
+  std::error_code ignored;
+  std::string path = std::filesystem::read_symlink(fmt::format("/proc/self/fd/{}", fd_), ignored);
+  const auto there = version_of(path);
+  const auto here = version();
+  return there && here && there->id == here->id ? path : std::string();
 }
 
 Sample Sample::of(std::string_view text) {
@@ -103,19 +124,13 @@ bool Sample::begins(std::string_view text) const {
   return of(text.substr(0, static_cast<std::size_t>(bytes))) == *this;
 }
 
-Result<FileText> FileText::open(const OpenFile& file, Decoding decoding, std::int64_t size) {
+Result<FileText> FileText::open(const OpenFile& file, const Decoding& decoding, std::int64_t size) {
   FileText text(file, size);
   Buffer magic;
   TRY(file.read(0, kMagicBytes, magic));
   if (decoding.unpack) text.unpacker_ = Unpacker::open(magic.text(), file.path());
-  if (!decoding.transcode) {
-    if (decoding.marked && (text.unpacker_ || JsonTranscoder::has_mark(magic.text())))
-      text.transcoder_.emplace(true);
-    return text;
-  }
-  const std::string before(magic.text());
-  JsonTranscoder().convert(magic, 0, false);
-  if (text.unpacker_ || magic.text() != before) text.transcoder_.emplace();
+  if (text.unpacker_ || TextDecoder::converts(decoding.text, magic.text()))
+    text.decoder_.emplace(decoding.text);
   return text;
 }
 
@@ -142,10 +157,10 @@ Result<std::size_t> FileText::read_unpacked(Buffer& out, std::size_t bytes) {
 Result<std::size_t> FileText::read(Buffer& out, std::size_t bytes) {
   if (bytes == 0) return bytes;
   std::size_t got = 0;
-  if (transcoder_ && !(transcoder_->passes_unchanged() && transcoded_.empty())) {
+  if (decoder_ && !(decoder_->passes_unchanged() && transcoded_.empty())) {
     while (transcoded_.empty()) {
       TRY_ASSIGN(got, read_unpacked(transcoded_, std::max(bytes, kMagicBytes)));
-      transcoder_->convert(transcoded_, 0, got == 0 && unpacker_ && end());
+      decoder_->convert(transcoded_, 0, got == 0 && (unpacker_ ? end().has_value() : finished_));
       if (got == 0) break;
     }
     got = std::min(bytes, transcoded_.size());

@@ -1,6 +1,6 @@
 #pragma once
-/// A regular file that may change while it is read, and its text: unpacked, and UTF-8 if it is
-/// UTF-16. Positions count bytes of the text.
+/// A regular file that may change while it is read, and its text: unpacked, and converted to
+/// UTF-8. Positions count bytes of the text.
 
 #include <compare>
 #include <cstdint>
@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "base/json_transcoder.h"
 #include "files/unpacker.h"
+#include "format/text_decoder.h"
 
 namespace spool {
 
@@ -17,6 +17,7 @@ namespace spool {
 struct FileId {
   std::uint64_t inode = 0;
   std::int64_t birth = 0;  ///< nanoseconds, or the device where the file system does not say
+  [[nodiscard]] bool has_birth() const { return birth > std::int64_t{1} << 50; }
   auto operator<=>(const FileId&) const = default;
 };
 
@@ -24,11 +25,18 @@ struct FileVersion {
   FileId id;
   std::int64_t size = 0;
   std::int64_t modified_ns = 0;
+  std::int64_t changed_ns = 0;   ///< ctime, which a rename or chmod changes too; 0 if it is unknown
+  std::uint32_t attributes = 0;  ///< a checksum of the mode, the owner and the number of links
+
+  [[nodiscard]] bool has_same_text(const FileVersion& other) const {
+    return id == other.id && size == other.size && modified_ns == other.modified_ns;
+  }
   auto operator<=>(const FileVersion&) const = default;
 };
 
 /// Follows symbolic links. Errc::kNotFound, or Errc::kUnsupported for what is not a regular file.
 [[nodiscard]] Result<FileVersion> version_of(const std::string& path);
+[[nodiscard]] Result<FileVersion> version_of(int fd);
 
 class OpenFile {
  public:
@@ -44,8 +52,11 @@ class OpenFile {
   /// Appends up to `bytes`; fewer only at the end of the file.
   [[nodiscard]] Result<std::size_t> read(std::int64_t at, std::size_t bytes, Buffer& out) const;
   enum class Writers : std::uint8_t { kNone, kSome, kUnknown };
-  /// Whether a process has it open for writing. The kernel tells only the owner and root.
+  /// Whether a process has it open for writing. The kernel tells only the owner and root, and
+  /// only on a local file system.
   [[nodiscard]] Writers writers() const;
+  /// Where it is now, after any rename; empty if it is deleted, or without /proc.
+  [[nodiscard]] std::string present_path() const;
 
  private:
   const int fd_;
@@ -67,18 +78,17 @@ class FileText {
  public:
   struct Decoding {
     bool unpack = false;
-    bool transcode = false;
-    bool marked = false;  ///< else UTF-16 is still transcoded if it has a byte order mark
+    TextDecoder::Options text = {};
   };
   static constexpr std::size_t kTailBytes = 1024;
 
   /// Reads no further than `size` bytes of the file, which must outlive the result.
-  [[nodiscard]] static Result<FileText> open(const OpenFile& file, Decoding decoding,
+  [[nodiscard]] static Result<FileText> open(const OpenFile& file, const Decoding& decoding,
                                              std::int64_t size = INT64_MAX);
 
   [[nodiscard]] bool packed() const { return unpacker_ != nullptr; }
   /// Whether positions are those of the file.
-  [[nodiscard]] bool plain() const { return !unpacker_ && !transcoder_; }
+  [[nodiscard]] bool plain() const { return !unpacker_ && !decoder_; }
   [[nodiscard]] std::int64_t position() const { return position_; }
   [[nodiscard]] std::int64_t file_position() const { return read_; }
 
@@ -91,6 +101,11 @@ class FileText {
   [[nodiscard]] Result<std::string> skip_to(std::int64_t position, Sample* all = nullptr);
   /// After read() has returned 0: an error if the text is cut off inside a compressed block.
   [[nodiscard]] Result<void> end() const { return unpacker_ ? unpacker_->end() : Result<void>(); }
+  /// As those of TextDecoder.
+  [[nodiscard]] std::string doubt() const { return decoder_ ? decoder_->doubt() : std::string(); }
+  [[nodiscard]] bool holds_back() const { return decoder_ && decoder_->holds_back(); }
+  /// The file is finished, so that its last bytes are converted even if they are incomplete.
+  void set_finished() { finished_ = true; }
 
  private:
   FileText(const OpenFile& file, std::int64_t size) : file_(&file), size_(size) {}
@@ -102,8 +117,9 @@ class FileText {
   std::int64_t read_ = 0;
   std::int64_t position_ = 0;
   std::unique_ptr<Unpacker> unpacker_;
-  std::optional<JsonTranscoder> transcoder_;
+  std::optional<TextDecoder> decoder_;
   Buffer transcoded_;  ///< not returned yet
+  bool finished_ = false;
 };
 
 }  // namespace spool

@@ -1,18 +1,13 @@
 #pragma once
-/// Decides which of the files on disk are the ones already read, and which are new.
-///
-/// A file with a known identity (FileId) is the same file if it still has the text that was stored.
-/// A tracked file that has lost its identity continues in an unknown file that begins with that
-/// text, whatever its name. While the original exists, a copy is a new file, unless it is
-/// compressed or named as a rotation of it: those take a while to make.
+/// Keeps the list of tracked files. A look observes the files, lets decide_identities() give a
+/// verdict for each, tells the user what needs telling, and only then applies the verdicts.
 
 #include <functional>
 #include <set>
-#include <span>
 #include <string>
 #include <vector>
 
-#include "files/file_finder.h"
+#include "files/disk_evidence.h"
 #include "runtime/account.h"
 
 namespace spool {
@@ -20,20 +15,23 @@ namespace spool {
 class FileTracker {
  public:
   struct Options {
-    std::vector<std::string> arguments;
-    std::string state;
+    FileFinder::Options finder;
     FileText::Decoding decoding;
     bool whole = false;  ///< each file is one record, so a grown file is a new one
-    bool follow = false;
-    bool quiet = false;
+    std::optional<std::int64_t> settle_ms;
     Account* account = nullptr;
-    Notice say;
   };
-  FileTracker(Options options, std::vector<TrackedFile> files);
+  /// When the job and its latest run began, in nanoseconds since 1970.
+  struct Times {
+    std::int64_t job_ns = 0;
+    std::int64_t run_ns = 0;
+  };
+  /// `earlier` is nullopt for the first run of a job.
+  FileTracker(Options options, std::vector<TrackedFile> files, std::optional<Times> earlier);
 
   /// Fails if a named file cannot be read.
   [[nodiscard]] Result<void> check();
-  /// Updates files(), and returns those that may have new text, in the order to read them.
+  /// Updates files(), and returns those that the command line covers, in the order to read them.
   [[nodiscard]] Result<std::vector<TrackedFile*>> look();
   /// The same at the cost of only these files, which were written to and not moved. nullopt if
   /// they did more than grow, so that look() is needed.
@@ -43,13 +41,23 @@ class FileTracker {
   void forget(const std::function<bool(const TrackedFile&)>& which);
   /// In the order in which they were first seen.
   [[nodiscard]] std::vector<TrackedFile>& files() { return files_; }
+  /// The sources of the files that were added since the last call. A forgotten file may have had
+  /// the same.
+  [[nodiscard]] std::vector<std::int32_t> take_added() { return std::exchange(added_, {}); }
   [[nodiscard]] std::vector<Error> take_unreadable() { return finder_.take_unreadable(); }
   /// The file that was rotated away from the home of this one, if there is one.
   [[nodiscard]] const TrackedFile* predecessor(const TrackedFile& file) const;
+  /// Whether the last look has passed over a named copy of it, which would be new without it.
+  [[nodiscard]] bool has_named_copy(const TrackedFile& file) const {
+    return copied_.contains(file.path);
+  }
   [[nodiscard]] Account& account() const { return *options_.account; }
   [[nodiscard]] const FileFinder& finder() const { return finder_; }
+  [[nodiscard]] Times times() const { return times_; }
 
-  [[nodiscard]] FileText::Decoding decoding(const std::string& path, bool at_home) const;
+  [[nodiscard]] FileText::Decoding decoding(const TrackedFile& file) const {
+    return evidence_.decoding(file.path, file.path == file.home);
+  }
   /// Whether a file that has just appeared with this `start` may be about to replace another one,
   /// as with sed -i. A follower then waits a moment.
   [[nodiscard]] bool may_be_draft(const TrackedFile& file, std::string_view start) const;
@@ -57,62 +65,31 @@ class FileTracker {
   [[nodiscard]] bool is_closed(const TrackedFile& file, const OpenFile& open) const;
 
  private:
-  /// What a look has found out about a tracked file.
-  struct Match {
-    const FoundFile* at = nullptr;
-    bool lost = false;  ///< its identity leads to no file, or to other content
-    bool overwritten = false;
-    bool held = false;              ///< it is being written again, and cannot be compared yet
-    std::optional<Sample> shorter;  ///< all of a copy that ends before the stored text does
-    std::string shorter_tail;
-  };
-  struct Look {
-    FoundFiles found;
-    std::vector<Match> matches;
-    std::vector<const FoundFile*> unknown;    ///< oldest first
-    std::multimap<Sample, std::size_t> lost;  ///< files by their heads
-    std::vector<std::size_t> away;            ///< files that their identity has not found at home
-    std::vector<const FoundFile*> fresh;
-    std::vector<std::pair<const FoundFile*, const FoundFile*>> twins;  ///< copy and original
-  };
-  struct Opened {
-    std::shared_ptr<OpenFile> file;
-    FileText text;
-  };
-
-  void index();
-  /// Places in `files_`, in ascending order.
-  [[nodiscard]] std::span<const std::uint32_t> with_home(std::string_view home) const;
-  [[nodiscard]] Result<Opened> open(const FoundFile& found) const;
-  [[nodiscard]] Result<std::string> start_of(const FoundFile& found, std::size_t bytes) const;
-  [[nodiscard]] Result<bool> holds(const FoundFile& found, const TrackedFile& file,
-                                   bool exactly) const;
-  [[nodiscard]] bool is_backup(const Look& look, const FoundFile& found) const;
-  [[nodiscard]] Result<void> match_identities(Look& look);
-  [[nodiscard]] Result<bool> match_content(Look& look, const FoundFile& found) const;
-  [[nodiscard]] Result<bool> match_short_copy(Look& look, const FoundFile& found) const;
-  [[nodiscard]] Result<const FoundFile*> original_of(const Look& look, const std::string& home,
-                                                     const FoundFile& found) const;
-  [[nodiscard]] Result<const FoundFile*> packed_from(const Look& look,
-                                                     const FoundFile& found) const;
-  void report_strangers(const Look& look) const;
-  [[nodiscard]] std::optional<TrackedFile> as_new(const Look& look, const FoundFile& found) const;
-  [[nodiscard]] Result<bool> is_being_rewritten(Look& look, const FoundFile& found) const;
-  [[nodiscard]] Result<void> match(Look& look);
   [[nodiscard]] bool still_valid(const FoundFiles& first, const FoundFiles& later) const;
-  [[nodiscard]] Result<void> report(const Look& look, const TrackedFile& file,
-                                    const Match& match) const;
-  void apply(Look& look, const FoundFiles& later);
-  void add_fresh(std::vector<TrackedFile> fresh);
+  [[nodiscard]] Result<void> report(const FileSnapshot& snapshot, const TrackedFile& file,
+                                    const TrackedVerdict& verdict);
+  [[nodiscard]] Result<void> report_loss(const FileSnapshot& snapshot, const TrackedFile& file,
+                                         const TrackedVerdict& verdict);
+  void report(const FoundVerdict& verdict);
+  void place(TrackedFile& file, const FoundFile& at, const FoundFiles& later);
+  [[nodiscard]] TrackedFile make_entry(const FoundVerdict& verdict, const FoundFiles& later);
+  void apply(TrackedFile& file, const TrackedVerdict& verdict, const FileSnapshot& snapshot,
+             const FoundFiles& later);
+  void apply(const Identities& identities, const FileSnapshot& snapshot, const FoundFiles& later);
+  void add_entries(std::vector<TrackedFile> entries);
+  [[nodiscard]] std::vector<TrackedFile*> in_reading_order(const FileSnapshot& snapshot);
 
   const Options options_;
   FileFinder finder_;
   std::vector<TrackedFile> files_;
-  std::vector<std::uint32_t> by_home_;  ///< places in `files_`
-  std::vector<std::size_t> seen_;       ///< hashes of the last look's paths, sorted
-  std::set<FileVersion> passed_;        ///< unknown files that are neither new nor tracked
-  std::set<FileId> reported_;           ///< copies that were skipped with a notice
-  bool looked_ = false;
+  HomeIndex homes_{files_};
+  DiskEvidence evidence_;
+  Times times_;
+  IdentityRules rules_;
+  std::vector<std::size_t> seen_;  ///< hashes of the last look's paths, sorted
+  std::vector<std::int32_t> added_;
+  std::set<std::string> copied_;
+  std::set<std::pair<FileId, FoundVerdict::Reason>> reported_;
 };
 
 }  // namespace spool

@@ -3,66 +3,131 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
+#include "files/file_finish.h"
 #include "files/file_text.h"
 #include "format/framing.h"
 
 namespace spool {
 
+/// Why a file's records may not have all that its text says. The numbers are saved.
+enum class Doubt : std::uint8_t {
+  kNone = 0,
+  kHeaderOnly = 1,  ///< the only one that later text can clear
+  kSkippedRecord = 2,
+  kPartialDeadLetter = 3,
+  kGuessedForm = 4,
+  kDroppedField = 5,
+  kEncoding = 6,
+  kExpired = 7,
+  kUnreadByProgram = 8,
+  kSkippedDoubtful = 9,
+  kSplitRecord = 10,
+  kOlderRelease = 11,
+};
+
+/// The numbers of its enums are saved.
 struct TrackedFile {
   static constexpr std::size_t kLeadBytes = 256;
   static constexpr std::size_t kHeadBytes = std::size_t{64} << 10;
+  static constexpr std::int64_t kNever = INT64_MAX;
+
+  enum class Place : std::uint8_t {
+    kHome = 0,
+    kRotated = 1,   ///< it is not at its home, or its origin is a link that leads elsewhere now
+    kReplaced = 2,  ///< the file at its home is too short so far to be compared with it
+    kGone = 3,
+  };
+  enum class Progress : std::uint8_t {
+    kUnread = 0,     ///< this version may have text that is not stored
+    kStored = 1,     ///< all of this version is
+    kLeaving = 2,    ///< and --after is disposing of it; it is forgotten once it is gone
+    kAbandoned = 3,  ///< it is bad, and was renamed so that no argument matches it
+    // These are saved as kUnread.
+    kHeldBack = 4,  ///< its last record is unfinished
+    kRefused = 5,   ///< this version has an error, and the user was told
+    kWaiting = 6,   ///< it may continue the file that it replaced, once it is long enough
+  };
+  /// How much of the stored text was compared with this version.
+  enum class Checked : std::uint8_t { kAllText = 0, kSamples = 1 };
+  enum class Scope : std::uint8_t {
+    kDormant,   ///< the command line does not cover it
+    kFollowed,  ///< it covers a name that the file had
+    kNamed,     ///< it covers the present name
+  };
 
   std::int32_t source = 0;  ///< for ResumingProducer
-  std::string name;         ///< as the user gave it
-  std::string origin;       ///< its absolute form
-  std::string home;         ///< where that name led; rotation moves the file away from there
-  std::string path;         ///< where it was last seen
-  FileVersion version;      ///< as it was last seen; no id once its content was overwritten
-  /// Rotated files of its home that are older than this predate the first run, and are not loaded.
+  Place place = Place::kHome;
+  Progress progress = Progress::kUnread;
+  Checked checked = Checked::kAllText;
+  Doubt doubt = Doubt::kNone;
+  std::string name;     ///< as the user gave it
+  std::string origin;   ///< its absolute form
+  std::string home;     ///< where that name led; rotation moves the file away from there
+  std::string path;     ///< where it was last seen
+  FileVersion version;  ///< as it was last seen; no id once its content was overwritten
+  LastChange last_change;
+  /// Rotated files of its home that are older than this predate the job, and are not loaded.
   std::int64_t since_ns = 0;
-  bool gone = false;
-  bool done = false;  ///< all of this version is stored
 
   Sample stored;  ///< of all the text that has become records; its size is the position
   Sample lead;    ///< of the first line, up to kLeadBytes
   Sample head;    ///< of up to kHeadBytes at the start; saved before the first record is sent
   Sample tail;    ///< of the last bytes of `stored`
+  Sample copied;  ///< of a rotated copy, all of which was compared with this file
+  /// The bytes of `stored` that are in a record, in a whole dead letter, or framing.
+  std::int64_t accounted = 0;
   Framer::Mark mark;
   std::string dialect;
   /// Where a record was ended by a pause or a rotation, and not by the text. It is saved before
   /// that record is sent, so that a rerun ends it at the same place.
   std::int64_t cut = 0;
-  /// What --after may do with it.
-  enum class Fate : std::uint8_t {
-    kStored,   ///< each record so far is in a topic
-    kLacking,  ///< one may not be, so the file stays
-    kLeaving,  ///< it is being disposed of, and is forgotten once it is gone
-  };
-  Fate fate = Fate::kStored;
 
   // Not saved.
   std::shared_ptr<OpenFile> open;  ///< with -f, so that it can be finished wherever it is moved
-  bool wanted = false;             ///< the command line covers it
-  bool verified = false;           ///< this process has checked its content
-  bool fresh = false;              ///< its source may have belonged to a forgotten file
-  bool superseded = false;         ///< its origin is a link that leads elsewhere now
-  bool twinned = false;            ///< a copy of it was skipped, and would be new without it
-  bool skips = false;              ///< --skip-existing has yet to pass over its text
-  bool inspected = false;
-  bool failed = false;          ///< this version is not to be read, and the user was told
-  bool stalled = false;         ///< its unfinished last record waits for more text
-  bool noticed = false;         ///< and the user was told
-  std::int64_t changed_ms = 0;  ///< when this process saw a new version, by the steady clock
+  Scope scope = Scope::kDormant;
+  /// By the steady clock: until then, a follower has nothing to do for this version.
+  std::int64_t due_ms = 0;
 
   [[nodiscard]] static Sample lead_of(std::string_view start);
-  [[nodiscard]] bool rotated() const { return gone || superseded || path != home; }
-  /// Whether it has not changed for that long.
-  [[nodiscard]] bool idle_for(std::int64_t ms) const;
+  [[nodiscard]] bool wanted() const { return scope != Scope::kDormant; }
+  [[nodiscard]] bool rotated() const { return place != Place::kHome; }
+  [[nodiscard]] bool gone() const { return place == Place::kGone; }
+  [[nodiscard]] bool done() const {
+    return progress == Progress::kStored || progress == Progress::kLeaving;
+  }
+  /// Whether records of it may be in the target.
+  [[nodiscard]] bool begun() const { return head.bytes > 0 || stored.bytes > 0; }
+  /// Whether `now` may have other text than `version`. A rename or a chmod is no change.
+  [[nodiscard]] bool is_changed(const FileVersion& now, const std::string& now_path) const;
+  /// Takes the version and the path that a look has found.
+  void observe(const FileVersion& now, const std::string& now_path);
+  /// Keeps the first doubt that cannot be cleared.
+  void cast_doubt(Doubt why);
+  void check_invariants() const;
 
   [[nodiscard]] std::string note() const;
-  [[nodiscard]] static std::optional<TrackedFile> from_note(const std::string& note);
+  /// `old_proof`: whether, with this command's options, the verdict of an older release that all
+  /// records are stored is a proof.
+  [[nodiscard]] static std::optional<TrackedFile> from_note(const std::string& note,
+                                                            bool old_proof);
+};
+
+/// Finds tracked files by their homes. Borrows them.
+class HomeIndex {
+ public:
+  explicit HomeIndex(const std::vector<TrackedFile>& files) : files_(files) { update(); }
+  /// After the files or their homes have changed.
+  void update();
+  /// Their places in the vector, in ascending order.
+  [[nodiscard]] std::span<const std::uint32_t> with(std::string_view home) const;
+
+ private:
+  const std::vector<TrackedFile>& files_;
+  std::vector<std::uint32_t> order_;
 };
 
 }  // namespace spool

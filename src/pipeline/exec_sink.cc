@@ -238,8 +238,11 @@ Result<void> ExecSink::start_jobs() {
 void ExecSink::check_input_was_read(Job& job) {
   const std::int64_t count = job.count();
   const auto [read, exactly] = job.records_within(job.written - job.command->unread());
-  if (count == 1 || read + (exactly ? 0 : 1) >= count) return;
+  if (read == count) return;
   const bool again = read > 0 && exactly;
+  if (!again && context_.reads_files())
+    context_.upstream->on_unread(job.first() + read, job.next());
+  if (count == 1 || (read + 1 == count && !exactly)) return;
   if (again) job.limit(read);
   if (again && std::exchange(told_unread_, true)) return;
   context_.common.say(

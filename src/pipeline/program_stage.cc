@@ -328,6 +328,11 @@ Result<void> ProgramStage::checkpoint(Save save) {
                                                               : Result<void>();
 }
 
+void ProgramStage::discard() {
+  target_->discard();
+  if (phase_ == Phase::kRunning) stop();
+}
+
 Result<void> ProgramStage::finish() {
   if (phase_ == Phase::kRunning) {
     Workers& w = *workers_;

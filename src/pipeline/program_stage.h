@@ -55,7 +55,15 @@ class ProgramStage final : public Producer {
     const InputQueue::Run& run = all_->run_of(offset);
     return {*run.file, run.line + (offset - run.first)};
   }
+  [[nodiscard]] std::int32_t source_of(Offset offset) const {
+    return all_->run_of(offset).origin.source;
+  }
+  /// Appends a note to ResumeFile::next. It is saved before any further results are stored.
+  void add_note(const std::string& text) {
+    if (target_status_) note(commits_->add_note(text));
+  }
   [[nodiscard]] bool program_failed() const { return !program_status_ && target_status_; }
+  [[nodiscard]] const Error& failure() const { return program_status_.error(); }
   /// This run only catches up with a failure, so the next one needs a program too.
   void leave_unfinished() { commits_->unfinished = true; }
   /// Records that were sent, and whose results are not stored.
@@ -85,6 +93,8 @@ class ProgramStage final : public Producer {
   Result<void> commit_transaction(const TransactionOffsets* offsets) override {
     return target_->commit_transaction(offsets);
   }
+  /// Also ends the program.
+  void discard() override;
   Result<void> close() override { return target_->close(); }
 
  private:

@@ -222,6 +222,17 @@ void StageCommits::defer_checkpoint() {
   deferred_.push_back(std::move(now));
 }
 
+Result<void> StageCommits::add_note(const std::string& text) {
+  if (file_ == nullptr || (!file_->next.notes.empty() && file_->next.notes.back() == text))
+    return {};
+  file_->next.notes.push_back(text);
+  saved_.notes.push_back(text);
+  for (Checkpoint& checkpoint : deferred_)
+    checkpoint.notes.push_back(text);
+  TRY(save(Producer::Save::kBeside));
+  return target_.await_checkpoint();
+}
+
 bool StageCommits::has_due_checkpoint() const {
   return !deferred_.empty() &&
          std::ranges::equal(queue_.lanes, deferred_.front().ends, [](const auto& lane, Offset end) {

@@ -53,6 +53,8 @@ class StageCommits {
                                     const Consumer::CommitTarget& target);
   /// Keeps ResumeFile::next as it is now, until all that is queued by now is committed.
   void defer_checkpoint();
+  /// Adds the note to the saved checkpoint too, and to those that wait.
+  [[nodiscard]] Result<void> add_note(const std::string& text);
   [[nodiscard]] bool has_due_checkpoint() const;
   [[nodiscard]] Result<void> save(Producer::Save save);
   /// Whether the last checkpoint is before a record whose results are stored.

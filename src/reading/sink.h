@@ -35,6 +35,8 @@ struct Upstream {
   // Set where the records come from files.
   std::optional<FramingOptions> framing;  ///< of the results
   std::function<std::pair<std::string, std::int64_t>(Offset)> file_and_line;
+  /// A command has succeeded without reading all of the records [from, to).
+  std::function<void(Offset from, Offset to)> on_unread;
 };
 
 /// What the loop shares with its sink.

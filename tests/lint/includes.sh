@@ -10,7 +10,7 @@ if files 'cmd/*' | xargs grep -n 'rd_kafka_\|librdkafka/'; then
 	echo "cmd must not use librdkafka"
 	exit 1
 fi
-if files 'lib/*.cc' 'lib/*.h' 'src/*.cc' 'src/*.h' | xargs grep -nE '\bArgs\b[&;]'; then
+if files 'lib/*.cc' 'lib/*.h' 'src/*.cc' 'src/*.h' | xargs grep -nE '\bArgs\b(&[^&]|;)'; then
 	echo "only cmd may know the command line"
 	exit 1
 fi

@@ -2,6 +2,7 @@
 """Random histories of a log's files, with runs of produce --resume and kills between the steps.
 
 Invariant: every line is stored once; or it was destroyed unread, and a report names its file.
+A line is stored again only after a notice that a file begins like another.
 SPOOL_SEEDS=A-B selects the histories."""
 
 import gzip
@@ -155,6 +156,8 @@ class History:
         self.load()
         stored = subprocess.check_output([SPOOL, "consume", "-d", self.top / "d", "t"]).split(b"\n")[:-1]
         wanted = [b"line %d" % n for n in range(self.lines) if n not in self.destroyed]
+        if any("begins like" in step for step in self.steps):
+            stored = set(stored)
         assert sorted(stored) == sorted(wanted), (len(stored), len(wanted), self.steps)
 
 

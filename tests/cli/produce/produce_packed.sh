@@ -1,5 +1,6 @@
 #!/bin/sh
 # produce unpacks named gzip and zstd files, and warns of what it or retention would spoil.
+# ctest: sample
 # shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
 need gzip zstd

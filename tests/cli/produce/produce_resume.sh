@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: threads long
+# ctest: threads long sample
 # produce --resume stores each record of each file once, whatever happens to the files between runs.
 # shellcheck source=../common.sh
 . "$(dirname "$0")/../common.sh"
@@ -264,7 +264,7 @@ load f --input json
 expect_status 4
 expect_err_has 'other framing options'
 rm state
-load f --transaction
+load f --report
 expect_status 2
 run spool produce mistakes state --resume f
 expect_status 4

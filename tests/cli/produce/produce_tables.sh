@@ -1,5 +1,6 @@
 #!/bin/sh
 # Tables as their writers make them: typed columns, no header, escapes, and rotations.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 printf 'id,price,paid,note\n007,1.50,T,1\n8,,no,\n9,x,1,\n' >in.csv

@@ -1,0 +1,102 @@
+/// What ProduceLoop does with a bad record: it stops, skips it, or stores a dead letter.
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "produce/bad_records.h"
+#include "produce/produce_loop.h"
+
+namespace spool {
+namespace {
+
+/// Attempts that may send a dead letter in place of a record that a broker has refused.
+constexpr int kRefusedLettersMax = 20;
+
+}  // namespace
+
+/// Whether an earlier attempt has counted this bad record.
+bool ProduceLoop::is_counted() {
+  if (!numbers_) return false;
+  const std::int32_t source = numbers_->upcoming().first;
+  const auto earlier = skipped_earlier_.find(source);
+  if (earlier != skipped_earlier_.end() && framer_.position() <= earlier->second) return true;
+  if (earlier != skipped_earlier_.end()) skipped_earlier_.erase(earlier);
+  run_.skipped[source] = framer_.position();
+  return false;
+}
+
+Result<void> ProduceLoop::on_skip(Error why) {
+  if (skips_) return {};
+  if (dead_letters_ != nullptr) {
+    bad_ = std::move(why);
+    return {};
+  }
+  if (!account_.strict()) cast_doubt(Doubt::kSkippedRecord);
+  if (is_counted()) return {};
+  account_.take();
+  return account_.skip(Account::Cause::kBadInput, std::move(why));
+}
+
+void ProduceLoop::collect_bad_text(std::string_view text) {
+  // The first piece may begin with blanks, and the last end in a delimiter.
+  const std::size_t most = options_.framing.record_bytes_max + options_.framing.delimiter.size();
+  bad_text_ += bad_bytes_ == 0
+                   ? text
+                   : text.substr(0, most + Input::kReadBytes -
+                                        std::min(bad_text_.size(), most + Input::kReadBytes));
+  bad_bytes_ += text.size();
+}
+
+/// Sends the text of the record that `bad_` is about to the dead-letter topic.
+Result<ProduceLoop::Flow> ProduceLoop::set_aside() {
+  Error why = *std::exchange(bad_, std::nullopt);
+  const std::string text = std::exchange(bad_text_, {});
+  const bool whole = std::exchange(bad_bytes_, 0) == text.size();
+  TRY(stop_if_failed_here());
+  // The program's stage names the place by itself.
+  if (const std::string place = framer_.place() + ": ";
+      program_ != nullptr && why.context.starts_with(place))
+    why.context.erase(0, place.size());
+  const TopicProducer& limits =
+      program_ != nullptr ? *program_->target().topics().at(dead_letters_->name()) : *dead_letters_;
+  DeadLetter letter(text, whole, options_.framing, limits, source_name_, framer_.position().first,
+                    why);
+  if (numbers_ && run_.restarts.refusals.contains(numbers_->upcoming()) &&
+      ++run_.refused_letters[numbers_->upcoming()] > kRefusedLettersMax)
+    return fail(Errc::kConflict, fmt::format("{}; '{}' does not take it either", why.message(),
+                                             dead_letters_->name()));
+  // An empty letter in JSON is for an array that has lost its end.
+  if (letter.truncated || (letter.record.value->empty() && framer_.transcodes()))
+    cast_doubt(Doubt::kPartialDeadLetter);
+  const PartitionId partition = dead_letters_->info().partitions.front();
+  const bool stored =
+      numbers_ && dead_letters_->stored_ahead(numbers_->upcoming().first, partition) >=
+                      numbers_->upcoming().second;
+  if (program_ == nullptr && !stored && !is_counted()) {
+    account_.take();
+    account_.dead_letter();
+    if (numbers_) run_.unsaved_letters.push_back(numbers_->upcoming());
+    forget_saved_letters();
+    if (account_.totals().dead_lettered == 1 && !common_.quiet)
+      say(fmt::format("{}; sending it, and further bad records, to '{}'", why.message(),
+                      dead_letters_->name()));
+  }
+  // Each record number stands for one choice of the partitioner.
+  if (numbers_ && !std::exchange(chose_partition_, false))
+    (void)topic_->partition_for(std::nullopt);
+  const bool sent = numbers_ ? numbers_->send(*dead_letters_, partition, letter.record)
+                             : dead_letters_->send(partition, letter.record);
+  return sent ? Flow::kOn : Flow::kStop;
+}
+
+void ProduceLoop::forget_saved_letters() {
+  for (auto& letters = run_.unsaved_letters; !letters.empty(); letters.pop_front()) {
+    const auto& saved = producer_.resume_file()->state.done.sources;
+    const auto [source, number] = letters.front();
+    if (source >= std::ssize(saved) || saved[static_cast<std::size_t>(source)].next <= number)
+      break;
+  }
+}
+
+}  // namespace spool

@@ -1,0 +1,618 @@
+#include "files/file_identity.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <tuple>
+
+#include "base/check.h"
+#include "files/file_kinship.h"
+#include "files/file_names.h"
+
+namespace spool {
+namespace {
+
+/// Whether `found` begins with all that is known of the text of `file`, or `exactly` is that text.
+Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
+                        FileEvidence& evidence) {
+  TRY_ASSIGN(const std::string_view start, evidence.start(found, file.head.bytes));
+  if (!file.head.begins(start)) return false;
+  if (file.stored.bytes == 0 || (file.stored == file.head && !exactly)) return true;
+  TRY_ASSIGN(const auto compared, evidence.compare(found, file.stored));
+  return exactly ? compared.kind == FileEvidence::Comparison::Kind::kEqual
+                 : compared.begins_with_it();
+}
+
+/// Whether `found` was last written before `original` was made, and so is no copy of it. That does
+/// not show if a sender has set the original's time.
+bool predates(const FoundFile& found, const FoundFile& original) {
+  const FileVersion& v = original.version;
+  return v.id.has_birth() && v.modified_ns >= v.id.birth &&
+         found.version.modified_ns < v.id.birth && !has_same_time(found.version, v);
+}
+
+class IdentityDecision {
+ public:
+  IdentityDecision(const std::vector<TrackedFile>& files, const HomeIndex& homes,
+                   const FileSnapshot& snapshot, const IdentityRules& rules, FileEvidence& evidence)
+      : files_(files), homes_(homes), snapshot_(snapshot), rules_(rules), evidence_(evidence) {}
+
+  Result<Identities> run() && {
+    TRY(match_identities());
+    index_lost_files();
+    for (const Reason reason :
+         {Reason::kRotation, Reason::kShortCopy, Reason::kNewcomer, Reason::kBackup})
+      TRY(continue_lost_files(reason));
+    // Judging one may add another.
+    for (std::size_t i = 0; i < unknown_.size(); ++i)
+      TRY(judge_unknown(*unknown_[i]));
+    check_invariants();
+    return std::move(out_);
+  }
+
+ private:
+  using Kind = TrackedVerdict::Kind;
+  using Reason = TrackedVerdict::Reason;
+  using Loss = TrackedVerdict::Loss;
+  using Why = FoundVerdict::Reason;
+
+  [[nodiscard]] TrackedVerdict& verdict_of(const TrackedFile& file) {
+    return out_.tracked[static_cast<std::size_t>(&file - files_.data())];
+  }
+  /// The tracked file that is found there, if any.
+  [[nodiscard]] const TrackedFile* owner_of(const FoundFile& found) const {
+    const auto owner = owners_.find(&found);
+    return owner == owners_.end() ? nullptr : owner->second;
+  }
+
+  [[nodiscard]] bool is_backup(const FoundFile& found) const;
+  [[nodiscard]] bool may_be_renamed(const TrackedFile& file, const FoundFile& found) const;
+  [[nodiscard]] Result<void> match_identities();
+  void index_lost_files();
+  void add_lost_file(const TrackedFile& file, const FoundFile* restored_home);
+  [[nodiscard]] std::vector<const LostFile*> lost_relatives(const FoundFile& found) const;
+  [[nodiscard]] Reason may_continue(const LostFile& lost, const FoundFile& found, Reason wanted);
+  [[nodiscard]] Result<bool> is_short_copy(const TrackedFile& file, const FoundFile& found);
+  [[nodiscard]] Result<void> continue_lost_files(Reason reason);
+  void continue_in(const TrackedFile& file, const FoundFile& found, Reason reason);
+  void disown(const FoundFile& found);
+
+  [[nodiscard]] Result<void> judge_unknown(const FoundFile& found);
+  [[nodiscard]] FoundVerdict find_family(const FoundFile& found) const;
+  [[nodiscard]] Result<bool> must_wait(const FoundFile& found);
+  [[nodiscard]] Result<const FoundFile*> packed_original(const FoundFile& found);
+  [[nodiscard]] Result<const FoundFile*> temporary_original(const FoundFile& found,
+                                                            const std::string& home);
+  [[nodiscard]] Result<bool> judge_rotated_copy(FoundVerdict& verdict, const std::string& home);
+  [[nodiscard]] bool is_unseen_rotation(const FoundVerdict& verdict, const std::string& home);
+  void report_if_stranger(const FoundFile& found);
+  [[nodiscard]] Result<void> note_likeness(FoundVerdict& verdict);
+  void pass_over(const FoundFile& found, Why why, std::string other);
+  void check_invariants() const;
+
+  const std::vector<TrackedFile>& files_;
+  const HomeIndex& homes_;
+  const FileSnapshot& snapshot_;
+  const IdentityRules& rules_;
+  FileEvidence& evidence_;
+  Identities out_;
+  std::map<const FoundFile*, const TrackedFile*> owners_;
+  /// Oldest first. It includes the files of entries that have nothing stored, which may yet turn
+  /// out to be another file.
+  std::vector<const FoundFile*> unknown_;
+  std::set<const TrackedFile*> moved_away_;  ///< out of sight, so that no other file continues them
+  std::vector<LostFile> lost_;
+  /// Places in `lost_`: by the unpacked home and path, by the base name of the home, by the head.
+  std::multimap<std::string, std::size_t, std::less<>> lost_by_path_;
+  std::multimap<std::string, std::size_t, std::less<>> lost_by_name_;
+  std::map<Sample, const TrackedFile*> lost_by_head_;
+  /// By their stems, the homes whose files have left them in this look.
+  std::map<std::string_view, const TrackedFile*> vacated_;
+};
+
+/// An editor renames the old version to a backup, and writes the new one in its place. So a backup
+/// continues a file only if nothing else does, and is never a new one.
+bool IdentityDecision::is_backup(const FoundFile& found) const {
+  const std::string_view base = backup_base(found.path);
+  return is_backup_of(found.path, base) && !found.literal &&
+         (snapshot_.named(base) != nullptr || !homes_.with(base).empty());
+}
+
+/// Without a birth time, a new file may have got the inode of a deleted one.
+bool IdentityDecision::may_be_renamed(const TrackedFile& file, const FoundFile& found) const {
+  return found.path == file.path || found.version.id.has_birth() || file.open ||
+         found.version.has_same_text(file.version) || !found.named() ||
+         is_rotation_name(found.path, file.home);
+}
+
+/// Rule 1.
+Result<void> IdentityDecision::match_identities() {
+  std::map<FileId, const FoundFile*> by_id;  // a file may have several names
+  for (const auto& [path, found] : snapshot_.found)
+    if (const FoundFile*& first = by_id[found.version.id];
+        first == nullptr || (found.named() && !first->named()))
+      first = &found;
+  out_.tracked.resize(files_.size());
+  for (const TrackedFile& f : files_) {
+    TrackedVerdict& verdict = verdict_of(f);
+    verdict.copied = f.copied;
+    const auto same = by_id.find(f.version.id);
+    const bool seen = same != by_id.end();
+    if (seen && !is_backup(*same->second) && may_be_renamed(f, *same->second)) {
+      const FoundFile& found = *same->second;
+      TRY_ASSIGN(const auto checked, check_in_place(f, found, rules_.whole, evidence_));
+      if (checked) {
+        verdict = {.kind = Kind::kSame, .checked = *checked, .at = &found, .copied = f.copied};
+        owners_[&found] = &f;
+        by_id.erase(same);
+        const bool undecided = rules_.first_look || found.version != f.version ||
+                               found.path != f.path ||
+                               f.progress == TrackedFile::Progress::kWaiting;
+        if (!f.begun() && undecided) unknown_.push_back(&found);
+      } else {
+        verdict.loss = Loss::kOverwritten;
+      }
+    }
+    if (verdict.at == nullptr &&
+        (verdict.loss != Loss::kNone || f.gone() || f.wanted() || rules_.first_look)) {
+      verdict.kind = Kind::kLost;
+      if (verdict.loss == Loss::kNone)
+        verdict.loss = f.version.id == FileId() ? Loss::kOverwritten : Loss::kVanished;
+    }
+    if (!seen && verdict.loss == Loss::kVanished && evidence_.exists_elsewhere(f))
+      moved_away_.insert(&f);
+    if (f.wanted() && !f.rotated() && (verdict.at == nullptr || verdict.at->path != f.home))
+      vacated_[stem_of(f.home)] = &f;
+  }
+  for (const auto& [id, found] : by_id)
+    // An empty rotation has nothing to recognize it by, and may be about to get another's text.
+    if (found->version.size > 0 || found->path == found->home) unknown_.push_back(found);
+  const auto age = [](const FoundFile* f) {
+    return std::pair(f->path == f->home, f->version.modified_ns);
+  };
+  // Of rotations within one clock tick, that with the higher number is older.
+  std::ranges::sort(unknown_, [&](const FoundFile* a, const FoundFile* b) {
+    return std::tuple(age(a), b->path.size(), std::string_view(b->path)) <
+           std::tuple(age(b), a->path.size(), std::string_view(a->path));
+  });
+  return {};
+}
+
+void IdentityDecision::index_lost_files() {
+  if (unknown_.empty()) return;
+  std::optional<RestoredHomes> restored;
+  for (const TrackedFile& f : files_) {
+    if (verdict_of(f).kind != Kind::kLost || !f.begun() ||
+        f.progress == TrackedFile::Progress::kLeaving)
+      continue;
+    lost_by_head_[f.head] = &f;
+    if (moved_away_.contains(&f)) continue;
+    if (!f.wanted() && !restored) restored.emplace(files_, snapshot_);
+    add_lost_file(f, f.wanted() ? nullptr : restored->find(f));
+  }
+}
+
+void IdentityDecision::add_lost_file(const TrackedFile& file, const FoundFile* restored_home) {
+  LostFile lost{&file, file.home, file.path};
+  if (restored_home != nullptr && folder_name(restored_home->path) != folder_name(file.home)) {
+    verdict_of(file).restored_home = restored_home;
+    lost.home = restored_home->path;
+    lost.path = folder_name(lost.home) + std::string(base_name(file.path));
+  }
+  for (const std::size_t i : homes_.with(file.home))
+    if (&files_[i] > &file && files_[i].version.size > 0)
+      lost.succeeded_ns =
+          std::min(lost.succeeded_ns.value_or(INT64_MAX), files_[i].version.modified_ns);
+  lost_by_path_.emplace(unpacked_name(lost.home), lost_.size());
+  if (unpacked_name(lost.path) != unpacked_name(lost.home))
+    lost_by_path_.emplace(unpacked_name(lost.path), lost_.size());
+  lost_by_name_.emplace(base_name(lost.home), lost_.size());
+  lost_.push_back(std::move(lost));
+}
+
+/// Those whose names are related to that of `found`, so that no other pair of files is compared.
+std::vector<const LostFile*> IdentityDecision::lost_relatives(const FoundFile& found) const {
+  std::vector<const LostFile*> out;
+  if (lost_.empty()) return out;
+  const auto add = [&](const auto& index, std::string_view key) {
+    for (auto [at, end] = index.equal_range(key); at != end; ++at)
+      out.push_back(&lost_[at->second]);
+  };
+  const std::vector<std::string> homes = rotation_homes(found.path);
+  for (const std::string& home : homes)
+    add(lost_by_path_, home);
+  add(lost_by_path_, backup_base(found.path));
+  const std::string_view plain = unpacked_name(found.path);
+  for (auto at = lost_by_path_.lower_bound(plain);
+       at != lost_by_path_.end() &&
+       (plain == found.path ? at->first == plain : at->first.starts_with(plain));
+       ++at)
+    out.push_back(&lost_[at->second]);
+  if (out.empty() && found.home == found.path)
+    for (const std::string& home : homes)
+      add(lost_by_name_, base_name(home));
+  std::ranges::sort(out);
+  out.erase(std::unique(out.begin(), out.end()), out.end());
+  return out;
+}
+
+/// Text that was written and stored between a copy and a truncation is missing from the copy.
+Result<bool> IdentityDecision::is_short_copy(const TrackedFile& file, const FoundFile& found) {
+  TrackedVerdict& verdict = verdict_of(file);
+  if (rules_.whole || verdict.copied.bytes == 0) return false;
+  TRY_ASSIGN(const auto compared, evidence_.compare(found, verdict.copied));
+  if (compared.kind != FileEvidence::Comparison::Kind::kEqual) return false;
+  verdict.copied_tail = compared.tail;
+  return true;
+}
+
+/// By the names alone. Reason::kRotation as `wanted` includes Reason::kPacked.
+TrackedVerdict::Reason IdentityDecision::may_continue(const LostFile& lost, const FoundFile& found,
+                                                      Reason wanted) {
+  if (is_backup(found) != (wanted == Reason::kBackup)) return Reason::kNone;
+  if (wanted == Reason::kBackup)
+    return lost.was_at_home() && is_backup_of(found.path, lost.home) ? wanted : Reason::kNone;
+  if (wanted == Reason::kShortCopy)
+    return lost.was_at_home() && verdict_of(*lost.file).loss == Loss::kOverwritten &&
+                   is_rotation_name(found.path, lost.home) &&
+                   found.version.modified_ns >= lost.file->since_ns
+               ? wanted
+               : Reason::kNone;
+  const Reason reason = kinship(lost, found);
+  if (reason == Reason::kPacked && lost.path == lost.file->path &&
+      !has_same_time(found.version, lost.file->version) && is_number_reused(lost, snapshot_))
+    return Reason::kNone;
+  return reason == wanted || (reason == Reason::kPacked && wanted == Reason::kRotation)
+             ? reason
+             : Reason::kNone;
+}
+
+/// Rule 2, for one kind of name.
+Result<void> IdentityDecision::continue_lost_files(Reason wanted) {
+  if (lost_.empty()) return {};
+  std::vector<const FoundFile*> left;
+  for (const FoundFile* found : unknown_) {
+    std::vector<const LostFile*> relatives = lost_relatives(*found);
+    std::ranges::stable_sort(relatives, std::greater(), [&](const LostFile* lost) {
+      const TrackedFile& f = *lost->file;
+      return std::tuple(has_same_time(found->version, f.version), !f.gone(), f.stored.bytes);
+    });
+    bool continues = false;
+    for (const LostFile* lost : relatives) {
+      const TrackedFile& f = *lost->file;
+      if (verdict_of(f).kind != Kind::kLost) continue;
+      const Reason reason = may_continue(*lost, *found, wanted);
+      if (reason == Reason::kNone) continue;
+      TRY_ASSIGN(continues, reason == Reason::kShortCopy
+                                ? is_short_copy(f, *found)
+                                : holds_text(*found, f, rules_.whole, evidence_));
+      if (!continues) continue;
+      continue_in(f, *found, reason);
+      break;
+    }
+    if (!continues) left.push_back(found);
+  }
+  unknown_ = std::move(left);
+  return {};
+}
+
+void IdentityDecision::continue_in(const TrackedFile& file, const FoundFile& found, Reason reason) {
+  disown(found);
+  TrackedVerdict& verdict = verdict_of(file);
+  verdict.kind = Kind::kContinued;
+  verdict.reason = reason;
+  verdict.checked = TrackedFile::Checked::kAllText;
+  verdict.at = &found;
+  owners_[&found] = &file;
+}
+
+/// Drops the entry, if any, that was made for a file before its text told what it is.
+void IdentityDecision::disown(const FoundFile& found) {
+  const TrackedFile* const owner = owner_of(found);
+  if (owner == nullptr) return;
+  CHECK(!owner->begun());
+  verdict_of(*owner) = {.kind = Kind::kDropped};
+  owners_.erase(&found);
+}
+
+void IdentityDecision::pass_over(const FoundFile& found, Why why, std::string other) {
+  disown(found);
+  out_.found.push_back({&found, FoundVerdict::Kind::kPassed, why, std::move(other)});
+}
+
+/// Sets `named` and `relative` as far as there are such files.
+FoundVerdict IdentityDecision::find_family(const FoundFile& found) const {
+  FoundVerdict out{&found};
+  std::vector<std::string> homes =
+      found.named() ? std::vector{found.home} : rotation_homes(found.path);
+  if (const TrackedFile* const owner = owner_of(found)) homes = {owner->home};
+  for (const std::string& home : homes) {
+    out.named = found.named() ? &found : snapshot_.named(home);
+    for (const std::size_t i : homes_.with(out.named != nullptr ? out.named->home : home))
+      if (files_[i].wanted()) out.relative = &files_[i];
+    if (out.named != nullptr || out.relative != nullptr) break;
+  }
+  out.tracked = owner_of(found) != nullptr;
+  return out;
+}
+
+/// Whether an editor, cp(1) or a sender is writing a file anew, and has not written enough to
+/// compare.
+Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
+  for (const LostFile* lost : lost_relatives(found)) {
+    const TrackedFile& f = *lost->file;
+    TrackedVerdict& verdict = verdict_of(f);
+    const bool saved = verdict.reason == Reason::kBackup;
+    if ((verdict.kind != Kind::kLost && !saved) || lost->home != found.path ||
+        (lost->path != found.path && !is_backup_of(lost->path, found.path)))
+      continue;
+    // A rotated log's successor never waits, even if spool cannot read that rotation.
+    const auto is_rotation = [&](const FoundFile* other) {
+      return other->version.modified_ns >= f.version.modified_ns && other->path != found.path &&
+             (is_rotation_of(other->path, found.path) ||
+              is_rotation_of(stem_of(other->path), found.path));
+    };
+    if (!saved && std::ranges::any_of(unknown_, is_rotation)) continue;
+    TRY_ASSIGN(const std::string_view start, evidence_.start(found, TrackedFile::kHeadBytes));
+    const auto differs = [&](const Sample& s) {
+      return s.bytes <= std::ssize(start) && !s.begins(start);
+    };
+    const bool short_line =
+        std::ssize(start) < f.lead.bytes && start.find('\n') != std::string_view::npos;
+    if (differs(f.lead) || differs(f.head) || short_line) continue;
+    const bool empty = start.empty();
+    if (std::ssize(start) >= f.head.bytes) {
+      TRY_ASSIGN(const auto compared, evidence_.compare(found, f.stored));
+      if (compared.kind != FileEvidence::Comparison::Kind::kShorter) continue;
+    }
+    TRY_ASSIGN(const bool settling, evidence_.is_settling(found, owner_of(found)));
+    TRY_ASSIGN(const bool written, evidence_.is_being_written(found));
+    if (!(saved && empty) && !settling && !(written && !f.gone())) continue;
+    if (!saved && !f.gone()) verdict.kind = Kind::kReplaced;
+    return true;
+  }
+  return false;
+}
+
+/// The file that `found` is a packed or unpacked copy of, under the same name.
+Result<const FoundFile*> IdentityDecision::packed_original(const FoundFile& found) {
+  const std::string plain(unpacked_name(found.path));
+  const bool packed = plain != found.path;
+  for (const std::string& name :
+       packed ? std::vector{plain} : std::vector{plain + ".gz", plain + ".zst"}) {
+    const FoundFile* const original = snapshot_.at(name);
+    if (original == nullptr || rules_.whole || found.version.size == 0) continue;
+    const TrackedFile* const owner = owner_of(*original);
+    const bool begun = owner != nullptr && owner->begun();
+    // Of two new files the unpacked one is loaded, unless only the other is named.
+    if (!begun && (!packed || (found.named() && !original->named()))) continue;
+    // A log that was packed is followed by a new one under the old name, and a packed one may stay
+    // from the rotation before.
+    if (packed ? predates(found, *original)
+               : owner->home == found.path && !has_same_time(found.version, original->version))
+      continue;
+    TRY_ASSIGN(const auto copy, evidence_.as_copy(found, *original, 0));
+    if (copy) return original;
+  }
+  return static_cast<const FoundFile*>(nullptr);
+}
+
+/// The rotated file that is being packed into `found` from a temporary name.
+Result<const FoundFile*> IdentityDecision::temporary_original(const FoundFile& found,
+                                                              const std::string& home) {
+  const FoundFile* const none = nullptr;
+  if (rules_.whole || unpacked_name(found.path) == found.path) return none;
+  for (const std::size_t i : homes_.with(home)) {
+    const FoundFile* const original = out_.tracked[i].at;
+    if (original == nullptr || original == &found || original->path == home ||
+        is_rotation_name(original->path, home) ||
+        found.version.modified_ns < original->version.modified_ns)
+      continue;
+    TRY_ASSIGN(const auto copy, evidence_.as_copy(found, *original, 0));
+    if (copy) return original;
+  }
+  return none;
+}
+
+/// For a file that is named as a rotation of one that is still at its home, as copytruncate makes
+/// it. True if that has settled what it is.
+Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const std::string& home) {
+  const FoundFile& found = *verdict.file;
+  const FoundFile* const original = snapshot_.at(home);
+  if (original == nullptr || original == &found || rules_.whole || found.version.size == 0 ||
+      !is_rotation_name(found.path, home))
+    return false;
+  const FileId& id = original->version.id;
+  // A copy is younger than its original.
+  if ((id.has_birth() && found.version.id.birth < id.birth) || predates(found, *original))
+    return false;
+  const TrackedFile* owner = owner_of(*original);
+  if (owner != nullptr && (!owner->begun() || verdict_of(*owner).kind != Kind::kSame))
+    owner = nullptr;
+  if (owner != nullptr && found.version.modified_ns < owner->since_ns) return false;
+  TRY_ASSIGN(const auto copy,
+             evidence_.as_copy(found, *original, owner != nullptr ? owner->stored.bytes : 0));
+  TRY_ASSIGN(const bool written, evidence_.is_being_written(found));
+  const bool older = found.version.modified_ns < original->version.modified_ns && !written;
+  if (owner == nullptr) {
+    if (!copy) return false;
+    const bool younger = found.version.modified_ns > original->version.modified_ns;
+    if (written || younger) pass_over(found, Why::kCopy, home);
+    verdict.reason = Why::kBeginsAlike;
+    verdict.other = home;
+    return written || younger;
+  }
+  // If the original was written after the copy and is no longer, it was truncated in between.
+  if (copy && !(copy->whole && older)) {
+    verdict_of(*owner).copied = copy->text;
+    pass_over(found, Why::kCopy, home);
+    return true;
+  }
+  if (found.version.modified_ns < owner->version.modified_ns &&
+      !has_same_time(found.version, owner->version))
+    return false;
+  TRY_ASSIGN(const bool continues, holds_text(found, *owner, false, evidence_));
+  if (!continues) return false;
+  if (original->version.has_same_text(owner->version)) {
+    verdict.reason = Why::kBeginsAlike;
+    verdict.other = home;
+    return false;
+  }
+  // The file at its home was truncated, and has begun anew with the same text.
+  owners_.erase(original);
+  continue_in(*owner, found, Reason::kRotation);
+  verdict_of(*owner).loss = Loss::kOverwritten;
+  lost_by_head_[owner->head] = owner;
+  unknown_.push_back(original);
+  return true;
+}
+
+/// Whether a file that no argument names is a rotation that no run has seen under its first name.
+bool IdentityDecision::is_unseen_rotation(const FoundVerdict& verdict, const std::string& home) {
+  if (!rules_.since_ns || verdict.file->naming == FoundFile::Naming::kExcluded) return false;
+  const std::int64_t since_ns =
+      verdict.relative != nullptr ? verdict.relative->since_ns : *rules_.since_ns;
+  // A file with nothing stored may have been copied and truncated without a trace.
+  const auto stayed = [&](std::size_t i) {
+    const FoundFile* const at = out_.tracked[i].at;
+    return at != nullptr && at->path == home && files_[i].stored.bytes > 0;
+  };
+  const auto same_home = homes_.with(home);
+  return verdict.file->version.modified_ns >= since_ns &&
+         (same_home.empty() || !std::ranges::all_of(same_home, stayed));
+}
+
+/// For a file that is not loaded: names it if it may be a rotation all the same.
+void IdentityDecision::report_if_stranger(const FoundFile& found) {
+  if (!rules_.since_ns || found.naming == FoundFile::Naming::kExcluded) return;
+  const std::string_view name = base_name(found.path);
+  for (std::string_view stem = found.path; stem.size() > found.path.size() - name.size();
+       stem.remove_suffix(1))
+    if (const auto home = vacated_.find(stem);
+        home != vacated_.end() && found.version.modified_ns >= home->second->version.modified_ns &&
+        verdict_of(*home->second).kind != Kind::kReplaced &&
+        name.find_first_of("0123456789") != std::string_view::npos)
+      return pass_over(found, Why::kStranger, home->second->home);
+  if (found.version.modified_ns < rules_.report_since_ns) return;
+  // It may be packed in a way that spool cannot read.
+  for (const std::string_view path : {std::string_view(found.path), stem_of(found.path)})
+    for (const std::string& home : rotation_bases(path))
+      if (found.naming == FoundFile::Naming::kOrphan || snapshot_.named(home) != nullptr)
+        return pass_over(found, Why::kStranger, home);
+}
+
+/// Gives a new file a reason if its text may have been stored from a file that has just left.
+Result<void> IdentityDecision::note_likeness(FoundVerdict& verdict) {
+  if (lost_by_head_.empty() || verdict.reason != Why::kNone) return {};
+  TRY_ASSIGN(const std::string_view start, evidence_.start(*verdict.file, TrackedFile::kHeadBytes));
+  const TrackedFile* alike = nullptr;
+  Sample head;
+  for (auto next = lost_by_head_.lower_bound({1, 0});
+       next != lost_by_head_.end() && next->first.bytes <= std::ssize(start);
+       next = lost_by_head_.lower_bound({head.bytes + 1, 0})) {
+    head.extend(start.substr(static_cast<std::size_t>(head.bytes),
+                             static_cast<std::size_t>(next->first.bytes - head.bytes)));
+    if (const auto same = lost_by_head_.find(head); same != lost_by_head_.end())
+      alike = same->second;
+  }
+  for (const LostFile* lost : lost_relatives(*verdict.file))
+    if (verdict_of(*lost->file).kind == Kind::kLost && !lost->file->gone() &&
+        verdict.file->path != lost->home && lost->file->lead.begins(start))
+      alike = lost->file;
+  if (alike == nullptr) return {};
+  verdict.reason = Why::kBeginsAlike;
+  verdict.other = alike->path;
+  return {};
+}
+
+/// Rules 3 and 4.
+Result<void> IdentityDecision::judge_unknown(const FoundFile& found) {
+  if (is_backup(found)) {
+    if (found.named()) pass_over(found, Why::kBackup, std::string(backup_base(found.path)));
+    return {};
+  }
+  FoundVerdict verdict = find_family(found);
+  TRY_ASSIGN(const bool waits, must_wait(found));
+  if (waits && verdict.tracked) verdict_of(*owner_of(found)).kind = Kind::kWaiting;
+  if (verdict.named == nullptr && verdict.relative == nullptr) {
+    if (!verdict.tracked) report_if_stranger(found);
+    return {};
+  }
+  if (waits) {
+    verdict.kind = FoundVerdict::Kind::kWaiting;
+    out_.found.push_back(std::move(verdict));
+    return {};
+  }
+  const std::string& home = verdict.named != nullptr ? verdict.named->home : verdict.relative->home;
+  const bool loads = found.named() || verdict.tracked || is_unseen_rotation(verdict, home);
+  const FoundFile* original = nullptr;
+  if (loads) {
+    TRY_ASSIGN(original, packed_original(found));
+  }
+  if (loads && original == nullptr) {
+    TRY_ASSIGN(original, temporary_original(found, home));
+  }
+  if (original != nullptr) {
+    pass_over(found, Why::kCopy, original->path);
+    return {};
+  }
+  if (rules_.since_ns || found.named()) {
+    TRY_ASSIGN(const bool settled, judge_rotated_copy(verdict, home));
+    if (settled) return {};
+  }
+  if (!loads) {
+    report_if_stranger(found);
+    return {};
+  }
+  TRY(note_likeness(verdict));
+  out_.found.push_back(std::move(verdict));
+  return {};
+}
+
+/// No file continues two entries, and no entry that has text loses its file without a verdict.
+void IdentityDecision::check_invariants() const {
+  for (std::size_t i = 0; i < files_.size(); ++i) {
+    const TrackedVerdict& verdict = out_.tracked[i];
+    const bool placed = verdict.kind == Kind::kSame || verdict.kind == Kind::kContinued ||
+                        verdict.kind == Kind::kWaiting;
+    CHECK(placed == (verdict.at != nullptr));
+    CHECK(!placed || owner_of(*verdict.at) == &files_[i]);
+    CHECK((verdict.kind == Kind::kContinued) == (verdict.reason != Reason::kNone));
+    CHECK(!files_[i].begun() || (verdict.kind != Kind::kDropped && verdict.kind != Kind::kWaiting));
+    CHECK(verdict.kind != Kind::kUnobserved || !files_[i].wanted());
+  }
+  for (const FoundVerdict& verdict : out_.found)
+    CHECK(verdict.tracked == (owner_of(*verdict.file) != nullptr));
+}
+
+}  // namespace
+
+Result<std::optional<TrackedFile::Checked>> check_in_place(const TrackedFile& file,
+                                                           const FoundFile& found, bool whole,
+                                                           FileEvidence& evidence) {
+  using Checked = TrackedFile::Checked;
+  using Activity = FileEvidence::Activity;
+  if (!file.begun()) return Checked::kAllText;
+  const bool changed = file.is_changed(found.version, found.path);
+  if (!changed && (file.checked == Checked::kAllText ||
+                   !evidence.affords_check(found, file.stored.bytes, Activity::kUnchanged)))
+    return file.checked;
+  const bool grown = changed && !whole && found.version.size > file.version.size;
+  if (grown && file.stored.bytes > file.head.bytes &&
+      !evidence.affords_check(found, file.stored.bytes, Activity::kGrown)) {
+    TRY_ASSIGN(const std::string_view start, evidence.start(found, file.head.bytes));
+    if (!file.head.begins(start)) return std::nullopt;
+    TRY_ASSIGN(const bool same, evidence.has_tail(found, file.stored.bytes, file.tail));
+    return same ? std::optional(Checked::kSamples) : std::nullopt;
+  }
+  TRY_ASSIGN(const bool same, holds_text(found, file, whole, evidence));
+  return same ? std::optional(Checked::kAllText) : std::nullopt;
+}
+
+Result<Identities> decide_identities(const std::vector<TrackedFile>& files, const HomeIndex& homes,
+                                     const FileSnapshot& snapshot, const IdentityRules& rules,
+                                     FileEvidence& evidence) {
+  return IdentityDecision(files, homes, snapshot, rules, evidence).run();
+}
+
+}  // namespace spool

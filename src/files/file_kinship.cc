@@ -1,0 +1,138 @@
+#include "files/file_kinship.h"
+
+#include <algorithm>
+#include <set>
+
+#include "files/file_names.h"
+#include "format/values.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
+constexpr std::ptrdiff_t kDateDigitsMin = 6;
+
+std::string_view plain_name(std::string_view path) {
+  return base_name(unpacked_name(path));
+}
+
+/// As logrotate's olddir makes it. A packed file in another folder is no such rotation.
+bool is_rotation_elsewhere(const FoundFile& found, std::string_view home) {
+  return found.named() && found.home == found.path && plain_name(found.path) != plain_name(home) &&
+         is_rotation_name('/' + std::string(base_name(found.path)),
+                          '/' + std::string(base_name(home)));
+}
+
+/// Whether two folder names differ only in a date, or a part of one.
+bool are_dated_folders(std::string_view a, std::string_view b) {
+  const auto digits = std::ranges::count_if(a, is_digit);
+  return (digits >= kDateDigitsMin || (digits > 0 && std::cmp_equal(digits, a.size())) ||
+          a.find('=') != std::string_view::npos) &&
+         std::ranges::equal(a, b,
+                            [](char x, char y) { return x == y || (is_digit(x) && is_digit(y)); });
+}
+
+/// How many folders two paths have in common at their ends; -1 if the next ones are dated.
+int count_common_folders(std::string_view a, std::string_view b) {
+  for (int common = 0;; ++common) {
+    a = a.substr(0, a.rfind('/'));
+    b = b.substr(0, b.rfind('/'));
+    if (a.empty() || b.empty()) return common;
+    if (base_name(a) != base_name(b))
+      return are_dated_folders(base_name(a), base_name(b)) ? -1 : common;
+  }
+}
+
+}  // namespace
+
+bool LostFile::was_at_home() const {
+  return unpacked_name(path) == unpacked_name(home) || is_backup_of(path, home);
+}
+
+bool is_rotation_name(std::string_view path, std::string_view home) {
+  return is_rotation_of(path, home) || is_rotation_with_extension(path, home);
+}
+
+bool has_same_time(const FileVersion& copy, const FileVersion& original) {
+  return copy.modified_ns == original.modified_ns ||
+         copy.modified_ns == original.modified_ns / kNanosPerSecond * kNanosPerSecond;
+}
+
+TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found) {
+  using Reason = TrackedVerdict::Reason;
+  const std::string_view plain = unpacked_name(found.path);
+  if (plain == unpacked_name(lost.path))
+    return found.path == lost.path && found.path == lost.home ? Reason::kNewcomer : Reason::kPacked;
+  if (plain == unpacked_name(lost.home))
+    return lost.was_at_home() ? Reason::kNewcomer : Reason::kNone;
+
+  const FileVersion& was = lost.file->version;
+  const bool same_time = has_same_time(found.version, was);
+  // A rotation is no older than what was seen of the file, and is made before the file goes.
+  if (!same_time && (found.version.modified_ns < was.modified_ns || lost.file->gone()))
+    return Reason::kNone;
+  const bool rotation =
+      is_rotation_name(found.path, lost.home) || is_rotation_elsewhere(found, lost.home);
+  if (lost.was_at_home()) return rotation ? Reason::kRotation : Reason::kNone;
+  const std::string old_name = '/' + std::string(base_name(lost.path));
+  const std::string home_name = '/' + std::string(base_name(lost.home));
+  // Logback packs a file from a temporary name.
+  if (!is_rotation_name(old_name, home_name))
+    return rotation || (plain != found.path && lost.path.starts_with(plain)) ? Reason::kRotation
+                                                                             : Reason::kNone;
+  const auto before = rotation_number(old_name, home_name);
+  const auto now = rotation_number('/' + std::string(base_name(found.path)), home_name);
+  return rotation && before && now > before &&
+                 (same_time ||
+                  (lost.succeeded_ns && found.version.modified_ns <= *lost.succeeded_ns))
+             ? Reason::kRotation
+             : Reason::kNone;
+}
+
+bool is_number_reused(const LostFile& lost, const FileSnapshot& snapshot) {
+  const auto number = rotation_number(lost.path, lost.home);
+  if (!number || !is_rotation_name(lost.path, lost.home)) return false;
+  const std::string prefix = std::string(stem_of(lost.home)) + '.';
+  for (auto at = snapshot.found.lower_bound(prefix);
+       at != snapshot.found.end() && at->first.starts_with(prefix); ++at) {
+    // A rename, or a packer that keeps the time, leaves the ctime later; a plain restore does not.
+    const FileVersion& v = at->second.version;
+    if (is_rotation_name(at->first, lost.home) && rotation_number(at->first, lost.home) > number &&
+        v.modified_ns > lost.file->version.modified_ns && v.changed_ns > v.modified_ns)
+      return true;
+  }
+  return false;
+}
+
+RestoredHomes::RestoredHomes(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot) {
+  std::set<std::string_view> taken;
+  for (const TrackedFile& f : files) {
+    if (f.wanted()) taken.insert(f.home);
+    Namesakes& same = by_name_[plain_name(f.home)];
+    if (same.tracked_home.empty()) same.tracked_home = f.home;
+    if (folder_name(f.home) != folder_name(std::string(same.tracked_home)))
+      same.several_tracked = true;
+  }
+  for (const FoundFiles* named : {&snapshot.found, &snapshot.absent})
+    for (const auto& [path, file] : *named)
+      if (const auto same = by_name_.find(plain_name(path));
+          same != by_name_.end() && file.home == path && !taken.contains(path))
+        same->second.named.push_back(&file);
+}
+
+const FoundFile* RestoredHomes::find(const TrackedFile& file) const {
+  const Namesakes& same = by_name_.at(plain_name(file.home));
+  // The shell may have expanded a wildcard, so with several such names their folders count too.
+  const int least = same.several_tracked || same.named.size() > 1 ? 1 : 0;
+  const FoundFile* out = nullptr;
+  int most = -1;
+  for (const FoundFile* home : same.named) {
+    const int common = count_common_folders(file.origin, absolute_name(home->name));
+    if (common < std::max<int>(home->wild_folders, least) || common < most) continue;
+    out = common > most ? home : nullptr;
+    most = common;
+  }
+  return out;
+}
+
+}  // namespace spool

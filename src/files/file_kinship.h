@@ -1,0 +1,55 @@
+#pragma once
+/// What names and times alone say about whether one file may continue another. Equal text is never
+/// enough: daily exports, and logs of a job that repeats itself, begin alike.
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "files/file_identity.h"
+
+namespace spool {
+
+/// A tracked file that has lost its identity.
+struct LostFile {
+  const TrackedFile* file = nullptr;
+  // After a move of the job, these are in the new folder.
+  std::string home;
+  std::string path;
+  /// When the next file of its home was last written; its own rotation is no younger.
+  std::optional<std::int64_t> succeeded_ns = {};
+
+  /// Whether it was last seen at its home, packed or not, or as a backup of that.
+  [[nodiscard]] bool was_at_home() const;
+};
+
+/// Reason::kNone if `found` cannot continue it. Never Reason::kShortCopy or Reason::kBackup.
+[[nodiscard]] TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found);
+/// Whether a later rotation has passed the numbered name under which the file was last seen, so
+/// that what is there now is another generation of the log.
+[[nodiscard]] bool is_number_reused(const LostFile& lost, const FileSnapshot& snapshot);
+/// Whether the name is that of a rotation of `home`, with the suffix or the extension last.
+[[nodiscard]] bool is_rotation_name(std::string_view path, std::string_view home);
+/// A packer may keep only the seconds of a file's time.
+[[nodiscard]] bool has_same_time(const FileVersion& copy, const FileVersion& original);
+
+/// Finds where the homes of dormant files are now, if the job was moved or restored. The name and
+/// every folder that a wildcard matched must be the same.
+class RestoredHomes {
+ public:
+  /// Borrows both.
+  RestoredHomes(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot);
+  /// Null unless exactly one fits.
+  [[nodiscard]] const FoundFile* find(const TrackedFile& file) const;
+
+ private:
+  struct Namesakes {
+    std::vector<const FoundFile*> named;
+    std::string_view tracked_home;
+    bool several_tracked = false;
+  };
+  std::map<std::string_view, Namesakes> by_name_;
+};
+
+}  // namespace spool

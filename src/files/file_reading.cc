@@ -1,0 +1,340 @@
+/// How FileLoader reads one file, and decides where its last record ends.
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "files/file_loader.h"
+#include "files/input.h"
+
+namespace spool {
+namespace {
+
+/// A follower looks this often at a rotated file with an unfinished record, or at a draft.
+constexpr std::int64_t kLookTimedMs = 200;
+/// A follower turns to the other files after so much text, and as much again for each kTurnLookMs
+/// that a look takes.
+constexpr std::int64_t kTurnBytes = std::int64_t{16} << 20;
+constexpr std::int64_t kTurnLookMs = 10;
+/// Where its writers cannot be seen, a packed file that has changed since may still be arriving.
+constexpr std::int64_t kArrivingMs = 60'000;
+
+/// Makes the next look check the file's content, even if its size and time are the same.
+tl::unexpected<Error> changed_since_look(TrackedFile& file) {
+  file.version.modified_ns = 0;
+  return fail(Errc::kDeleted, "changed since the look");
+}
+
+std::string_view last_bytes(std::string_view text) {
+  return text.substr(text.size() - std::min(text.size(), FileText::kTailBytes));
+}
+
+/// Whether `next` goes on with a record that `stored` ends in.
+bool splits_record(const FramingOptions& framing, std::string_view stored, std::string_view next) {
+  using Mode = FramingOptions::Mode;
+  if (framing.mode != Mode::kDelimiter && framing.mode != Mode::kCsv)
+    return framing.mode == Mode::kFormat && framing.format.ends_with("\\n") &&
+           !stored.ends_with('\n');
+  const auto is_between = [&](std::string_view end) {
+    return stored.ends_with(end) || next.starts_with(end);
+  };
+  return !is_between(framing.delimiter) && !(framing.mode == Mode::kCsv && is_between("\r"));
+}
+
+}  // namespace
+
+/// Notes how a file begins that has nothing stored yet. True if that must be saved.
+Result<bool> FileLoader::fingerprint(TrackedFile& file) {
+  if (file.stored.bytes > 0 || file.progress == Progress::kHeldBack) return false;
+  TRY_ASSIGN(const auto open, open_file(file));
+  TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(file), file.version.size));
+  TRY_ASSIGN(const std::string start, text.start(TrackedFile::kHeadBytes));
+  if (!file.head.begins(start)) return changed_since_look(file);
+  Buffer magic;
+  if (!text.plain() && !text.packed()) TRY(open->read(0, TrackedFile::kLeadBytes, magic));
+  if (const auto packing = packing_of(magic.empty() ? start : magic.text());
+      !packing.empty() && unpacks_) {
+    file.progress = Progress::kRefused;
+    TRY(set_aside(
+        {Errc::kInvalid, 0,
+         fmt::format("cannot load '{}', because {} files cannot be unpacked", file.path, packing)},
+        &file));
+    return false;
+  }
+  if (!options_.deliveries && tracker_.may_be_draft(file, start)) {
+    look_again(file, kLookTimedMs);
+    return false;
+  }
+  if (!start.empty() && !file.begun()) taker_.inspect(file.path, start);
+  file.lead = TrackedFile::lead_of(start);
+  file.head = Sample::of(start);
+  return true;
+}
+
+/// Notes where the end of a file will end a record, so that one checkpoint serves all such files.
+/// True if that must be saved.
+bool FileLoader::plan_cut(TrackedFile& f) {
+  if (numbers_ == nullptr || f.progress == Progress::kRefused || numbers_->is_ahead(f.source))
+    return false;
+  if (f.cut > f.stored.bytes) f.cut = 0;
+  if ((!options_.settle_ms && !framer_.joins_lines()) || f.version.size <= f.stored.bytes || whole_)
+    return false;
+  const auto open = open_file(f);
+  if (!open) return false;
+  const auto text = FileText::open(**open, tracker_.decoding(f));
+  Buffer last;
+  if (!text || !text->plain() || (*open)->read(f.version.size - 1, 1, last) != 1U) return false;
+  const bool ended = last.text().back() == options_.framing.delimiter.back();
+  if (ended ? !framer_.joins_lines() || f.last_change.until_idle(kRecordIdleMs) > 0
+            : !options_.settle_ms || f.gone() || !judge(f, **open).finished())
+    return false;
+  f.cut = f.version.size;
+  return true;
+}
+
+/// Moves the file's position behind what was taken.
+void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
+  const auto pass = [&](std::string_view text) {
+    r.used.extend(text);
+    r.recent = last_bytes(r.recent + std::string(last_bytes(text)));
+  };
+  TrackedFile& f = r.file;
+  if (taken.has_header) f.cast_doubt(Doubt::kHeaderOnly);
+  if (taken.has_record && f.doubt == Doubt::kHeaderOnly) f.doubt = Doubt::kNone;
+  f.cast_doubt(taken.doubt);
+  pass(buffer_.text().substr(0, taken.settled));
+  if (taken.mark) {
+    touch(f);
+    f.stored = r.used;
+    f.accounted += static_cast<std::int64_t>(taken.accounted);
+    f.tail = Sample::of(r.recent);
+    f.mark = *taken.mark;
+    f.dialect = framer_.dialect();
+    if (f.stored.bytes <= std::int64_t{TrackedFile::kHeadBytes} && f.stored.bytes > f.head.bytes)
+      f.head = f.stored;
+    dirty_ = true;
+  }
+  pass(buffer_.text().substr(taken.settled, taken.used - taken.settled));
+  buffer_.consume_front(taken.used);
+}
+
+/// Makes records of the first `bytes` of the buffer. False to stop.
+Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
+  buffer_.make_room(JsonRecordParser::kPadding);
+  for (;;) {
+    TextTaker::Taken taken;
+    auto more = taker_.take(buffer_.text().substr(0, bytes), eof, taken);
+    advance(r, taken);
+    if (!more || !*more) return more;
+    TRY(checkpoint_if_due());
+    if (!taken.partial) return true;
+    bytes -= taken.used;
+  }
+}
+
+/// Errc::kDeleted if the file was truncated, so that what was read may belong to its new content.
+Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
+  std::size_t bytes =
+      options_.rate ? Input::kRatedReadBytes : std::max(Input::kReadBytes, buffer_.size() / 2);
+  if (r.file.cut > r.file.stored.bytes)
+    bytes = std::min(bytes, static_cast<std::size_t>(r.file.cut - r.text.position()));
+  const std::int64_t before = r.text.file_position();
+  TRY_ASSIGN(got, r.text.read(buffer_, bytes));
+  bytes_done_ += r.text.file_position() - before;
+  if (const std::string doubt = r.text.doubt();
+      !doubt.empty() && r.file.doubt != Doubt::kEncoding) {
+    notice_once(r.file, "encoding", fmt::format("warning: '{}' {}", r.file.path, doubt));
+    r.file.cast_doubt(Doubt::kEncoding);
+  }
+  if (!r.text.plain()) return {};
+  Buffer again;
+  TRY(r.open.read(r.guard_at, static_cast<std::size_t>(r.guard.bytes), again));
+  if (Sample::of(again.text()) != r.guard ||
+      (got == 0 && bytes > 0 && r.text.position() < r.file.version.size))
+    return fail(Errc::kDeleted, "truncated");
+  if (got == 0) return {};
+  r.guard = Sample::of(last_bytes(buffer_.text()));
+  r.guard_at = r.text.position() - r.guard.bytes;
+  return {};
+}
+
+/// At the end of a packed file that is cut off: that is an error only if no more of it is coming.
+Result<FileLoader::Next> FileLoader::await_packed_rest(Reading& r, const Error& truncated) {
+  TrackedFile& f = r.file;
+  if (in_delivery_) return fail(truncated);
+  const Finish finish =
+      judge_finish(r.open, f.version, f.last_change, options_.settle_ms.value_or(0));
+  const bool arriving = !finish.finished() || (finish.writers_unseen && !options_.settle_given &&
+                                               f.last_change.until_idle(kArrivingMs) > 0);
+  if (!arriving && !options_.follow) return fail(truncated);
+  f.progress = Progress::kHeldBack;
+  dirty_ = true;
+  if (!arriving) {
+    notice_once(f, "truncated",
+                fmt::format("warning: {}; waiting for the rest", truncated.message()));
+    f.due_ms = TrackedFile::kNever;
+  } else if (options_.follow) {
+    // Each look unpacks it again, so this one is only to tell of a sender that has given up.
+    look_again(f, std::max(finish.wait_ms, kArrivingMs));
+  } else {
+    notice_once(f, "held",
+                fmt::format("'{}' is still arriving; a later run loads the rest", f.path));
+  }
+  return Next::kOn;
+}
+
+/// Decides about the rest of the buffer, which is not a record unless the text ends here.
+Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
+  TrackedFile& f = r.file;
+  if (in_delivery_ && !r.open.version().value_or(f.version).has_same_text(f.version))
+    return changed_since_look(f);
+  if (const auto ended = r.text.end(); !ended) return await_packed_rest(r, ended.error());
+  const bool resumed = f.cut > f.stored.bytes && f.cut == r.text.position();
+  const bool has_rest = !buffer_.empty() || !framer_.at_record() || r.text.holds_back();
+  std::optional<Finish> finish;
+  if (!in_delivery_ && !r.text.packed() &&
+      (whole_ || (options_.settle_ms && !resumed && (has_rest || !options_.follow))))
+    finish = judge(f, r.open);
+  const bool finished = finish && finish->finished();
+  // The end of such a text is the same for every run, so it need not be saved first.
+  const bool complete = in_delivery_ || r.text.packed() || (whole_ && finished);
+  // A sender may delete a broken upload, and send it again.
+  if (finished && f.gone() && has_rest && !whole_) {
+    f.open.reset();
+    TRY(tracker_.account().skip_file(
+        fmt::format("'{}' was deleted before it was finished; the unfinished {}-byte record at its "
+                    "end is not loaded",
+                    f.path, r.text.position() - f.stored.bytes),
+        true));
+    return Next::kOn;
+  }
+  const bool closed =
+      complete || finished ||
+      (!resumed && !whole_ && !(f.gone() && options_.settle_ms) && tracker_.is_closed(f, r.open));
+  if (closed && r.text.holds_back()) {
+    r.text.set_finished();
+    std::size_t got = 0;
+    TRY(read_more(r, got));
+    f.cast_doubt(Doubt::kEncoding);
+    notice_once(f, "encoding", fmt::format("warning: '{}' ends within a character", f.path));
+  }
+  const std::size_t lines = framer_.joins_lines() ? buffer_.text().rfind('\n') + 1 : 0;
+  const bool idle = skipped_ || f.last_change.until_idle(kRecordIdleMs) == 0;
+  if (closed || resumed || (idle && lines > 0)) {
+    const std::size_t bytes = closed || resumed ? buffer_.size() : lines;
+    if (!complete && !resumed && (bytes > 0 || !framer_.at_record())) {
+      f.cut = r.used.bytes + static_cast<std::int64_t>(bytes);
+      touch(f);
+      TRY(checkpoint(Producer::Save::kNow));
+    }
+    const auto more = take(r, bytes, true);
+    if (!more) f.cut = 0;
+    TRY(more);
+    if (!*more) return Next::kStop;
+    if (resumed && !in_delivery_ && !(r.text.plain() && f.cut == f.version.size))
+      return Next::kLookAgain;
+  }
+  // Of the records that a program has processed, only the last can be compared.
+  if (ResumeFile* const file = producer_.resume_file();
+      numbers_ != nullptr && file->options.has_program && numbers_->is_ahead(f.source))
+    TRY(file->decide(
+        fmt::format(
+            "'{}' has fewer records than an interrupted run processed, so its last ones may be new",
+            f.path),
+        "", "leave them out, which may lose them"));
+  if (numbers_ != nullptr) numbers_->abandon(f.source);
+  if (closed && f.rotated()) f.open.reset();
+  dirty_ = true;
+  if (buffer_.empty() && framer_.at_record() && !r.text.holds_back() && (complete || !whole_)) {
+    if (!f.done()) f.progress = Progress::kStored;
+    if (f.gone() && f.open && options_.settle_ms && tracker_.is_closed(f, r.open)) f.open.reset();
+  } else {
+    hold_back(r, finish, !idle && lines > 0);
+  }
+  return Next::kOn;
+}
+
+/// Leaves the unfinished record at the end for later. `joins`: a pause is about to complete it.
+void FileLoader::hold_back(Reading& r, const std::optional<Finish>& finish, bool joins) {
+  TrackedFile& f = r.file;
+  f.progress = Progress::kHeldBack;
+  // A follower gives a writer a moment to finish its line before it says anything.
+  const std::int64_t idle_in_ms = f.last_change.until_idle(kRecordIdleMs);
+  if (options_.follow && f.rotated()) return look_again(f, kLookTimedMs);
+  if (options_.follow && idle_in_ms > 0 && (joins || !finish)) return look_again(f, idle_in_ms);
+  if (options_.follow && finish) return await_finish(f, *finish);
+  if (!options_.follow && !last_pass_ && (joins || f.rotated())) {
+    needs_last_pass_ = true;
+    return;
+  }
+  if (options_.follow) f.due_ms = TrackedFile::kNever;
+  const std::int64_t bytes = r.text.position() - f.stored.bytes;
+  notice_once(
+      f, "held",
+      finish ? fmt::format("'{}': the {}-byte tail is held back, because the file is still being "
+                           "written or has not settled",
+                           f.path, bytes)
+             : fmt::format("'{}': an unfinished {}-byte record at the end is held back "
+                           "until it is complete or the file is rotated{}",
+                           f.path, bytes,
+                           options_.follow ? "; --settle DUR stores it once the file is finished"
+                                           : "; use --complete if the file is finished"));
+}
+
+Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
+  TRY_ASSIGN(const auto open, open_file(f));
+  TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(f), f.version.size));
+  TRY_ASSIGN(std::string recent, text.skip_to(f.stored.bytes));
+  bytes_done_ += text.file_position();
+  if (Sample::of(recent) != f.tail) {
+    if (!f.gone()) return changed_since_look(f);
+    f.open.reset();
+    return Next::kOn;
+  }
+  const Sample guard = f.stored.bytes > 0 ? f.tail : f.head;
+  Reading r{
+      f, *open, std::move(text), f.stored, std::move(recent), f.stored.bytes - f.tail.bytes, guard};
+  buffer_.clear();
+  if (f.progress == Progress::kHeldBack) f.progress = Progress::kUnread;
+  const bool blank = r.recent.find_first_not_of('\0') == std::string::npos;
+  const TrackedFile* const before = blank ? tracker_.predecessor(f) : nullptr;
+  framer_.csv().inherited = before != nullptr && before->path != f.home ? before->dialect : "";
+  // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
+  bool in_hole = before != nullptr && r.text.plain() && unpacks_;
+  taker_.begin_file(f.path, f.name, skipped_.has_value());
+  // Reaching the position in a compressed file again costs as much as the turn.
+  const std::int64_t turn_end =
+      f.stored.bytes + std::max(kTurnBytes * (1 + watch_.look_ms() / kTurnLookMs),
+                                r.text.plain() ? 0 : f.stored.bytes);
+  if (f.stored.bytes > 0) framer_.resume(f.mark, f.dialect);
+  if (numbers_ != nullptr) numbers_->select(f.source);
+  // Whether the end of the file, and not its text, may have ended the last stored record.
+  bool was_ended =
+      f.stored.bytes > 0 && (f.cut == f.stored.bytes || in_delivery_ || r.text.packed());
+  for (;;) {
+    std::size_t got = 0;
+    TRY(read_more(r, got));
+    if (got == 0) return finish_text(r);
+    if (in_hole) {
+      const std::size_t zeros = std::min(buffer_.text().find_first_not_of('\0'), buffer_.size());
+      advance(r, {.used = zeros, .settled = zeros, .mark = framer_.mark(), .accounted = zeros});
+      in_hole = buffer_.empty();
+    }
+    if (std::exchange(was_ended, false) &&
+        splits_record(options_.framing, r.recent, buffer_.text())) {
+      f.cast_doubt(Doubt::kSplitRecord);
+      notice_once(f, "grew",
+                  fmt::format("warning: '{}' grew after its unfinished last record was stored; the "
+                              "rest becomes another record",
+                              f.path));
+    }
+    TRY_ASSIGN(const bool more, take(r, buffer_.size(), false));
+    if (!more) return Next::kStop;
+    taker_.show_progress(bytes_done_, bytes_total_);
+    if (options_.follow && !skipped_ && !in_delivery_ && f.stored.bytes >= turn_end &&
+        f.stored == r.used)
+      return Next::kBacklog;
+  }
+}
+
+}  // namespace spool

@@ -1,0 +1,98 @@
+#include "files/load_notes.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/text_file.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kSettingsNote = "options ";
+constexpr std::string_view kTimesNote = "began ";
+constexpr std::string_view kDoubtNote = "doubt ";
+constexpr std::size_t kNotesBeforeFiles = 2;
+
+/// The two numbers after the first word.
+std::optional<std::pair<std::int64_t, std::int64_t>> numbers_of_note(std::string_view note) {
+  std::pair<std::int64_t, std::int64_t> out;
+  (void)take_field(note);
+  if (!number(take_field(note), out.first) || !number(note, out.second)) return std::nullopt;
+  return out;
+}
+
+/// Null if the note is malformed, or its file is forgotten.
+TrackedFile* apply_doubt_note(std::string_view note, std::vector<TrackedFile>& files) {
+  const auto numbers = numbers_of_note(note);
+  if (!numbers) return nullptr;
+  const auto file = std::ranges::find(files, numbers->first, &TrackedFile::source);
+  if (file == files.end()) return nullptr;
+  file->cast_doubt(static_cast<Doubt>(std::clamp<std::int64_t>(
+      numbers->second, 2, static_cast<std::int64_t>(Doubt::kOlderRelease))));
+  return &*file;
+}
+
+}  // namespace
+
+std::optional<LoadNotes::Saved> LoadNotes::parse(const std::vector<std::string>& notes,
+                                                 bool old_proof) {
+  Saved out;
+  out.files.reserve(notes.size());
+  for (const std::string& note : notes) {
+    if (note.starts_with(kTimesNote)) {
+      const auto numbers = numbers_of_note(note);
+      if (!numbers) return std::nullopt;
+      out.times = {numbers->first, numbers->second};
+    } else if (note.starts_with(kDoubtNote)) {
+      (void)apply_doubt_note(note, out.files);
+    } else if (!note.starts_with(kSettingsNote)) {
+      auto file = TrackedFile::from_note(note, old_proof);
+      if (!file) return std::nullopt;
+      out.files.push_back(std::move(*file));
+    }
+  }
+  // Older releases noted no times, but their files show when they had a look.
+  if (!out.times && !out.files.empty())
+    out.times = {std::ranges::min_element(out.files, {}, &TrackedFile::since_ns)->since_ns,
+                 std::ranges::max_element(out.files, {}, [](const auto& f) {
+                   return f.version.modified_ns;
+                 })->version.modified_ns};
+  return out;
+}
+
+std::string LoadNotes::doubt_note(std::int32_t source, Doubt why) {
+  return fmt::format("{}{} {}", kDoubtNote, source, static_cast<int>(why));
+}
+
+LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settings,
+                     FileTracker::Times times)
+    : notes_(notes),
+      framing_(fmt::format("{}{:08x} ", kSettingsNote, Sample::of(settings.framing).crc)),
+      records_(fmt::format("{}{:08x}", framing_, Sample::of(settings.records).crc)),
+      contents_(fmt::format(" {:08x}", Sample::of(settings.contents).crc)),
+      times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {}
+
+void LoadNotes::take_doubts(std::vector<TrackedFile>& files) {
+  for (; !notes_.empty() && notes_.back().starts_with(kDoubtNote); notes_.pop_back())
+    if (const TrackedFile* const file = apply_doubt_note(notes_.back(), files)) touch(*file);
+}
+
+bool LoadNotes::update(std::vector<TrackedFile>& files) {
+  take_doubts(files);
+  bool changed = notes_.size() != files.size() + kNotesBeforeFiles;
+  notes_.resize(files.size() + kNotesBeforeFiles);
+  notes_[0] = records_ + contents_;
+  notes_[1] = times_;
+  const auto write = [&](const TrackedFile& f) {
+    std::string& note = notes_[static_cast<std::size_t>(&f - files.data()) + kNotesBeforeFiles];
+    const std::string before = std::exchange(note, f.note());
+    changed = changed || note != before;
+  };
+  if (!touched_) std::ranges::for_each(files, write);
+  if (touched_) std::ranges::for_each(*touched_, [&](const TrackedFile* f) { write(*f); });
+  touched_.emplace();
+  return changed;
+}
+
+}  // namespace spool

@@ -1,0 +1,61 @@
+#pragma once
+/// The notes of produce in a resume file: its options, when the job began, a line for each tracked
+/// file, and then any doubts that a program has cast since those lines were written.
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "files/file_tracker.h"
+
+namespace spool {
+
+/// Options in any spelling that is the same for each run.
+struct LoadSettings {
+  std::string framing;   ///< must never change, because positions depend on them
+  std::string records;   ///< must not change after a kill: which records, and their partitions
+  std::string contents;  ///< a change is probably a mistake
+};
+
+class LoadNotes {
+ public:
+  struct Saved {
+    std::vector<TrackedFile> files;
+    std::optional<FileTracker::Times> times;  ///< nullopt if no run has saved anything
+  };
+  /// nullopt if a note is unknown. For `old_proof` see TrackedFile::from_note().
+  [[nodiscard]] static std::optional<Saved> parse(const std::vector<std::string>& notes,
+                                                  bool old_proof);
+  /// To be appended to the notes while records of that file are under way.
+  [[nodiscard]] static std::string doubt_note(std::int32_t source, Doubt why);
+
+  /// Borrows `notes`.
+  LoadNotes(std::vector<std::string>& notes, const LoadSettings& settings,
+            FileTracker::Times times);
+
+  // Whether the last run had the same settings. Only before the first update().
+  [[nodiscard]] bool has_same_framing() const { return notes_.front().starts_with(framing_); }
+  [[nodiscard]] bool has_same_records() const { return notes_.front().starts_with(records_); }
+  [[nodiscard]] bool has_same_contents() const { return notes_.front().ends_with(contents_); }
+
+  /// The file's note may be out of date.
+  void touch(const TrackedFile& file) {
+    if (touched_) touched_->insert(&file);
+  }
+  void touch_all() { touched_.reset(); }
+  /// Moves the doubts at the end of the notes into the files.
+  void take_doubts(std::vector<TrackedFile>& files);
+  /// Writes the notes that were touched. False if nothing has changed.
+  bool update(std::vector<TrackedFile>& files);
+
+ private:
+  std::vector<std::string>& notes_;
+  const std::string framing_;
+  const std::string records_;
+  const std::string contents_;
+  const std::string times_;
+  std::optional<std::set<const TrackedFile*>> touched_;  ///< nullopt for all
+};
+
+}  // namespace spool

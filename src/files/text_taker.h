@@ -1,0 +1,50 @@
+#pragma once
+/// What FileLoader needs of the command: the making and storing of records.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "files/tracked_file.h"
+
+namespace spool {
+
+class TextTaker {
+ public:
+  struct Taken {
+    std::size_t used = 0;
+    std::size_t settled = 0;           ///< the part of that which ends between records
+    std::optional<Framer::Mark> mark;  ///< at `settled`; nullopt if no such place was reached
+    bool partial = false;  ///< more records may follow `used`; a checkpoint may be due first
+
+    // The proof for --after. Text that is not counted here is not known to be stored.
+    /// The bytes up to `settled` that are in a record, in a whole dead letter, or framing.
+    std::size_t accounted = 0;
+    bool has_header = false;
+    bool has_record = false;
+    Doubt doubt = Doubt::kNone;
+
+    void settle(const Framer& framer) {
+      settled = used;
+      mark = framer.mark();
+    }
+  };
+  virtual ~TextTaker() = default;
+
+  /// `path` is for messages, and `name` for --source-header. With `skips`, no record is stored.
+  virtual void begin_file(const std::string& path, const std::string& name, bool skips) = 0;
+  /// Looks for mistakes in the first bytes of a file.
+  virtual void inspect(const std::string& path, std::string_view start) = 0;
+  /// False to stop. `taken` is valid even after an error.
+  [[nodiscard]] virtual Result<bool> take(std::string_view text, bool eof, Taken& taken) = 0;
+  /// Why the program of --exec has failed, if it has and the target has not.
+  [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
+  /// Waits until that time of the steady clock, or until `fd` is readable. False to stop.
+  [[nodiscard]] virtual bool pause(std::int64_t until_ms, int fd) = 0;
+  virtual void show_progress(std::int64_t done, std::int64_t total) = 0;
+  /// A checkpoint has new records, or there are none to store.
+  virtual void note_working() = 0;
+};
+
+}  // namespace spool
