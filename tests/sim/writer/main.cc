@@ -4,7 +4,7 @@
 ///     spool_writer_sim [FIRST_SEED] [COUNT]    counts the endings; status 1 if something broke
 ///     spool_writer_sim --trace SEED            what happens in one schedule
 ///
-/// With --workers or --memories first, the schedules are those of the header of that name.
+/// With --workers, --memories or --files first, the schedules are those of the header of that name.
 
 #include <charconv>
 #include <chrono>
@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "files.h"
 #include "memories.h"
 #include "schedule.h"
 #include "workers.h"
@@ -66,6 +67,7 @@ int main(int argc, char** argv) {
   const std::string_view kind = argc > 1 ? argv[1] : "";
   const auto run = kind == "--workers"    ? run_workers
                    : kind == "--memories" ? run_memories
+                   : kind == "--files"    ? run_files
                                           : run_schedule;
   argc -= run != run_schedule ? 1 : 0;
   argv += run != run_schedule ? 1 : 0;

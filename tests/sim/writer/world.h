@@ -71,6 +71,7 @@ class World final : public SimulatedTime {
   /// From now on no call of the command has any effect.
   void kill();
   [[nodiscard]] bool dead() const { return process_ == Process::kDead; }
+  [[nodiscard]] bool in_event() const { return in_event_; }
   /// What the running command has written to stderr so far.
   [[nodiscard]] const std::string& said() {
     read_stderr();
