@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: long
+# ctest: long sample
 # The same commands on a cluster (-b): what they print, and their statuses, are those of a directory.
 # The cluster is a served directory, so that both can be compared.
 . "$(dirname "$0")/../common.sh"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# ctest: threads
+# ctest: threads sample
 # produce --transaction to a cluster: all of the input or nothing, as in a directory.
 . "$(dirname "$0")/../common.sh"
 

@@ -1,5 +1,6 @@
 #!/bin/sh
 # consume gives the directory's result on a cluster, and warns where the client cannot.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 need_librdkafka
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # -f goes on at the end of the data, shows each record as it is appended, and ends by signal.
-# ctest: threads
+# ctest: threads sample
 . "$(dirname "$0")/../common.sh"
 
 echo first | spool produce t

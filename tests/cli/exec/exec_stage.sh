@@ -1,5 +1,6 @@
 #!/bin/sh
 # produce --exec and replay --exec, on a directory and with -b.
+# ctest: sample
 # shellcheck disable=SC2016  # the commands expand them
 . "$(dirname "$0")/../common.sh"
 need jq

@@ -1,5 +1,6 @@
 #!/bin/sh
 # consume --exec CMD --to TOPIC: what CMD prints and how far it has read count together.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 committed() {

@@ -1,5 +1,6 @@
 #!/bin/sh
 # produce -J reads the dumps of kcat, rpk and kaf, in any layout and encoding.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 n=0

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: long
+# ctest: long sample
 """Avro to JSON and back, against fastavro: every type, random schemas, bad input and limits.
 
 $SPOOL names the program; $SPOOL_AVRO_SEED selects other random schemas."""

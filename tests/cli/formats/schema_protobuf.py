@@ -1,4 +1,5 @@
 #!/usr/bin/env python3
+# ctest: sample
 """Protobuf records against Python's protobuf and Confluent's serializers."""
 
 import itertools

@@ -1,5 +1,6 @@
 #!/bin/sh
 # reset-offsets: a plan first, every mode, export, file, undo, and active members.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 committed() {

@@ -1,6 +1,7 @@
 #!/bin/sh
 # replay: windows and filters, to standard output, to another topic and to another directory; what
 # of a record is kept, and what goes where.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 day=2026-01-01T00:00

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads sample
 """`spool serve`, asked byte by byte: what clients of a broker see, and what stays after it was
 killed. The small encoder here is of its own, so that it cannot share a mistake with the program."""
 

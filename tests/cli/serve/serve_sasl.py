@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads sample
 """SASL logins, re-authentication, the limits before login, and the SCRAM admin APIs."""
 
 import contextlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# ctest: threads
+# ctest: threads sample
 """Transactions of clients of `spool serve`, asked byte by byte: the older way, in which a producer
 adds its partitions itself and keeps its epoch, and the newer one, in which the broker does and the
 epoch rises with each end. Whatever dies, readers see all of a transaction or nothing."""

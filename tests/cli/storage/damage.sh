@@ -1,6 +1,7 @@
 #!/bin/sh
 # A broken batch in the middle: what is before it is printed, then status 6 naming file, byte and
 # offsets; --skip-damaged goes on behind it; appends still work. Nothing damaged is printed.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 for n in 1 2 3 4 5; do

@@ -2,6 +2,7 @@
 # Repair says what it would do and changes nothing; with -y the bad bytes are kept beside the log,
 # verify is clean, all other records are there, and writers go on. Not while a broker has the
 # directory.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 for n in 1 2 3 4 5; do

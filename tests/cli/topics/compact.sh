@@ -1,5 +1,6 @@
 #!/bin/sh
 # topics compact: what is left for consumers, what is refused, groups that go on, and a kill.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 printf 'a:1\nb:1\na:2\n' | spool produce t -K: --config-topic cleanup.policy=compact

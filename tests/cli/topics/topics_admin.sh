@@ -1,7 +1,7 @@
 #!/bin/sh
 # topics alter, delete, trim, offsets: what they do, what they refuse, and what readers and writers
 # of the topic are told.
-# ctest: threads
+# ctest: threads sample
 . "$(dirname "$0")/../common.sh"
 
 # field TOPIC PARTITION COLUMN: of describe.

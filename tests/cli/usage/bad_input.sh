@@ -1,6 +1,7 @@
 #!/bin/sh
 # What is not there, not allowed or too long: the status says which, the message names it, and
 # nothing is harmed.
+# ctest: sample
 . "$(dirname "$0")/../common.sh"
 
 printf 'a\nb\n' >in
