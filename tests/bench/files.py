@@ -6,6 +6,7 @@
 Options and output are those of run.py. CPU and written bytes are the process's own, from /proc.
 """
 
+import gzip
 import os
 import pathlib
 import subprocess
@@ -76,7 +77,45 @@ class Files(run.Bench):
     def one_busy(self, name):
         yield self.row(name, "ms", self.busy(1000 if self.quick else 10_000) * 1e3, self.busy(1) * 1e3, "ratio", 1.5)
 
-    CASES = (("many-files", many_files), ("one-busy", one_busy))
+    def rotation_cost(self, count):
+        """The CPU of the run that finds so many logs rotated and compressed, each with a successor."""
+        folder = self.folder(count)
+        log, argv = self.load(folder)
+        subprocess.run(argv, env=self.environ, check=True)
+        for n in range(count):
+            path = folder / f"{n}.log"
+            (folder / f"{n}.log.1.gz").write_bytes(gzip.compress(path.read_bytes() + b"last\n"))
+            path.unlink()
+            path.write_text(f"next {n}\n")
+        _, status, usage = os.wait4(os.posix_spawnp(argv[0], argv, self.environ), 0)
+        if status != 0 or self.stored(log) != 3 * count:
+            raise SystemExit("files.py: not every rotation is stored once")
+        return usage.ru_utime + usage.ru_stime
+
+    def rotated(self, name):
+        count = 100 if self.quick else 500
+        few, many = (min(self.rotation_cost(n) for _ in range(3)) for n in (count, 10 * count))
+        yield self.row(name, "ms", many * 1e3, few * 1e3, "ratio", 12)
+
+    def settling(self, name):
+        """The share of a core while 1,000 files wait to be finished."""
+        folder, seconds = self.folder(1000), 2 if self.quick else 10
+        for path in folder.iterdir():
+            path.write_text("whole\nunfinished")
+        log, argv = self.load(folder)
+        with subprocess.Popen([*argv, "-f", "-q", "--settle", "1h", "--after", "delete"], env=self.environ) as process:
+            try:
+                while self.stored(log) < 1000 and process.poll() is None:
+                    time.sleep(0.05)
+                time.sleep(1)  # for the last checkpoint
+                before = cpu_seconds(process.pid)
+                time.sleep(seconds)
+                used = cpu_seconds(process.pid) - before
+            finally:
+                process.terminate()
+        yield self.row(name, "ms", used * 1e3, seconds * 1e3, "ratio", 0.01)
+
+    CASES = (("many-files", many_files), ("one-busy", one_busy), ("rotated", rotated), ("settling", settling))
 
 
 if __name__ == "__main__":
