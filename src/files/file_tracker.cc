@@ -16,9 +16,24 @@ constexpr std::int64_t kGoneFilesMax = 1000;
 constexpr std::int64_t kRotatedIdleMs = 5000;
 constexpr std::int64_t kDraftMs = 1000;
 constexpr int kLooksMax = 1000;
+constexpr int kCopyLooksMax = 3;
 /// The times of files lag behind the clock by up to one tick of the kernel.
 constexpr std::int64_t kFileTimeLagMs = 10;
 constexpr std::size_t kReportedMax = 100'000;
+
+/// A follower finishes a deleted file that it has open. If it has read none of it yet, it needs the
+/// start of the text to recognize a copy of it.
+void sample_if_deleted(TrackedFile& f, const FileSnapshot& snapshot,
+                       const FileText::Decoding& decoding) {
+  const FoundFile* const found = snapshot.at(f.path);
+  if ((found != nullptr && found->version.id == f.version.id) ||
+      f.progress == TrackedFile::Progress::kWaiting || !f.open->present_path().empty())
+    return;
+  auto text = FileText::open(*f.open, decoding);
+  const std::string start = text ? text->start(TrackedFile::kHeadBytes).value_or("") : "";
+  f.lead = TrackedFile::lead_of(start);
+  f.head = Sample::of(start);
+}
 
 /// A look may measure a copy while it is being made, and then find that its original has gone.
 bool may_have_missed_copy(const std::vector<TrackedFile>& files, const Identities& identities,
@@ -344,6 +359,8 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
     if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
     evidence_.forget_file();
     TRY_ASSIGN(const FileSnapshot snapshot, finder_.find(files_, rules_.first_look));
+    for (TrackedFile& f : files_)
+      if (f.open && !f.begun() && !options_.whole) sample_if_deleted(f, snapshot, decoding(f));
     {
       const auto identities = decide_identities(files_, homes_, snapshot, rules_, evidence_);
       if (!identities && identities.error().code == Errc::kDeleted) continue;
@@ -352,7 +369,7 @@ Result<std::vector<TrackedFile*>> FileTracker::look() {
       TRY_ASSIGN(FileSnapshot later, finder_.find(files_, rules_.first_look));
       if (!still_valid(snapshot.found, later.found)) continue;
       // Files that simply keep growing must not hold up the look.
-      if (attempt <= kLooksMax / 2 && may_have_missed_copy(files_, *identities, snapshot, later))
+      if (attempt <= kCopyLooksMax && may_have_missed_copy(files_, *identities, snapshot, later))
         continue;
       for (std::size_t i = 0; i < files_.size(); ++i)
         TRY(report(snapshot, files_[i], identities->tracked[i]));
