@@ -163,6 +163,7 @@ CommandLine split_command(const std::vector<std::string>& args) {
 Result<Args> parse_options(const CommandDef& command, const std::vector<std::string>& args) {
   Args out;
   std::vector<std::string> options;
+  std::vector<const OptionDef*> used;
   bool only_words = false;
   for (std::size_t i = 0; i < args.size(); ++i) {
     const std::string& word = args[i];
@@ -184,6 +185,7 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
         rest.insert(rest.end(), args.begin() + static_cast<std::ptrdiff_t>(i) + 1, args.end());
         break;
       }
+      used.insert(used.end(), seen.defs.begin(), seen.defs.end());
       if (seen.is_long && seen.attached) {
         const std::string name = word.substr(0, word.find('='));
         if (seen.defs.back()->kind == OptionKind::kFlag)
@@ -204,9 +206,10 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
   CLI::App app;
   app.set_help_flag();
   std::vector<std::pair<const OptionDef*, CLI::Option*>> added;
+  // CLI11 compares each new option with all others, which for a whole table slows the start.
   const auto add_all = [&](std::span<const OptionDef> defs) {
     for (const OptionDef& o : defs)
-      added.emplace_back(&o, add_option(app, o));
+      if (std::ranges::count(used, &o) > 0) added.emplace_back(&o, add_option(app, o));
   };
   add_all(common_options());
   add_all(command.options);

@@ -232,8 +232,8 @@ bool ProduceLoop::feed() {
 
 /// `text` is what the step has consumed. Each kind of step that stores or explains it counts it in
 /// Taken::accounted.
-Result<ProduceLoop::Flow> ProduceLoop::take_step(const Framer::Step& step, std::string_view text,
-                                                 const ParsedRecord& record, Taken& taken) {
+[[gnu::always_inline]] inline Result<ProduceLoop::Flow> ProduceLoop::take_step(
+    const Framer::Step& step, std::string_view text, const ParsedRecord& record, Taken& taken) {
   Flow flow = Flow::kOn;
   std::size_t accounted = 0;
   bool settles = !text.empty();

@@ -41,7 +41,7 @@ constexpr ShuffleTable kInsertBackslashes = [] {
 
 /// Returns the end of the output, and may overwrite kScanBytes beyond it. Sets `non_ascii` if the
 /// text has such a byte.
-char* escape_json(std::string_view text, char* to, bool& non_ascii) {
+[[gnu::always_inline]] inline char* escape_json(std::string_view text, char* to, bool& non_ascii) {
   const auto bytewise = [&](const char* from, std::size_t size) {
     for (const char c : std::string_view(from, size)) {
       const auto byte = static_cast<unsigned char>(c);
@@ -87,7 +87,7 @@ constexpr auto kFourDigits = [] {
 }();
 
 /// As std::to_chars(), in about half the steps for offsets and timestamps.
-char* put_json_number(std::int64_t n, char* to) {
+[[gnu::always_inline]] inline char* put_json_number(std::int64_t n, char* to) {
   if (n < 10'000) return std::to_chars(to, to + 20, n).ptr;
   const auto u = static_cast<std::uint64_t>(n);
   const auto lead = [&](std::uint64_t v) {

@@ -110,7 +110,7 @@ class Files(run.Bench):
                 time.sleep(1)  # for the last checkpoint
                 before = cpu_seconds(process.pid)
                 time.sleep(seconds)
-                used = cpu_seconds(process.pid) - before
+                used = max(cpu_seconds(process.pid) - before, 0.01)  # one tick
             finally:
                 process.terminate()
         yield self.row(name, "ms", used * 1e3, seconds * 1e3, "ratio", 0.01)
