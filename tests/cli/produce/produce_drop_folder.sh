@@ -9,6 +9,21 @@ has() {
 	[ "$(got "$1" 2>/dev/null)" = "$2" ]
 }
 
+# The unfinished line of an upload that was deleted is reported, and its retry stores it whole.
+mkdir retried
+printf 'one\ntw' >retried/a
+exec 7>>retried/a
+start spool produce retried 'retried/*' -f --resume retried.state --settle 50ms 2>retried.err 7>&-
+eventually 30 sh -c 'spool consume retried 2>/dev/null | grep -q one'
+rm retried/a
+exec 7>&-
+eventually 30 grep -q 'deleted before it was finished' retried.err
+printf 'one\ntwo\n' >retried/a
+eventually 30 sh -c 'spool consume retried | grep -q two'
+expect_eq 'one two ' "$(spool consume retried -D ' ')"
+kill "$pid"
+finish "$pid" 30
+
 # A file that its writer has open is not finished.
 mkdir in
 exec 7>in/a.txt

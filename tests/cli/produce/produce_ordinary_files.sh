@@ -22,6 +22,22 @@ run spool produce dated 'day*/members' --resume dated.state
 expect_eq '1 2 1 2 3 ' "$(got flat)"
 expect_eq '1 2 1 2 3 ' "$(got dated)"
 
+# Samples cannot show an edit in the middle of a file that has also grown, but the full check does.
+seq 100000 >edited
+start spool produce edited edited -f --resume edited.state 2>follower.err
+has_records() {
+	[ "$(records edited 2>/dev/null)" -ge "$1" ]
+}
+eventually 30 has_records 100000
+freeze "$pid"
+printf X | dd of=edited bs=1 seek=300000 conv=notrunc status=none
+echo more >>edited
+kill -CONT "$pid"
+eventually 30 has_records 200001
+grep -q 'as a new file' follower.err || fail 'the edit is not reported'
+kill "$pid"
+finish "$pid" 30
+
 # A file that has not changed was not truncated, whatever appears beside it.
 seq 2 >same
 spool produce same 'same*' --resume state.same
