@@ -32,10 +32,10 @@ else
 
 	# The compiler heeds the last of -fsanitize and -fno-sanitize.
 	commands() {
-		grep "\"command\".* -o CMakeFiles/$1\\.dir/" "$(dirname "$SPOOL")/compile_commands.json"
+		grep "\"command\".* -o [a-z_/]*CMakeFiles/$1_\\(hot\\|cold\\)\\.dir/" "$(dirname "$SPOOL")/compile_commands.json"
 	}
 	commands spool_broker | grep -q -e '-fsanitize=.*-fno-sanitize=null' || fail 'the broker has all checks'
-	for target in libspool spool_wire spool_parsers; do
+	for target in libspool spool_wire spool_format spool_schema spool_reading; do
 		commands $target | grep -v -e '-fno-sanitize=null' | grep -q -e '-fsanitize=address,undefined' ||
 			fail "$target lacks checks"
 	done
