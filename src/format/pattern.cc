@@ -14,6 +14,10 @@
 #include "format/byte_scan.h"
 #include "format/utf8.h"
 
+#ifndef __has_feature  // GCC before 14
+#define __has_feature(name) 0
+#endif
+
 namespace spool {
 
 namespace {
@@ -264,7 +268,7 @@ bool Regex::matches(std::string_view text) const {
   if (find_literal(text, required_) == std::string_view::npos) return false;
   if (literal_) return true;
   if (text.find('\0') != std::string_view::npos) return matches(without_nul(text, nul_));
-#ifdef __SANITIZE_ADDRESS__
+#if defined(__SANITIZE_ADDRESS__) || __has_feature(address_sanitizer)
   // The sanitizer's regexec() ignores REG_STARTEND and reads up to a NUL.
   const std::string terminated(text);
   text = terminated;
