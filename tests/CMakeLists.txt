@@ -184,6 +184,10 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
   math(EXPR spool_schedules "${spool_schedules} / 2")
   spool_test(sim.files COMMAND $<TARGET_FILE:spool_writer_sim> --files 1 ${spool_schedules}
     LABELS sim COST 30 TIMEOUT 600)
+  foreach(seed 2546 4431 4492)
+    spool_test(sim.files_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --files ${seed} 1
+      LABELS sim COST 1 TIMEOUT 60)
+  endforeach()
   foreach(kind workers memories)
     spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
       LABELS sim COST 30 TIMEOUT 600)

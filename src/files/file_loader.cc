@@ -170,6 +170,10 @@ Result<void> FileLoader::set_aside(const Error& why, const TrackedFile* file) {
 Finish FileLoader::judge(const TrackedFile& file, const OpenFile& open) {
   const Finish finish =
       judge_finish(open, file.version, file.last_change, options_.settle_ms.value_or(0));
+  // Its sender may have deleted it, and only then closed it, since the look.
+  if (finish.finished() && options_.follow && !file.gone())
+    if (const auto now = version_of(file.path); !now || now->id != file.version.id)
+      return {Finish::State::kRecent, kWriterPollMs, finish.writers_unseen};
   if (!finish.writers_unseen || (options_.deliveries && !options_.settle_given)) return finish;
   constexpr std::string_view kWhoCanSee =
       "which only its owner and root can on a local file system";
