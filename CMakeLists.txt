@@ -29,6 +29,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
 include(.packaging/flags.cmake)
 include(.packaging/library.cmake)
+include(.packaging/manual.cmake)
 
 # Each library depends only on those above it; tests/lint/includes.sh has the exact order.
 add_subdirectory(lib)                     # storage: no network and no command line

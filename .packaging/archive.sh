@@ -109,6 +109,7 @@ make_libraries_private() {
 	done <"$work/libraries"
 }
 
+lowdown=$(command -v lowdown) || die 'lowdown was not found: install the Debian package lowdown'
 bin=$tools/bin/$arch-conda-linux-gnu
 unset CFLAGS CXXFLAGS CPPFLAGS PKG_CONFIG_PATH
 export PATH="$tools/bin:$PATH" CC="$bin-gcc" CXX="$bin-g++" PKG_CONFIG_LIBDIR="$libs/lib/pkgconfig"
@@ -131,7 +132,7 @@ fi
 # shellcheck disable=SC2016  # the dynamic linker expands $ORIGIN
 cmake -S "$source" --preset release -B "$work/build" --log-level=WARNING -DBUILD_TESTING=OFF \
 	-DSPOOL_WERROR=OFF -DCMAKE_INSTALL_PREFIX=/usr/local -DCMAKE_INSTALL_LIBDIR=lib \
-	-DCMAKE_IGNORE_PREFIX_PATH="/;/usr;/usr/local;$tools" \
+	-DCMAKE_IGNORE_PREFIX_PATH="/;/usr;/usr/local;$tools" -DSPOOL_LOWDOWN="$lowdown" \
 	-DCMAKE_CXX_FLAGS="-DSPOOL_BUNDLED -isystem $libs/include -fmacro-prefix-map=$libs/=" \
 	-DCMAKE_C_FLAGS="-isystem $libs/include" \
 	-DCMAKE_BUILD_WITH_INSTALL_RPATH=ON -DCMAKE_INSTALL_RPATH='$ORIGIN/../lib/spool' \

@@ -1,11 +1,7 @@
-# What `cmake --install` and cpack add to libspool's own files, which src/api installs.
+# What `cmake --install` and cpack add to libspool's own files (src/api) and the manual.
 
 install(TARGETS spool RUNTIME)
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME copyright)
-foreach(section 1 5 7 8)
-  file(GLOB pages CONFIGURE_DEPENDS man/*.${section})
-  install(FILES ${pages} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
-endforeach()
 # bash looks for the bare name of the command.
 install(FILES completions/spool.bash RENAME spool
   DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)

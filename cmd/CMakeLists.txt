@@ -19,4 +19,5 @@ endif()
 add_executable(spool main.cc)
 target_link_libraries(spool PRIVATE spool_cmd)
 spool_compile_as(backend_cold spool)
-add_dependencies(spool spool_shared)  # so that this target is enough for `cmake --install`
+# These make this target enough for `cmake --install`.
+add_dependencies(spool spool_shared spool_manual)

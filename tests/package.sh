@@ -59,8 +59,9 @@ wanted() {
 		cmake/spool/spool-config-version.cmake; do
 		echo "$(cached CMAKE_INSTALL_LIBDIR)/$name"
 	done
-	for page in "$source"/man/*.[13578]; do
-		echo "share/man/man${page##*.}/${page##*/}$2"
+	for page in "$source"/man/*.[13578].md; do
+		page=$(basename "$page" .md)
+		echo "share/man/man${page##*.}/$page$2"
 	done
 }
 
@@ -113,8 +114,9 @@ field Depends | grep -q libc6 || fail 'the package names no libraries'
 mkdir "$out/x"
 dpkg-deb -x "$deb" "$out/x"
 share=$out/x/usr/share
-for page in "$source"/man/*.[13578]; do
-	gzip -dc "$share/man/man${page##*.}/${page##*/}.gz" | cmp - "$page"
+for page in "$source"/man/*.[13578].md; do
+	page=$(basename "$page" .md)
+	gzip -dc "$share/man/man${page##*.}/$page.gz" | cmp - "man/man${page##*.}/$page"
 done
 gzip -dc "$share/doc/spool/changelog.gz" | head -n 1 | grep -qF "spool ($(field Version)) " ||
 	fail ".packaging/changelog does not begin with version $(field Version)"

@@ -7,7 +7,7 @@ set -eu
 packages='clang-19 g++ cmake ninja-build pkg-config git libcli11-dev libfmt-dev libexpected-dev
 	libsimdjson-dev libhowardhinnant-date-dev libsnappy-dev zlib1g-dev libzstd-dev liblz4-dev
 	libxxhash-dev libisal-dev libuv1-dev libssl-dev librdkafka-dev libgtest-dev libgmock-dev
-	libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libre2-dev'
+	libprotobuf-dev libprotoc-dev libcurl4-openssl-dev libre2-dev lowdown'
 python_lists=
 for group; do
 	case $group in

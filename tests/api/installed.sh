@@ -28,9 +28,9 @@ cmake_app() {
 
 [ "${1-}" = fetch ] || cmake --install . --prefix "$out/prefix" >/dev/null
 cd "$out"
-awk '/^\.\\" file / { file = $3; getline; next }
-	/^\.Ed/ { file = "" }
-	file { gsub(/\\e/, "\\"); print >file }' "$source/man/libspool.3"
+awk '/^<!-- file / { file = $3; getline; getline; next }
+	/^```/ { file = "" }
+	file { print >file }' "$source/man/libspool.3.md"
 
 if [ "${1-}" = fetch ]; then
 	cmake_app "include(FetchContent)
@@ -51,7 +51,8 @@ export PKG_CONFIG_PATH SPOOL_DIR=log
 grep -E '^[a-z]' prefix/include/spool/spool.h | grep -oE 'spool_[a-z_]+\(' | tr -d '(' | sort >declared
 nm -D --defined-only "$lib/libspool.so" | awk '$2 != "A" { sub(/@.*/, "", $3); print $3 }' | sort >exported
 diff declared exported || fail 'exported symbols'
-sed -n 's/^\.Fn \([a-z_]*\).*/\1/p' "$source/man/libspool.3" | sort -u | diff declared - || fail 'libspool(3)'
+grep -o '`spool_[a-z_]*()' "$source/man/libspool.3.md" | tr -d '`()' | sort -u | diff declared - ||
+	fail 'libspool(3)'
 readelf -d "$lib/libspool.so" | grep -q 'SONAME.*\[libspool\.so\.0\]' || fail 'the soname'
 ! nm -D --undefined-only "$lib/libspool.so" | grep -E ' (raft_.*|fork|posix_spawn|execv.*|exit)(@|$)' ||
 	fail 'the library uses libraft or starts or ends processes'

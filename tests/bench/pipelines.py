@@ -185,7 +185,8 @@ class Pipelines(run.Bench):
 
     def state(self, name):
         """The manual's count, beside the same script on a file."""
-        with open(os.path.join(os.path.dirname(__file__), "../../man/spool-pipelines.7"), encoding="ascii") as page:
+        path = os.path.join(os.path.dirname(__file__), "../../man/spool-pipelines.7.md")
+        with open(path, encoding="ascii") as page:
             script = re.search(r"count\.py <<.*?\n(.*?)^> EOF", page.read(), re.M | re.S)[1]
         log, keyed, dump, count = (self.fresh(word) for word in ("log", "keyed", "dump", "count"))
         with open(count, "w", encoding="ascii") as f:

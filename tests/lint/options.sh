@@ -42,26 +42,26 @@ of_help() {
 			}' | sort
 }
 
-# of_manual PAGE..: from `.It Fl ..` lines.
+# of_manual PAGE..: from the terms of list items, such as "- `-t`, `--topic T`; `--include RE`\".
 of_manual() {
 	awk '
-		/^\.It Fl / {
-			letter = "-"
-			names = value = ""
-			optional = 0
-			for (i = 2; i <= NF; ++i) {
-				if ($i == "Fl") {
-					++i
-					if ($i ~ /^-/) names = names " -" $i
-					else letter = $i
-				} else if ($i == "Ar") {
-					value = $++i
-				} else if ($i == "Oo") {
-					optional = 1
+		/^ *- / { term = ""; in_term = /^ *- `-[-a-zA-Z0-9]/ }
+		/^$/ { in_term = 0 }
+		in_term { term = term $0 }
+		in_term && /\\$/ {
+			in_term = 0
+			options = split(term, option, ";")
+			for (i = 1; i <= options; ++i) {
+				letter = "-"
+				names = ""
+				parts = split(option[i], part, "`")
+				for (j = 2; j <= parts; j += 2) {
+					if (part[j] ~ /^--/) names = names " " part[j]
+					else letter = substr(part[j], 2)
 				}
+				sub(/\[=/, " [=", names)
+				print letter names
 			}
-			if (optional) value = "[=" value "]"
-			print letter names (value == "" ? "" : " " value)
 		}' "$@" | sort
 }
 
@@ -77,48 +77,48 @@ compare() {
 {
 	"$SPOOL" --help >"$dir/program"
 	of_help common <"$dir/program" >"$dir/help"
-	of_manual man/spool.1 >"$dir/manual"
-	compare man/spool.1
+	of_manual man/spool.1.md >"$dir/manual"
+	compare man/spool.1.md
 
 	commands=$(sed -n '/^commands:$/,/^$/s/^  \([a-z-]*\) .*/\1/p' "$dir/program")
 	if [ -z "$commands" ]; then
 		echo "no command was found in the help text"
 	fi
 	for command in $commands; do
-		page=man/spool-$command.1
+		page=man/spool-$command.1.md
 		if [ ! -f "$page" ]; then
-			page=man/spool-$command.8
+			page=man/spool-$command.8.md
 		fi
 		if [ ! -f "$page" ]; then
 			echo "$page: is missing"
 			continue
 		fi
-		if ! grep -q "^\.It Cm $command\$" man/spool.1; then
-			echo "man/spool.1: lacks the command $command"
+		if ! grep -qxF -e "- \`$command\`\\" man/spool.1.md; then
+			echo "man/spool.1.md: lacks the command $command"
 		fi
 		"$SPOOL" "$command" --help >"$dir/text"
 		of_help own <"$dir/text" >"$dir/help"
 		case $command in
-		consume) of_manual "$page" man/spool-pipelines.7 ;;
+		consume) of_manual "$page" man/spool-pipelines.7.md ;;
 		produce | replay)
-			{ of_manual "$page"; of_manual man/spool-pipelines.7 | grep -Fxf "$dir/help"; } | sort -u
+			{ of_manual "$page"; of_manual man/spool-pipelines.7.md | grep -Fxf "$dir/help"; } | sort -u
 			;;
 		*) of_manual "$page" ;;
 		esac >"$dir/manual"
 		compare "$page"
 		of_help common <"$dir/text" >"$dir/help"
-		of_manual man/spool.1 >"$dir/manual"
-		compare man/spool.1
+		of_manual man/spool.1.md >"$dir/manual"
+		compare man/spool.1.md
 	done
 	for command in $("$SPOOL" serve --help | sed -n 's/^  \([a-z]*\) ACTION .*/\1/p'); do
 		"$SPOOL" serve "$command" --help | of_help own >"$dir/help"
-		of_manual "man/spool-serve-$command.8" >"$dir/manual"
-		compare "man/spool-serve-$command.8"
+		of_manual "man/spool-serve-$command.8.md" >"$dir/manual"
+		compare "man/spool-serve-$command.8.md"
 		commands="$commands serve-$command"
 	done
-	for page in man/spool-*.1 man/spool-*.8; do
+	for page in man/spool-*.1.md man/spool-*.8.md; do
 		command=${page#man/spool-}
-		command=${command%.[18]}
+		command=${command%.[18].md}
 		case " $(echo "$commands" | tr '\n' ' ') " in
 		*" $command "*) ;;
 		*) echo "$page: there is no such command" ;;

@@ -81,7 +81,7 @@ def check_contents(archive, work):
     assert archive.stat().st_size < 25_000_000, archive.stat().st_size
     host(f"tar -xf {archive} -C {work}")
     top = work / archive.name.removesuffix(".tar.gz")
-    pages = [f"share/man/man{page.suffix[1:]}/{page.name}" for page in (SOURCE / "man").iterdir()]
+    pages = [f"share/man/man{page.stem[-1]}/{page.stem}" for page in SOURCE.glob("man/*.[1-8].md")]
     for name in (*pages, "share/bash-completion/completions/spool", "share/zsh/site-functions/_spool",
                  "share/fish/vendor_completions.d/spool.fish", "share/doc/spool/copyright"):
         assert (top / name).is_file(), name

@@ -11,7 +11,7 @@ libraries=$(sed -n "/^packages='/,/'\$/p" tests/setup.sh | grep -oE '[a-z0-9-]+-
 	sed -E '/^lib(cli11|expected)-dev$/!s/$/:arm64/')
 # shellcheck disable=SC2086  # a list of words
 DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends g++-aarch64-linux-gnu \
-	cmake ninja-build pkgconf:arm64 qemu-user libraft-dev:arm64 libpcre2-8-0:arm64 $libraries
+	cmake ninja-build lowdown pkgconf:arm64 qemu-user libraft-dev:arm64 libpcre2-8-0:arm64 $libraries
 
 PKG_CONFIG=aarch64-linux-gnu-pkg-config cmake --preset release -B build/arm64 -DSPOOL_WERROR=ON \
 	-DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc \

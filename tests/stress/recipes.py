@@ -28,8 +28,7 @@ SPOOL = os.environ["SPOOL"]
 KILLS = int(sys.argv[1]) if sys.argv[1:] else 8
 WHERE = ["-b", sys.argv[2], "-X", "session.timeout.ms=6000"] if sys.argv[2:] else ["-d", "d"]
 RETRIES = ["--retries", "50", "--retry-delay", "10ms"]
-MANUAL = (pathlib.Path(__file__).parents[2] / "man/spool-pipelines.7").read_text()
-MANUAL = MANUAL.replace("\\(aq", "'").replace("\\e", "\\").replace("\n> ", "\n")
+MANUAL = (pathlib.Path(__file__).parents[2] / "man/spool-pipelines.7.md").read_text().replace("\n> ", "\n")
 
 
 def output(*argv, text=None):

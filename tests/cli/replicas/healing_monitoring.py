@@ -56,8 +56,8 @@ def test_offload_metrics_and_alert_rules():
         (cluster.root / "aside").rename(store)
         eventually("the offload", lambda: cluster.metric(1, "spool_offload_backlog_bytes") == 0)
 
-        manual = (Path(__file__).parent / "../../../man/spool-serve.8").read_text()
-        rules = manual[manual.index("# rules.yml"):manual.index(".Sh EXIT STATUS")]
+        manual = (Path(__file__).parent / "../../../man/spool-serve.8.md").read_text()
+        rules = manual[manual.index("# rules.yml"):manual.index("## Exit status")]
         used = set(re.findall(r"\b(?:spool|kafka)_\w+", rules))
         served = set(re.findall(r"# TYPE (\w+)", cluster.get(cluster.metrics[1], "/metrics")[1]))
         assert len(used) > 5 and used <= served, used - served

@@ -27,8 +27,8 @@ def test_round_trip(kafka, value):
     assert (record.offset(), record.value()) == (0, value)
 """
 
-page = (Path(__file__).resolve().parents[3] / "man/spool-serve.8").read_text()
-fixture = re.search(r'^\.\\" conftest\.py\n\.Bd .*?\n(.*?)^\.Ed', page, re.M | re.S)[1]
+page = (Path(__file__).resolve().parents[3] / "man/spool-serve.8.md").read_text()
+fixture = re.search(r"^<!-- file conftest\.py -->\n\n```python\n(.*?)^```", page, re.M | re.S)[1]
 assert len(fixture.splitlines()) <= 10, fixture
 with tempfile.TemporaryDirectory(prefix="spool-test.") as directory:
     root = Path(directory)

@@ -256,11 +256,11 @@ def get(port, path):
 
 def metrics_of_the_manual():
     """Named in its list; what its queries ask for must be there."""
-    path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../man/spool-serve.8")
+    path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../man/spool-serve.8.md")
     with open(path, encoding="ascii") as f:
-        section = f.read().split(".Sh METRICS\n")[1].split(".Sh ")[0]
+        section = f.read().split("## Metrics\n")[1].split("\n## ")[0]
     listed, queries = section.split("Queries for a dashboard")
-    names = set(re.findall(r"[a-z]+_[a-z_]+", "".join(re.findall(r"^\.It .*\n", listed, re.M))))
+    names = set(re.findall(r"[a-z]+_[a-z_]+", "".join(re.findall(r"^- .*?\\$", listed, re.M | re.S))))
     asked = {re.sub("_bucket$", "", n) for n in re.findall(r"kafka_[a-z_]+", queries)}
     assert len(asked) > 4 and asked <= names, asked - names
     return names

@@ -3,10 +3,8 @@
 #
 # An example begins with "$ "; lines behind it that begin with "> " belong to the command, without
 # these two letters; all others up to the next "$ " are output. Examples stand
-#   in Markdown between ```console and ```
-#   in mdoc between the lines `.\" run`, `.Bd -literal ...` and `.Ed`
-# A manual's text is decoded: \e is a backslash, \(aq an apostrophe, \& nothing.
-# Variables: dir, mdoc (1 or 0).
+# between ```console and ```, which may be indented in a list item.
+# Variable: dir.
 
 function begin(text) {
 	close_all()
@@ -23,32 +21,17 @@ function close_all() {
 	close(base ".want")
 	open = 0
 }
-function decode(text) {
-	gsub(/\\&/, "", text)
-	gsub(/\\\(aq/, "'", text)
-	gsub(/\\\(ti/, "~", text)
-	gsub(/\\\(ha/, "^", text)
-	gsub(/\\\(ga/, "`", text)
-	gsub(/\\-/, "-", text)
-	gsub(/\\e/, "\\", text)
-	return text
-}
 function broken(what) {
 	printf "%s:%d: %s\n", FILENAME, FNR, what
 	failed = 1
 	exit 1
 }
 
-mdoc && /^\.\\" run$/ { announced = 1; next }
-mdoc && announced && /^\.Bd -literal/ { announced = 0; inside = 1; fresh = 1; next }
-mdoc && announced { broken("no literal block behind the mark") }
-mdoc && inside && /^\.Ed$/ { inside = 0; close_all(); next }
-mdoc && /^\.Bd -literal/ { next }
-!mdoc && /^```console$/ { inside = 1; fresh = 1; next }
-!mdoc && inside && /^```$/ { inside = 0; close_all(); next }
+/^ *```console$/ { inside = 1; fresh = 1; margin = index($0, "`"); next }
+inside && /^ *```$/ { inside = 0; close_all(); next }
 !inside { next }
 {
-	line = mdoc ? decode($0) : $0
+	line = substr($0, margin)
 	if (substr(line, 1, 2) == "$ ") {
 		begin(substr(line, 3))
 	} else if (fresh) {

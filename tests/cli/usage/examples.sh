@@ -29,7 +29,7 @@ example_processes_gone() {
 	done
 }
 
-# run_examples FILE 0|1: runs the examples of a document (1: mdoc) one after the other, in a fresh
+# run_examples FILE: runs the examples of a document one after the other, in a fresh
 # directory, each in a shell of its own. What each prints, messages included, must be what stands
 # behind it to the byte, and its status 0. Their number is added to $examples.
 # Examples that use the network come last in a document, and must stop the brokers they start.
@@ -40,7 +40,7 @@ run_examples() {
 	mkdir "$D" "${T:?}/home" "$T/examples" "$T/work"
 	# What a broker left, for the examples that show it.
 	cp -R "$SPOOL_GOLDEN_DIR/data" "$T/work/kafka-logs"
-	awk -v dir="$T/examples" -v mdoc="$2" -f "$(dirname "$script")/examples.awk" "$1" ||
+	awk -v dir="$T/examples" -f "$(dirname "$script")/examples.awk" "$1" ||
 		fail "the examples of $1 do not read"
 	for command in "$T"/examples/*.sh; do
 		[ -e "$command" ] || break

@@ -6,10 +6,10 @@
 . "$(dirname "$script")/examples.sh"
 need jq openssl
 
-for page in "$(dirname "$script")"/../../../man/*.[1-8]; do
+for page in "$(dirname "$script")"/../../../man/*.[1-8].md; do
 	examples=0
-	run_examples "$page" 1
-	case $page in
+	run_examples "$page"
+	case ${page%.md} in
 	*.1 | */spool-security.7 | */spool-cluster.7 | */spool-log.5)
 		[ "$examples" -gt 0 ] || fail "no example in $page was run"
 		;;

@@ -8,7 +8,7 @@ need_librdkafka
 
 readme=$(dirname "$script")/../../../README.md
 examples=0
-run_examples "$readme" 0
+run_examples "$readme"
 [ "$examples" -ge 15 ] || fail "only $examples examples were found"
 
 # The two commands to paste.
@@ -27,6 +27,6 @@ grep -v spool out >consumed
 expect_file consumed '1\n2\n3\n'
 
 [ "$(wc -l <"$readme")" -lt 150 ] || fail 'the README has 150 lines or more'
-for page in "${readme%/*}"/man/*.[1-8]; do
+for page in "${readme%/*}"/man/*.[1-8].md; do
 	grep -qF "(man/${page##*/})" "$readme" || fail "the README does not link to ${page##*/}"
 done

@@ -1,0 +1,34 @@
+# The target spool_manual converts man/NAME.SECTION.md to man/manSECTION/NAME.SECTION in the build
+# directory. The library alone gets only its own page, and only if lowdown is installed.
+find_program(SPOOL_LOWDOWN lowdown)
+if(NOT SPOOL_LOWDOWN)
+  if(SPOOL_LIBRARY_ONLY)
+    message(STATUS "lowdown was not found, so libspool(3) will not be installed")
+    return()
+  endif()
+  message(FATAL_ERROR "lowdown, which builds the man pages, was not found: install the package "
+    "lowdown, or run tests/setup.sh")
+endif()
+
+block()
+  if(SPOOL_LIBRARY_ONLY)
+    set(sources ${PROJECT_SOURCE_DIR}/man/libspool.3.md)
+  else()
+    file(GLOB sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/man/*.[1-8].md)
+  endif()
+  set(scripts ${CMAKE_CURRENT_LIST_DIR}/manual)
+  set(pages "")
+  foreach(source IN LISTS sources)
+    cmake_path(GET source STEM LAST_ONLY name)
+    string(REGEX MATCH ".$" section ${name})
+    set(page ${PROJECT_BINARY_DIR}/man/man${section}/${name})
+    add_custom_command(OUTPUT ${page}
+      COMMAND env LOWDOWN=${SPOOL_LOWDOWN} sh ${scripts}/render.sh ${source} ${page}
+      DEPENDS ${source} ${scripts}/render.sh ${scripts}/prepare.awk ${scripts}/layout.awk
+        ${CMAKE_CURRENT_LIST_DIR}/changelog
+      VERBATIM)
+    install(FILES ${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
+    list(APPEND pages ${page})
+  endforeach()
+  add_custom_target(spool_manual ALL DEPENDS ${pages})
+endblock()
