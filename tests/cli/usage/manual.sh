@@ -10,7 +10,7 @@ for page in "$(dirname "$script")"/../../../man/*.[1-8].md; do
 	examples=0
 	run_examples "$page"
 	case ${page%.md} in
-	*.1 | */spool-security.7 | */spool-cluster.7 | */spool-log.5)
+	*.1 | */spool-concepts.7 | */spool-security.7 | */spool-cluster.7 | */spool-log.5)
 		[ "$examples" -gt 0 ] || fail "no example in $page was run"
 		;;
 	*/spool-tutorial.7 | */spool-pipelines.7)
