@@ -50,6 +50,11 @@ constexpr OptionDef kProtoNamesOption{"proto-names", '\0', kFlag, "",
 constexpr OptionDef kSkipUndecodableOption{"skip-undecodable", '\0', kFlag, "",
                                            "report and skip records that the schema cannot decode"};
 
+constexpr OptionDef kGrepOption{"grep", '\0', kList, "RE",
+                                "only records whose value matches the extended regex; repeatable"};
+constexpr OptionDef kWhereOption{
+    "where", '\0', kList, "EXPR",
+    "only JSON values that satisfy EXPR, such as '.amount > 100'; see spool-json(7); repeatable"};
 constexpr OptionDef kIgnoreCaseOption{"ignore-case", 'i', kFlag, "", "--grep ignores case"};
 constexpr OptionDef kFixedStringsOption{"fixed-strings", '\0', kFlag, "",
                                         "--grep takes plain text, not a regex"};
@@ -65,18 +70,20 @@ constexpr OptionDef kEmbedJsonOption{"embed-json", '\0', kFlag, "",
                                      "with -J: nest a JSON value instead of quoting it"};
 
 constexpr auto kProgram = std::to_array<OptionDef>({
+    {"pipe", '\0', kValue, "CMD", "run all new input through CMD, as a shell's pipe would", "", "",
+     "", "", "exec=pipe"},
     {"exec", '\0', kValue, "CMD", "pipe each record to sh -c CMD, which must succeed"},
     {"run", '\0', kRest, "CMD", "--exec without a shell; the rest of the line is CMD's arguments",
      "", "", "", "", "exec=run"},
-    {"batch", '\0', kValue, "N", "with --exec: pass up to N records to each command"},
+    {"batch", '\0', kValue, "N", "pass up to N records to each command"},
     {"stream", '\0', kFlag, "", "with --exec: start CMD once; it answers each record with a line"},
     {"tagged", '\0', kFlag, "",
      "with --stream: number the records, so answers may come in any order"},
-    {"jobs", 'j', kValue, "N", "with --exec: run N commands at once; each key stays in order"},
-    {"joblog", '\0', kValue, "FILE", "with --exec: append a JSON line for each attempt to FILE"},
+    {"jobs", 'j', kValue, "N", "run N commands at once; each key stays in order"},
+    {"joblog", '\0', kValue, "FILE", "append a JSON line for each attempt to FILE"},
     {"keep-metadata", '\0', kFlag, "", "with --exec: results keep the key, headers and timestamp"},
-    {"grace", '\0', kValue, "DUR", "with --exec: time for commands to finish after a signal"},
-    {"retries", '\0', kValue, "N", "with --exec: run a failed command up to N more times"},
+    {"grace", '\0', kValue, "DUR", "time for commands to finish after a signal"},
+    {"retries", '\0', kValue, "N", "run a failed command up to N more times"},
     {"retry-delay", '\0', kValue, "DUR",
      "wait before a retry (default 1s); doubles up to 32 times DUR"},
     {"retry-on", '\0', kList, "LIST",
@@ -84,14 +91,14 @@ constexpr auto kProgram = std::to_array<OptionDef>({
     {"reject-on", '\0', kList, "LIST", "exit statuses that dead-letter a record at once"},
     {"max-failures", '\0', kValue, "N",
      "with --dead-letter: stop when N records in a row have failed"},
-    {"exec-timeout", '\0', kValue, "DUR", "with --exec: kill a command that runs longer than DUR"},
+    {"exec-timeout", '\0', kValue, "DUR", "kill a command that runs longer than DUR"},
 });
 /// In produce, these names mean something else.
 constexpr auto kProgramOnTopics = std::to_array<OptionDef>({
-    {"linger", '\0', kValue, "DUR", "with --batch: wait up to DUR for a batch to fill"},
-    {"rate", '\0', kValue, "N[/s]", "with --exec: start at most N commands per second"},
-    {"to-value-schema", '\0', kValue, "SCHEMA",
-     "with --exec: encode the JSON results with this schema"},
+    {"linger", '\0', kValue, "DUR",
+     "wait up to DUR for a --batch to fill, or between runs of --pipe"},
+    {"rate", '\0', kValue, "N[/s]", "start at most N commands per second"},
+    {"to-value-schema", '\0', kValue, "SCHEMA", "encode a command's JSON results with this schema"},
 });
 
 template <std::size_t... N>
@@ -122,6 +129,8 @@ constexpr auto kProduce = std::to_array<OptionDef>({
     {"skip-existing", '\0', kFlag, "", "start at the end of the files that the first run finds"},
     {"dead-letter", '\0', kValue, "TOPIC", "store bad records in TOPIC, with file, line and cause"},
     {"source-key", '\0', kFlag, "", "key each record by its file's name"},
+    kGrepOption,
+    kWhereOption,
     {"follow", 'f', kFlag, "", "follow the files through rotations, like tail -F"},
     {"source-header", '\0', kOptional, "NAME",
      "add the file name as a header (default spool.source)"},
@@ -237,12 +246,11 @@ constexpr auto kConsume = std::to_array<OptionDef>({
     kSkipUndecodableOption,
     {"key", '\0', kList, "GLOB", "only records whose key matches; repeatable"},
     {"header", '\0', kList, "N=GLOB", "only records with a matching header; repeatable"},
-    {"grep", '\0', kList, "RE", "only records whose value matches the extended regex; repeatable"},
+    kGrepOption,
     kIgnoreCaseOption,
     kInvertMatchOption,
     kExactTimesOption,
-    {"where", '\0', kList, "EXPR",
-     "only JSON values that satisfy EXPR, such as '.amount > 100'; see spool-json(7); repeatable"},
+    kWhereOption,
     {"isolation-level", '\0', kValue, "LEVEL", "read_committed (default), read_uncommitted",
      "read_committed,read_uncommitted"},
     kFixedStringsOption,
@@ -413,12 +421,11 @@ constexpr auto kReplay = std::to_array<OptionDef>({
     {"verbatim", '\0', kFlag, "", "copy batches unchanged, preserving their offsets"},
     {"key", '\0', kList, "GLOB", "only records whose key matches; repeatable"},
     {"header", '\0', kList, "N=GLOB", "only records with a matching header; repeatable"},
-    {"grep", '\0', kList, "RE", "only records whose value matches the extended regex; repeatable"},
+    kGrepOption,
     kIgnoreCaseOption,
     kInvertMatchOption,
     kExactTimesOption,
-    {"where", '\0', kList, "EXPR",
-     "only JSON values that satisfy EXPR, such as '.amount > 100'; see spool-json(7); repeatable"},
+    kWhereOption,
     {"isolation-level", '\0', kValue, "LEVEL", "read_committed (default), read_uncommitted",
      "read_committed,read_uncommitted"},
     {"skip-damaged", '\0', kFlag, "", "skip damaged data and continue; the exit status is still 6"},

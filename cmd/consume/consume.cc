@@ -13,6 +13,7 @@
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "pipeline/command.h"
+#include "pipeline/runner_sink.h"
 #include "reader/consume_args.h"
 #include "reader/group_args.h"
 #include "reader/read_end.h"
@@ -294,10 +295,8 @@ void ConsumeLoop::wait() {
 }
 
 Result<void> ConsumeLoop::run(Backend& backend) {
-  if (group_.exec) {
-    sink_ = group_.stream ? make_stream_sink(context_, backend) : make_exec_sink(context_, backend);
-  } else if (group_.to) {
-    sink_ = make_copy_sink(context_, backend);
+  if (group_.exec || group_.to) {
+    sink_ = make_runner_sink(context_, backend);
   } else {
     sink_ = make_stdout_sink(context_);
     committer_.on_tick = [this] { report_blocked(); };

@@ -42,7 +42,7 @@ bool Restarts::absorb(const Error& error) {
   return true;
 }
 
-bool Restarts::absorb_refusal(Producer& producer, const Error& error) {
+bool Restarts::absorb_refusal(Downstream& producer, const Error& error) {
   const auto record = producer.refused();
   if (!record || producer.resume_file() == nullptr) return false;
   if (producer.resume_file()->options.at_least_once)

@@ -42,7 +42,7 @@ class Restarts {
   [[nodiscard]] bool absorb(const Error& error);
   /// A transaction cannot be committed with a record that a broker has refused, so the next attempt
   /// must stop before that one or leave it out. False if the error has another cause.
-  [[nodiscard]] bool absorb_refusal(Producer& producer, const Error& error);
+  [[nodiscard]] bool absorb_refusal(Downstream& producer, const Error& error);
   /// By source and offset. An attempt erases those that a checkpoint has passed.
   std::map<std::pair<std::int32_t, Offset>, Error> refusals;
   /// Asks for another attempt, without a pause.

@@ -2,14 +2,11 @@
 
 #include <algorithm>
 
-#include "base/clock.h"
-
 namespace spool {
 namespace {
 
 /// Of a topic's limit, this is kept for the headers.
 constexpr std::size_t kDeadLetterFactsBytes = std::size_t{12} << 10;
-constexpr std::size_t kDeadLetterErrorBytes = 2048;
 
 }  // namespace
 
@@ -25,10 +22,7 @@ Result<TopicProducer*> open_dead_letters(Producer& producer, const std::string& 
               "--dead-letter: topic '" + name + "' is compacted, but bad records have no key");
 }
 
-DeadLetter::DeadLetter(std::string_view text, bool whole, const FramingOptions& framing,
-                       const TopicProducer& topic, const std::string& file, std::int64_t line,
-                       const Error& why)
-    : line_(std::to_string(line)), why_(why.message().substr(0, kDeadLetterErrorBytes)) {
+BadText bad_text(std::string_view text, const FramingOptions& framing, const TopicProducer& topic) {
   if (framing.mode >= FramingOptions::Mode::kJson) {
     // How much of the space between records is consumed with one depends on the reads.
     const char* const around = framing.mode == FramingOptions::Mode::kCsv ? "\r\n" : " \t\r\n,";
@@ -40,12 +34,7 @@ DeadLetter::DeadLetter(std::string_view text, bool whole, const FramingOptions& 
   const std::size_t room =
       topic.record_bytes_max() - std::min(topic.record_bytes_max() / 2, kDeadLetterFactsBytes);
   const std::size_t most = std::min(framing.record_bytes_max, room);
-  truncated = !whole || text.size() > most;
-  if (!file.empty()) headers_.push_back({"spool.dlq.file", file});
-  headers_.push_back({"spool.dlq.line", line_});
-  headers_.push_back({"spool.dlq.error", why_});
-  if (truncated) headers_.push_back({"spool.dlq.truncated", "true"});
-  record = {SystemClock().now(), std::nullopt, text.substr(0, most), headers_};
+  return {text.substr(0, most), text.size() > most};
 }
 
 }  // namespace spool

@@ -1,5 +1,5 @@
 #pragma once
-/// produce --dead-letter: the record that stands for a piece of bad input.
+/// produce --dead-letter: its topic, and the text that stands for a piece of bad input.
 
 #include <string>
 #include <string_view>
@@ -14,24 +14,13 @@ namespace spool {
 [[nodiscard]] Result<TopicProducer*> open_dead_letters(Producer& producer, const std::string& name,
                                                        const ProducerOptions& options);
 
-/// Its value depends only on the input, so that a rerun can compare it with the stored one.
-class DeadLetter {
- public:
-  /// `text` is what the framer has consumed for the bad record, or the start of that.
-  DeadLetter(std::string_view text, bool whole, const FramingOptions& framing,
-             const TopicProducer& topic, const std::string& file, std::int64_t line,
-             const Error& why);
-  DeadLetter(const DeadLetter&) = delete;
-  DeadLetter& operator=(const DeadLetter&) = delete;
-  ~DeadLetter() = default;
-
-  ProducerRecord record;
+/// It depends only on the input, so that a rerun can compare it with the stored one.
+struct BadText {
+  std::string_view value;
   bool truncated = false;
-
- private:
-  std::string line_;
-  std::string why_;
-  std::vector<HeaderView> headers_;
 };
+/// `text` is what the framer has consumed for the bad record.
+[[nodiscard]] BadText bad_text(std::string_view text, const FramingOptions& framing,
+                               const TopicProducer& topic);
 
 }  // namespace spool

@@ -10,13 +10,13 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/long_wait.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
 #include "produce/bad_records.h"
 #include "produce/feed_run.h"
 #include "produce/produce_hints.h"
 #include "produce/produce_loop.h"
-#include "produce/produce_program.h"
 #include "store/internal_topics.h"
 
 namespace spool {
@@ -39,12 +39,28 @@ LoadSettings load_settings(const Args& args) {
       if (args.has(name)) out += fmt::format("{}={}\n", name, args.value(name).value_or(""));
     return out;
   };
-  return {text({"delimiter", "null", "whole", "json", "format", "input", "no-header"}),
-          text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
-                "key-schema", "null-marker", "on-bad", "partition", "partitioner", "columns",
-                "source-key", "dead-letter", "encoding"}),
-          text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
-                "source-header", "subject", "schema-id", "columns", "source-key"})};
+  LoadSettings out{
+      text({"delimiter", "null", "whole", "json", "format", "input", "no-header"}),
+      text({"separator", "skip-lines", "record-start", "key-delimiter", "key", "key-from",
+            "key-schema", "null-marker", "on-bad", "partition", "partitioner", "columns",
+            "source-key", "dead-letter", "encoding"}),
+      text({"key-delimiter", "key-from", "key-schema", "value-schema", "timestamp-from",
+            "source-header", "subject", "schema-id", "columns", "source-key"})};
+  for (const std::string_view name : {"grep", "where"})
+    for (const std::string& value : args.list(name))
+      out.records += fmt::format("{}={}\n", name, value);
+  // Positions then count lines, whatever the form of the program's text.
+  if (args.has("pipe") || args.has("record-start")) out.framing.clear();
+  if (args.has("pipe")) out.records = text({"skip-lines", "encoding"});
+  return out;
+}
+
+/// Records older than this may be deleted as soon as they are stored, so they are no proof for
+/// --after.
+std::optional<std::int64_t> expiry_of_records(const TopicProducer& topic) {
+  constexpr std::int64_t kFreshMs = 1000;
+  const auto ms = expiry_ms(topic.info());
+  return ms ? std::optional(std::max(*ms, kFreshMs)) : std::nullopt;
 }
 
 }  // namespace
@@ -79,14 +95,14 @@ Result<void> ProduceLoop::drop_cut_line(std::size_t from) {
 /// Whether to stop reading. If only stdout has failed, the records already read are still stored.
 bool ProduceLoop::any_failed() {
   if (reporter_ != nullptr && reporter_->failed()) output_problem_ = reporter_->problem();
-  return output_problem_ != 0 || producer_.failed();
+  return output_problem_ != 0 || downstream_.failed();
 }
 
 /// Waits for input, and flushes the producer once --linger has passed. Also returns at `until_ms`,
 /// unless that is 0. With tracked files, `watch_fd` stands for the input.
 ProduceLoop::Flow ProduceLoop::wait_for_input(std::int64_t until_ms, int watch_fd) {
   for (;;) {
-    producer_.poll();
+    downstream_.poll();
     const std::int64_t now = steady_ms();
     std::int64_t timeout = now < flush_at_ms_ ? flush_at_ms_ - now : -1;
     if (timeout < 0) flush();
@@ -103,7 +119,7 @@ ProduceLoop::Flow ProduceLoop::wait_for_input(std::int64_t until_ms, int watch_f
     WaitSet wait;
     if (timeout >= 0) wait.at_most(timeout);
     wait.add(watch_fd);
-    producer_.prepare_wait(wait);
+    downstream_.prepare_wait(wait);
     const Input::Event event = input_.wait(wait, !tracked);
     pollfd watch{watch_fd, POLLIN, 0};
     if (tracked ? ::poll(&watch, 1, 0) > 0
@@ -118,13 +134,13 @@ ProduceLoop::Flow ProduceLoop::pace() {
   const auto due = rate_start_ms_ +
                    static_cast<std::int64_t>(static_cast<double>(taken_) * 1000.0 / *options_.rate);
   while (steady_ms() < due && pending_signal() == 0) {
-    producer_.poll();
+    downstream_.poll();
     flush();
-    if (producer_.failed()) return Flow::kStop;
+    if (downstream_.failed()) return Flow::kStop;
     if (any_failed()) break;
     WaitSet wait;
     wait.at_most(due - steady_ms());
-    producer_.prepare_wait(wait);
+    downstream_.prepare_wait(wait);
     (void)input_.wait(wait, false);
   }
   now_ = clock_.now();
@@ -142,6 +158,16 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (skips_) return Flow::kOn;
   TRY(stop_if_failed_here());
   if (count_reached()) return Flow::kStop;
+  if (options_.filter) {
+    const auto wanted = fields_.selects(parsed.value);
+    if (!wanted) return reject(wanted.error().code, wanted.error().context);
+    if (!*wanted) {
+      ++filtered_;
+      account_.take();
+      account_.filter();
+      return Flow::kOn;
+    }
+  }
   if (options_.rate && pace() == Flow::kStop) {
     note_taken(1);
     return Flow::kStop;
@@ -161,16 +187,15 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
                                       : "the record has no value; add %v to the format");
   ProducerRecord record{parsed.timestamp.value_or(now_), parsed.key, parsed.value, parsed.headers};
   if (record.timestamp == kNoTimestamp) record.timestamp = now_;
-  if (program_ != nullptr) {
-    record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
-    if (options_.source_key) record.key = source_name_;  // so that -j keeps a file's order
-  } else if (const auto done = fields_.apply(topic_->name(), source_name_, record); !done) {
-    if (status_of(done.error()) != status::kBadInput) return fail(done.error());
-    return reject(done.error().code, done.error().context);
+  Result<PartitionId> partition;
+  if (program_ == nullptr) {
+    if (const auto done = fields_.apply(topic_->name(), source_name_, record); !done) {
+      if (status_of(done.error()) != status::kBadInput) return fail(done.error());
+      return reject(done.error().code, done.error().context);
+    }
+    partition = topic_->assign(record, parsed.partition, kProduceHints);
+    if (!partition) return reject(partition.error().code, partition.error().context);
   }
-  const auto partition =
-      topic_->assign(record, program_ != nullptr ? std::nullopt : parsed.partition, kProduceHints);
-  if (!partition) return reject(partition.error().code, partition.error().context);
   if (parsed.timestamp || framer_.json() != nullptr) fields_.warn_about(parsed);
   if (framer_.json() != nullptr && program_ == nullptr && framer_.json()->drops_field())
     cast_doubt(Doubt::kDroppedField);
@@ -182,6 +207,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
       if (!bad_) numbers_->advance(1);
       return Flow::kOn;
     }
+  if (program_ != nullptr) return feed_program(parsed, record);
   record.origin.offset = Offset(taken_);
   note_taken(1);
   const bool sent =
@@ -189,32 +215,41 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   return sent && !count_reached() ? Flow::kOn : Flow::kStop;
 }
 
+std::optional<LineSpan> ProduceLoop::send_plain_lines(std::string_view text) {
+  const auto send_by = [&](auto& sender, auto... origin) {
+    return sender.send_delimited(options_.timestamp, text, options_.framing.delimiter.front(),
+                                 line_bytes_max(), origin...);
+  };
+  const auto sent =
+      numbers_ ? send_by(*numbers_) : send_by(*topic_, RecordOrigin{-1, Offset(taken_)});
+  if (!sent) return std::nullopt;
+  return LineSpan{sent->bytes, sent->records};
+}
+
 /// Sends lines a batch at a time. The framer handles whatever this leaves in the buffer.
 ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& taken) {
   for (;;) {
-    const auto send_by = [&](auto& sender, auto... origin) {
-      return sender.send_delimited(options_.timestamp, text.substr(taken.used),
-                                   options_.framing.delimiter.front(), line_bytes_max(), origin...);
-    };
+    const std::string_view rest = text.substr(taken.used);
     const auto sent =
-        numbers_ ? send_by(*numbers_) : send_by(*topic_, RecordOrigin{-1, Offset(taken_)});
+        program_ != nullptr ? feed_lines(rest, line_bytes_max()) : send_plain_lines(rest);
     if (!sent) return Flow::kStop;
-    if (sent->records == 0) return Flow::kOn;
-    note_taken(sent->records);
-    framer_.count_lines(sent->records);
+    if (sent->count == 0) return Flow::kOn;
+    note_taken(sent->count);
+    framer_.count_lines(sent->count);
     taken.used += sent->bytes;
     taken.accounted += sent->bytes;
     taken.settle(framer_);
     if (expiry_ms_ && options_.timestamp && now_ - *options_.timestamp > *expiry_ms_)
       cast_doubt(Doubt::kExpired);
-    taken.partial = numbers_ && producer_.checkpoint_due(false);
+    taken.partial = numbers_ && downstream_.checkpoint_due(false);
     if (taken.partial) return Flow::kOn;
   }
 }
 
 /// Stores part of a large file of plain lines on two threads. False if it stored nothing.
 bool ProduceLoop::feed() {
-  if (!at_plain_lines() || options_.tee || !decoder_.passes_unchanged()) return false;
+  if (program_ != nullptr || !at_plain_lines() || options_.tee || !decoder_.passes_unchanged())
+    return false;
   if (feed_pause_ > 0) {
     --feed_pause_;
     return false;
@@ -238,10 +273,10 @@ bool ProduceLoop::feed() {
   std::size_t accounted = 0;
   bool settles = !text.empty();
   if (step.got == Framer::Got::kRecord) {
-    const std::int64_t before = taken_;
+    const std::int64_t before = taken_ + filtered_;
     TRY_ASSIGN(flow, accept(record));
-    if (taken_ > before) accounted = text.size();
-    taken.has_record = taken.has_record || taken_ > before;
+    if (taken_ + filtered_ > before) accounted = text.size();
+    taken.has_record = taken.has_record || taken_ + filtered_ > before;
   }
   if (bad_) {
     collect_bad_text(text);
@@ -266,6 +301,7 @@ bool ProduceLoop::feed() {
 /// readable.
 Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool eof, Taken& taken) {
   now_ = clock_.now();
+  if (options_.piped && !skips_) return take_piped(text, eof, taken);
   if (at_plain_lines() && take_plain_lines(text, taken) == Flow::kStop) return Flow::kStop;
   if (taken.partial) return Flow::kOn;
   ParsedRecord record;
@@ -276,7 +312,7 @@ Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool 
     if (step.got == Framer::Got::kEnd) return flow;
     taken.partial = numbers_ && step.got == Framer::Got::kRecord &&
                     (options_.rate || (taken.used % kDueCheckBytes < step.consumed &&
-                                       producer_.checkpoint_due(false)));
+                                       downstream_.checkpoint_due(false)));
     if (flow == Flow::kStop || taken.partial || step.got == Framer::Got::kNeedMore) return flow;
   }
 }
@@ -297,7 +333,7 @@ Result<bool> ProduceLoop::take(std::string_view text, bool eof, Taken& taken) {
   taken.doubt = std::exchange(doubt_, Doubt::kNone);
   TRY(flow);
   if (taken.used > 0) last_input_ms_ = steady_ms();
-  producer_.poll();
+  downstream_.poll();
   return flow == Flow::kOn && pending_signal() == 0 && !any_failed();
 }
 
@@ -306,12 +342,13 @@ void ProduceLoop::begin_file(const std::string& path, const std::string& name, b
   bad_.reset();
   bad_text_.clear();
   bad_bytes_ = 0;
-  framer_.set_on_bad(skips ? FramingOptions::OnBad::kSkip : options_.framing.on_bad);
+  framer_.set_on_bad(skips ? FramingOptions::OnBad::kSkip : input_options_.framing.on_bad);
   framer_.begin_file(path);
   if (!loader_) decoder_ = TextDecoder(decoding(!name.empty()));
   told_of_encoding_ = false;
   source_name_ = name;
-  if (program_ != nullptr) program_->begin_file(name);
+  if (program_ != nullptr) input_file_ = std::make_shared<InputFile>(InputFile{name, {}});
+  long_line_bytes_ = 0;
 }
 
 std::optional<Error> ProduceLoop::program_failure() {
@@ -321,6 +358,7 @@ std::optional<Error> ProduceLoop::program_failure() {
 }
 
 void ProduceLoop::inspect(const std::string& path, std::string_view start) {
+  if (options_.piped) return;
   progress_.clear();
   if (unpacks_) hint_if_packed(common_, path, start);
   hint_at_start(options_, common_, path, start);
@@ -335,6 +373,10 @@ Result<ProduceLoop::Flow> ProduceLoop::wait_for_text() {
     TRY_ASSIGN(const Flow flow, take_buffer(lines, true));
     if (flow == Flow::kStop) return flow;
   }
+  std::optional<LongWait> waiting;
+  if (options_.program.pipes_all() && !options_.live_pipe && run_has_text_)
+    waiting.emplace(
+        "the end of the input, before which --pipe stores nothing; -f starts a run each second");
   return wait_for_input(0, -1);
 }
 
@@ -364,7 +406,7 @@ Result<void> ProduceLoop::pump() {
   if (loader_) return loader_->run(load_settings(args_), numbers_ ? &*numbers_ : nullptr);
   TRY(input_.open_next());
   begin_file(input_.name(), input_.name(), false);
-  if (options_.framing.mode == FramingOptions::Mode::kWhole && input_.size_hint() > 0)
+  if (input_options_.framing.mode == FramingOptions::Mode::kWhole && input_.size_hint() > 0)
     buffer_.reserve(
         std::min(static_cast<std::size_t>(input_.size_hint()), options_.framing.record_bytes_max) +
         (std::size_t{1} << 19));
@@ -404,8 +446,14 @@ Result<void> ProduceLoop::pump() {
     tee(held);
     TRY(flow);
     if (*flow == Flow::kStop) return {};
-    producer_.poll();
+    downstream_.poll();
     progress_.update(input_.bytes_read(), taken_, {input_.bytes_read(), input_bytes_});
+    // As in `yes | head`, a command that has had enough ends an endless input.
+    const bool enough = options_.piped && options_.files.empty() && options_.command.empty() &&
+                        !options_.live_pipe && !options_.tee && program_->drops_input();
+    if (std::string dialect;
+        (got == Input::Got::kFileEnd || enough) && (!end_run({}, dialect) || enough))
+      return {};
     if (got == Input::Got::kFileEnd) {
       if (const auto opened = input_.open_next(); !opened) {
         if (pending_signal() != 0) return {};
@@ -454,7 +502,7 @@ bool ProduceLoop::check(const Result<void>& done) {
   if (done) return true;
   progress_.clear();
   Error error = done.error();
-  if (run_.restarts.absorb_refusal(producer_, error) ||
+  if (run_.restarts.absorb_refusal(downstream_, error) ||
       ((options_.resume || (options_.follow && taken_ == 0)) && run_.restarts.absorb(error)))
     return false;
   if (program_ != nullptr && !options_.deliveries && program_->stopped_within_file() &&
@@ -463,11 +511,14 @@ bool ProduceLoop::check(const Result<void>& done) {
     run_.restarts.again();
     return false;
   }
-  if (const auto record = producer_.refused(); record && !error.subject.empty()) {
+  if (const auto record = downstream_.refused(); record && !error.subject.empty()) {
     error.context = fmt::format("record {}: {}", record->offset.value() + 1, error.context);
     if (options_.dead_letter || options_.framing.on_bad == FramingOptions::OnBad::kSkip)
       error.context += "; going on after a broker's refusal needs --resume";
   }
+  if (options_.piped && options_.producer.transactional && taken_ > 0 &&
+      !program_->program_failed())
+    error = with_batch_advice(error, " without --transaction");
   if (pending_signal() != 0 && error.code == Errc::kCancelled) {
     interrupted_ = true;
     // Mention an interrupted operation only if it names what did not answer.
@@ -479,7 +530,7 @@ bool ProduceLoop::check(const Result<void>& done) {
 
 /// After a delivery that has failed or changed: the next attempt reads again what was held.
 void ProduceLoop::start_over(std::int32_t dropped_source) {
-  (void)producer_.finish();
+  (void)downstream_.finish();
   (void)producer_.close();
   forget_saved_letters();
   account_.dead_letter(-static_cast<std::int64_t>(std::erase_if(
@@ -494,7 +545,7 @@ void ProduceLoop::start_over(std::int32_t dropped_source) {
 
 /// Waits for the acknowledgements, and reports the records that were not stored.
 void ProduceLoop::finish(const Result<void>& pumped) {
-  const auto done = producer_.finish();
+  const auto done = downstream_.finish();
   const bool stuck = !check(done) && done.error().code == Errc::kTimeout && pending_signal() != 0;
   check(pumped);
   progress_.clear();
@@ -511,7 +562,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
     const std::int64_t rest = pumped ? count_rest() : 0;
     const bool output_failed =
         output_problem_ != 0 && output_problem_ != EPIPE && pending_signal() == 0;
-    if (program_ != nullptr) say_program_counts(*program_, rest, closing_failed);
+    if (program_ != nullptr) say_program_counts(rest, closing_failed);
     if (program_ == nullptr)
       say_counts(producer_, taken_ + rest + account_.totals().dead_lettered,
                  closing_failed || output_failed);
@@ -538,7 +589,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
 
 /// Commits only if the whole input was read and its command, if any, succeeded.
 void ProduceLoop::finish_transaction(const Result<void>& pumped) {
-  const auto held = producer_.finish();
+  const auto held = downstream_.finish();
   // A signal that arrives after this test does not stop the commit.
   const bool complete =
       check(pumped) && check(held) && pending_signal() == 0 && !timed_out_ && output_problem_ == 0;
@@ -563,11 +614,11 @@ int ProduceLoop::run() {
     if (!options_.read_input || !options_.command.empty()) return {};
     if (!options_.tracks_files()) return input_.open_next();
     const Notice notice = common_.quiet ? Notice([](std::string_view /*message*/) {}) : say;
-    TRY_ASSIGN(loader_, FileLoader::open({options_,
+    TRY_ASSIGN(loader_, FileLoader::open({input_options_,
                                           {unpacks_, decoding(true)},
                                           framer_,
                                           *this,
-                                          producer_,
+                                          downstream_,
                                           account_,
                                           run_.files,
                                           notice}));
@@ -590,11 +641,12 @@ int ProduceLoop::run() {
       TRY_ASSIGN(dead_letters_,
                  open_dead_letters(producer_, *options_.dead_letter, options_.producer));
     }
-    if (program_ != nullptr) TRY(start_program(*program_, options_, framer_, fields_));
+    if (program_ != nullptr) TRY(start_program());
     if (ResumeFile* const file = producer_.resume_file()) {
-      numbers_.emplace(*file, *topic_);
-      expiry_ms_ = expiry_of_records(
-          program_ != nullptr ? *program_->target().topics().at(topic_->name()) : *topic_);
+      numbers_.emplace(*file, *topic_,
+                       program_ != nullptr ? std::bind_front(&ProgramStage::processed, program_)
+                                           : RecordNumbers::Processed());
+      expiry_ms_ = expiry_of_records(*topic_);
       std::erase_if(run_.restarts.refusals, [&](const auto& refusal) {
         return refusal.first.second < file->source(refusal.first.first).next;
       });
@@ -610,6 +662,7 @@ int ProduceLoop::run() {
   if (check(start())) {
     if (run_.failure) program_->leave_unfinished();
     Result<void> pumped = pump();
+    if (std::string dialect; timed_out_) (void)end_run(pumped, dialect);
     if (run_.failure) pumped = fail(*run_.failure);
     if (const auto dropped = loader_ ? loader_->dropped_delivery() : std::nullopt) {
       start_over(*dropped);
@@ -648,7 +701,7 @@ int produce_at(const Endpoint& given, const Args& args) {
   options->producer.on_created = endpoint.common.on_created;
   options->producer.default_partitioner = endpoint.partitioner;
   options->framing.padded = true;  // by take_records()
-  auto framer = Framer::make(options->framing);
+  auto framer = Framer::make(options->of_input().framing);
   if (!framer) return usage_error("produce", framer.error());
   auto serdes = schema::open_serdes(endpoint.schemas, say);
   if (!serdes) return report_failure("produce", serdes.error());
@@ -688,19 +741,16 @@ int produce_at(const Endpoint& given, const Args& args) {
     run.restarts.prepare(options->producer.resume);
     auto producer = (*backend)->producer(options->producer);
     if (!producer) return not_opened(producer.error());
-    ProgramStage* program = nullptr;
-    if (options->program.exec) {
-      const auto added =
-          ProgramStage::insert(*producer, options->producer, **backend, endpoint.common);
-      if (!added) return not_opened(added.error());
-      program = *added;
-    }
+    const auto program = options->program.exec ? ProgramStage::open(**producer, options->program,
+                                                                    **backend, endpoint.common)
+                                               : nullptr;
+    if (!program) return not_opened(program.error());
     if (std::exchange(used, true)) {
-      framer = Framer::make(options->framing);
+      framer = Framer::make(options->of_input().framing);
       serdes = schema::open_serdes(endpoint.schemas, say);
     }
     if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
-    return ProduceLoop(**producer, program, run, *options, endpoint.common, args,
+    return ProduceLoop(**producer, program->get(), run, *options, endpoint.common, args,
                        std::move(*framer), std::move(*serdes), reporter.get())
         .run();
   });

@@ -24,6 +24,7 @@ namespace spool {
 
 /// Whether named files are decompressed. Other framings take bytes as they are.
 [[nodiscard]] inline bool unpacks(const Args& args) {
+  if (args.has("pipe") || args.has("record-start")) return true;
   return !args.has("whole") && !args.has("format") && !args.has("delimiter") && !args.has("null");
 }
 
@@ -40,16 +41,18 @@ struct ProduceRun {
   /// Of the program. The last attempt reads up to its record, so that the checkpoint is exactly
   /// there, and the file may be corrected from there on.
   std::optional<Error> failure = {};
+  std::set<std::string> started_within = {};  ///< the files of which the user knows that
 };
 
 class ProduceLoop final : private TextTaker {
  public:
-  /// `reporter` is null without --report. With --exec, `program` is the producer.
+  /// `reporter` is null without --report. `program` is null without --exec and --pipe.
   ProduceLoop(Producer& producer, ProgramStage* program, ProduceRun& run,
               const ProduceOptions& options, const Common& common, const Args& args, Framer framer,
               schema::Serdes serdes, const Reporter* reporter)
       : producer_(producer),
         program_(program),
+        downstream_(program != nullptr ? static_cast<Downstream&>(*program) : producer),
         run_(run),
         options_(options),
         common_(common),
@@ -61,7 +64,7 @@ class ProduceLoop final : private TextTaker {
         input_bytes_(options.command.empty() ? input_.total_bytes() : 0),
         progress_(args, options.command.empty() && !options.follow && input_.reads_file()),
         framer_(std::move(framer)),
-        encoder_(std::move(serdes), framer_.json() != nullptr),
+        encoder_(std::move(serdes), options.framing.mode == FramingOptions::Mode::kJson),
         skipped_earlier_(run.skipped) {
     framer_.on_skip = std::bind_front(&ProduceLoop::on_skip, this);
   }
@@ -77,10 +80,11 @@ class ProduceLoop final : private TextTaker {
   }
   /// Whether the next records need no parsing or validation beyond finding the delimiter.
   [[nodiscard]] bool at_plain_lines() const {
-    return options_.plain_lines() && !topic_->needs_key() && framer_.at_record() &&
-           run_.restarts.refusals.empty() && !skips_ && !run_.failure;
+    return options_.plain_lines() && (program_ != nullptr || !topic_->needs_key()) &&
+           framer_.at_record() && run_.restarts.refusals.empty() && !skips_ && !run_.failure;
   }
   [[nodiscard]] std::size_t line_bytes_max() const {
+    if (program_ != nullptr) return input_options_.framing.record_bytes_max;
     return std::min(options_.framing.record_bytes_max, topic_->record_bytes_max());
   }
   /// Lines are taken for UTF-16 only in named files.
@@ -92,7 +96,7 @@ class ProduceLoop final : private TextTaker {
             options_.encoding};
   }
   void flush() {
-    if (producer_.flush()) flush_at_ms_ = 0;
+    if (downstream_.flush()) flush_at_ms_ = 0;
   }
   void note_taken(std::int64_t records) {
     taken_ += records;
@@ -133,6 +137,23 @@ class ProduceLoop final : private TextTaker {
     progress_.update(done, taken_, {done, total});
   }
   void note_working() override { run_.restarts.note_working(); }
+
+  // In produce_program.cc.
+  [[nodiscard]] Result<void> start_program();
+  [[nodiscard]] ProgramRules program_rules();
+  void doubt_input(Offset offset, Doubt why);
+  void tell_of_start(Offset offset);
+  [[nodiscard]] InputSource next_source(std::int64_t line);
+  [[nodiscard]] Flow feed_program(const ParsedRecord& parsed, ProducerRecord record);
+  [[nodiscard]] Flow feed_program(const ProducerRecord& record,
+                                  std::optional<PartitionId> partition, const Failure* rejected);
+  [[nodiscard]] std::optional<LineSpan> feed_lines(std::string_view text, std::size_t line_max);
+  [[nodiscard]] Result<Flow> take_piped(std::string_view text, bool eof, Taken& taken);
+  void begin_run(const std::string& dialect) override { input_file_->dialect = dialect; }
+  bool end_run(const Result<void>& read, std::string& dialect) override;
+  void say_program_counts(std::int64_t rest, bool closing_failed);
+
+  [[nodiscard]] std::optional<LineSpan> send_plain_lines(std::string_view text);
   [[nodiscard]] Flow pace();
   void tee(std::string_view text);
   [[nodiscard]] Result<Flow> accept(const ParsedRecord& parsed);
@@ -154,8 +175,10 @@ class ProduceLoop final : private TextTaker {
 
   Producer& producer_;
   ProgramStage* const program_;
+  Downstream& downstream_;  ///< the program if there is one, else the producer
   ProduceRun& run_;
   const ProduceOptions& options_;
+  const FileOptions input_options_ = options_.of_input();
   const Common& common_;
   Account& account_;
   const Reporter* const reporter_;
@@ -185,6 +208,11 @@ class ProduceLoop final : private TextTaker {
   Doubt doubt_ = Doubt::kNone;             ///< about the text since the last take()
   std::optional<std::int64_t> expiry_ms_;  ///< of the topic, with --resume
   std::string program_text_;
+  std::vector<HeaderView> program_headers_;
+  std::shared_ptr<InputFile> input_file_ = std::make_shared<InputFile>();  ///< of the next record
+  bool run_has_text_ = false;
+  std::size_t long_line_bytes_ = 0;  ///< that the command of --pipe has had of an unfinished line
+  std::int64_t filtered_ = 0;
   std::string source_name_;
   SystemClock clock_;
   TimestampMs now_;

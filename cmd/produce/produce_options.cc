@@ -83,14 +83,20 @@ Result<void> read_columns(const Args& args, CsvOptions& out) {
   return {};
 }
 
+/// Whether -0 is about the text of the program, because the input is lines.
+bool frames_program_only(const Args& args) {
+  return args.has("null") && args.has("record-start") && args.has("exec") && !args.has("pipe");
+}
+
 /// --input, --record-start and the options that go with them.
 Result<void> read_shape(const Args& args, FramingOptions& out) {
   for (const std::string_view name : {"delimiter", "null", "whole", "lines", "json", "format"})
-    TRY(exclusive(args, {"input", "record-start", name}));
+    if (name != "null" || !frames_program_only(args))
+      TRY(exclusive(args, {"input", "record-start", name}));
   for (const std::string_view name : {"key-delimiter", "null-marker", "tombstone"})
     TRY(exclusive(args, {"input", name}));
   for (const std::string_view name : {"delimiter", "null", "whole"})
-    TRY(exclusive(args, {"skip-lines", name}));
+    if (!args.has("pipe") && !frames_program_only(args)) TRY(exclusive(args, {"skip-lines", name}));
   const auto input = args.value("input");
   if (input)
     out.mode = input == "json" ? FramingOptions::Mode::kJsonValues : FramingOptions::Mode::kCsv;
@@ -112,11 +118,11 @@ Result<void> read_shape(const Args& args, FramingOptions& out) {
   }
   if (const auto n = args.value("skip-lines")) {
     TRY_ASSIGN(out.skip_lines, read_number("skip-lines", *n, 0, kInt32Max));
-    out.csv.titles = false;
+    if (!args.has("pipe")) out.csv.titles = false;
   }
   out.record_start = args.value("record-start");
   out.json_lines = out.mode == FramingOptions::Mode::kDelimiter && out.delimiter == "\n" &&
-                   !args.has("exec") &&
+                   (!args.has("exec") || args.has("pipe")) &&
                    (args.has("key-from") || args.has("timestamp-from") || args.has("value-schema"));
   if (!args.has("quiet")) out.warn = say;
   return {};
@@ -128,7 +134,7 @@ Result<void> read_framing(const Args& args, FramingOptions& out) {
   TRY(exclusive(args, {"lines", "delimiter"}));
   for (const std::string_view name : {"whole", "json", "format", "key"})
     TRY(exclusive(args, {"key-delimiter", name}));
-  if (args.has("null")) out.delimiter = std::string(1, '\0');
+  if (args.has("null") && !frames_program_only(args)) out.delimiter = std::string(1, '\0');
   if (const auto d = args.value("delimiter")) {
     TRY_ASSIGN(out.delimiter, parse_delimiter(*d));
     if (out.delimiter.empty())
@@ -312,7 +318,8 @@ Result<void> read_dead_letter(const Args& args, ProduceOptions& out) {
 Result<void> read_tracking(const Args& args, ProduceOptions& out) {
   TRY_ASSIGN(out.producer.resume, read_resume(args, ResumeKind::kProduce));
   out.resume = args.value("resume");
-  out.live_pipe = args.has("follow") && out.files.empty() && out.framing.record_start;
+  out.live_pipe =
+      args.has("follow") && out.files.empty() && (out.framing.record_start || args.has("pipe"));
   out.follow = args.has("follow") && !out.live_pipe;
   if (args.has("source-header"))
     out.source_header = args.value("source-header").value_or("spool.source");
@@ -336,7 +343,7 @@ Result<void> read_tracking(const Args& args, ProduceOptions& out) {
     return fail(Errc::kUsage,
                 "--follow can be used with --transaction only if --resume makes each file one");
   for (const std::string_view name : {"tee", "whole"})
-    TRY(exclusive(args, {"follow", name}));
+    if (name != "whole" || !args.has("pipe")) TRY(exclusive(args, {"follow", name}));
   for (const std::string_view name : {"key", "key-delimiter", "key-from"})
     TRY(exclusive(args, {"source-key", name}));
   out.source_key = args.has("source-key");
@@ -405,17 +412,46 @@ Result<void> read_file_choice(const Args& args, ProduceOptions& out) {
   return {};
 }
 
+Result<void> read_filter(const Args& args, ProduceOptions& out) {
+  if (!args.has("grep") && !args.has("where")) return {};
+  ConsumeOptions filter;
+  filter.greps = args.list("grep");
+  filter.where = args.list("where");
+  TRY_ASSIGN(out.filter, Printer::make(filter, say));
+  return {};
+}
+
+Result<void> read_piped(const Args& args, ProduceOptions& out) {
+  if (!out.values.empty() || out.one_tombstone)
+    return fail(Errc::kUsage, "--pipe cannot be used with --value, or with -Z and -k");
+  TRY(exclusive(args, {"pipe", "count"}));
+  out.piped = true;
+  out.rest_ms = out.program.linger_ms;
+  out.producer.linger_ms.reset();
+  out.program_delimiter = "\n";
+  return {};
+}
+
 Result<void> read_program(const Args& args, ProduceOptions& out) {
+  TRY(exclusive(args, {"pipe", "rate"}));
   TRY(read_program_options(args, true, out.program));
   if (!out.program.exec) return {};
-  if (!out.topic) return fail(Errc::kUsage, "--exec requires a topic on the command line");
+  if (!out.topic)
+    return fail(Errc::kUsage,
+                fmt::format("{} requires a topic on the command line", out.program.flag()));
+  if (out.program.pipe) return read_piped(args, out);
+  if (!args.has("whole"))
+    out.program_delimiter = args.has("null") ? std::string(1, '\0') : out.framing.delimiter;
   if (out.count && out.resume)
     return fail(Errc::kUsage, "-c cannot be used with both --exec and --resume");
-  for (const std::string_view name : {"whole", "record-start"})
-    if (out.program.stream && args.has(name))
-      return fail(Errc::kUsage, fmt::format("--stream needs one line for each record; with --{}, "
-                                            "omit it, so that each record gets a command",
-                                            name));
+  if (out.program.stream && args.has("whole"))
+    return fail(Errc::kUsage,
+                "--stream needs one line for each record; with --whole, omit it, so that each "
+                "record gets a command");
+  if (out.program.stream && args.has("record-start") && !args.has("null"))
+    return fail(Errc::kUsage,
+                "--stream needs one line for each record; with --record-start, add -0, so that a "
+                "NUL byte ends each record and each answer, as for sed -z");
   for (const std::string_view name : {"whole", "format", "source-key", "source-header"})
     if (out.program.batch > 1 && args.has(name))
       return fail(Errc::kUsage, fmt::format("--batch cannot tell which record a result is for, as "
@@ -459,6 +495,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_dead_letter(args, out));
   TRY(read_tracking(args, out));
   TRY(read_file_choice(args, out));
+  TRY(read_filter(args, out));
   TRY(read_program(args, out));
   TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");

@@ -15,6 +15,7 @@
 #include "format/json_query.h"
 #include "format/values.h"
 #include "reading/group_options.h"
+#include "reading/printer.h"
 #include "store/partitioner.h"
 #include "store/topic_config.h"
 
@@ -24,7 +25,8 @@ struct ProduceOptions : FileOptions {
   std::optional<std::string> topic;
   std::optional<std::string> dead_letter;
   bool source_key = false;
-  bool live_pipe = false;  ///< -f on standard input: a pause ends a record of --record-start
+  bool live_pipe =
+      false;  ///< -f on standard input: a pause ends a record of --record-start, or a run
   std::optional<std::string> source_header;  ///< the name of the header
   std::optional<std::string> key;
   std::optional<JsonQuery> key_from;
@@ -40,6 +42,8 @@ struct ProduceOptions : FileOptions {
   std::string report_format = "%p %o";
   ProducerOptions producer;
   GroupOptions program;              ///< --exec and its options
+  std::optional<Printer> filter;     ///< --where and --grep
+  std::string program_delimiter;     ///< ends each record for the program
   std::vector<std::string> command;  ///< with a transaction: whose output is the input
 
   [[nodiscard]] bool tracks_files() const { return resume || follow; }
@@ -52,10 +56,22 @@ struct ProduceOptions : FileOptions {
   [[nodiscard]] bool plain_lines() const {
     return framing.mode == FramingOptions::Mode::kDelimiter && framing.delimiter.size() == 1 &&
            !framing.key_delimiter && !framing.null_marker && !framing.tombstones &&
-           !sets_fields() && !count && !rate && !framing.record_start && framing.skip_lines == 0 &&
-           producer.partitioner.value_or(producer.default_partitioner) !=
-               PartitionerKind::kRoundRobin &&
-           producer.partitioner.value_or(producer.default_partitioner) != PartitionerKind::kRandom;
+           !sets_fields() && !filter && !count && !rate && !framing.record_start &&
+           framing.skip_lines == 0 && !chooses_singly();
+  }
+  /// Whether records without a key change their partition each time.
+  [[nodiscard]] bool chooses_singly() const {
+    const PartitionerKind kind = producer.partitioner.value_or(producer.default_partitioner);
+    return kind == PartitionerKind::kRoundRobin || kind == PartitionerKind::kRandom;
+  }
+  /// With --pipe the input is lines, and `framing` is for the command's output.
+  [[nodiscard]] FileOptions of_input() const {
+    FileOptions out = static_cast<const FileOptions&>(*this);
+    if (!piped) return out;
+    out.framing = {};
+    out.framing.skip_lines = framing.skip_lines;
+    out.framing.record_bytes_max = std::max(out.framing.record_bytes_max, framing.record_bytes_max);
+    return out;
   }
 };
 

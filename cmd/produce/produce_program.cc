@@ -1,77 +1,42 @@
-#include "produce/produce_program.h"
+/// ProduceLoop with --exec or --pipe: what the program reads, and how its results become records.
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include "base/clock.h"
 #include "files/load_notes.h"
 #include "produce/produce_hints.h"
+#include "produce/produce_loop.h"
 
 namespace spool {
 namespace {
 
-FramingOptions framing_of_results(const FramingOptions& input) {
+constexpr std::size_t kInputTopicsMax = 1000;
+
+FramingOptions framing_of_results(const ProduceOptions& options) {
   using Mode = FramingOptions::Mode;
+  const FramingOptions& given = options.framing;
   FramingOptions out;
-  if (input.mode == Mode::kJson || input.mode == Mode::kWhole) out.mode = input.mode;
-  out.delimiter = input.delimiter;
-  out.key_delimiter = input.key_delimiter;
-  out.null_marker = input.null_marker;
-  out.schemas = input.schemas;
-  out.tombstones = input.tombstones;
-  if (input.on_bad == FramingOptions::OnBad::kKeyless) out.on_bad = input.on_bad;
-  out.record_bytes_max = input.record_bytes_max;
+  if (options.piped) {
+    out = given;
+    out.skip_lines = 0;
+    out.padded = false;
+    if (options.dead_letter) out.on_bad = FramingOptions::OnBad::kStop;  // its input goes there
+    return out;
+  }
+  if (given.mode == Mode::kJson || given.mode == Mode::kWhole) out.mode = given.mode;
+  if (given.mode != Mode::kWhole) out.delimiter = options.program_delimiter;
+  out.key_delimiter = given.key_delimiter;
+  out.null_marker = given.null_marker;
+  out.schemas = given.schemas;
+  out.tombstones = given.tombstones;
+  if (given.on_bad == FramingOptions::OnBad::kKeyless) out.on_bad = given.on_bad;
+  out.record_bytes_max = given.record_bytes_max;
   return out;
 }
 
-}  // namespace
-
-std::optional<std::int64_t> expiry_of_records(const TopicProducer& topic) {
-  constexpr std::int64_t kFreshMs = 1000;
-  const auto ms = expiry_ms(topic.info());
-  return ms ? std::optional(std::max(*ms, kFreshMs)) : std::nullopt;
-}
-
-Result<void> start_program(ProgramStage& program, const ProduceOptions& options,
-                           const Framer& framer, RecordFields& fields) {
-  const std::string& topic = *options.topic;
-  ConsumeOptions text;
-  text.group = options.program;
-  text.follow = options.follow || options.files.empty();
-  text.delimiter =
-      options.framing.mode == FramingOptions::Mode::kWhole ? "" : options.framing.delimiter;
-  TRY_ASSIGN(Printer printer, Printer::make(text, say));
-  Upstream upstream;
-  upstream.routes[topic] = {topic, ResultPartition::kNamed};
-  upstream.framing = framing_of_results(options.framing);
-  upstream.file_and_line = std::bind_front(&ProgramStage::place_of, &program);
-  const auto cast_doubt = [&program](Offset offset, Doubt why) {
-    ResumeFile* const state = program.resume_file();
-    if (state == nullptr) return;
-    const PartitionId file = state->source(program.source_of(offset)).at.partition;
-    program.add_note(LoadNotes::doubt_note(file.value(), why));
-  };
-  upstream.on_unread = [cast_doubt](Offset from, Offset to) {
-    for (Offset offset = from; offset < to; offset = offset + 1)
-      cast_doubt(offset, Doubt::kUnreadByProgram);
-  };
-  const auto expiry = expiry_of_records(*program.target().topics().at(topic));
-  if (options.sets_fields() || options.timestamp)
-    upstream.shape = [&, cast_doubt, expiry](Offset offset, ProducerRecord& record) {
-      auto applied = fields.apply(topic, program.place_of(offset).first, record);
-      if (applied && expiry && SystemClock().now() - record.timestamp > *expiry)
-        cast_doubt(offset, Doubt::kExpired);
-      return applied;
-    };
-  program.begin_file("");
-  program.line = [&framer] { return framer.position().first; };
-  return program.start({std::move(text),
-                        std::move(printer),
-                        {{{topic, PartitionId(0)}, std::nullopt}},
-                        std::move(upstream)});
-}
-
+/// The record that `framer` has just returned, in the form that the results have too. It may
+/// borrow from `scratch`.
 std::string_view text_for_program(const FramingOptions& framing, const Framer& framer,
                                   const ParsedRecord& parsed, std::string& scratch) {
   if (framing.key_delimiter) return framer.text();
@@ -85,12 +50,201 @@ std::string_view text_for_program(const FramingOptions& framing, const Framer& f
   return framing.null_marker ? std::string_view(*framing.null_marker) : std::string_view();
 }
 
-void say_program_counts(ProgramStage& program, std::int64_t rest, bool closing_failed) {
+InputFile& file_at(ProgramStage& program, Offset offset) {
+  return *program.input()[0].span_of(offset).source.file;
+}
+
+/// Its TrackedFile::source. Requires a resume file.
+std::int32_t file_number_at(ProgramStage& program, Offset offset) {
+  const std::int32_t source = program.input()[0].origin_of(offset).source;
+  return program.resume_file()->source(source).at.partition.value();
+}
+
+}  // namespace
+
+void ProduceLoop::doubt_input(Offset offset, Doubt why) {
+  if (options_.resume)
+    program_->add_note(LoadNotes::doubt_note(file_number_at(*program_, offset), why));
+}
+
+void ProduceLoop::tell_of_start(Offset offset) {
+  const InputPlace place = program_->input().place({}, offset);
+  if (place.line <= options_.framing.skip_lines + 1 || common_.quiet ||
+      !run_.started_within.insert(*place.file).second)
+    return;
+  const bool settle_helps = loader_ && !options_.settle_given && !options_.program.batched;
+  say(fmt::format(
+      "--pipe: the command is started in the middle of {}, at line {}, so it sees no "
+      "header or earlier line{}",
+      place.file->empty() ? "the input" : fmt::format("'{}'", *place.file), place.line,
+      settle_helps ? "; for files that are written once, --settle DUR waits for all of each" : ""));
+}
+
+ProgramRules ProduceLoop::program_rules() {
+  using Gap = ProgramRules::Gap;
+  ProgramRules rules{.options = options_.program,
+                     .follows = options_.follow || options_.live_pipe,
+                     .is_live = options_.follow || options_.files.empty(),
+                     .cuts_runs = options_.live_pipe,
+                     .delimiter = options_.program_delimiter};
+  rules.options.to = options_.topic;
+  rules.json = options_.framing.mode == FramingOptions::Mode::kJson;
+  rules.framing_advice = options_.framing.record_start
+                             ? "with -0, a NUL byte ends each record and each result"
+                             : "--pipe gives the command the file as it is";
+  rules.framing = framing_of_results(options_);
+  rules.framing.csv.type_of =
+      std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
+  if (rules.framing.warn)  // the output of a batch is parsed twice
+    rules.framing.warn = [this](std::string_view text) {
+      run_.restarts.say_once(std::string(text));
+    };
+  rules.chooses_singly = options_.chooses_singly();
+  rules.on_gap = [this](Gap gap, Offset from, Offset to) {
+    for (Offset offset = from; offset < to; offset = offset + 1)
+      doubt_input(offset, gap == Gap::kUnread        ? Doubt::kUnreadByProgram
+                          : gap == Gap::kGuessedForm ? Doubt::kGuessedForm
+                                                     : Doubt::kDroppedField);
+  };
+  const bool filters = options_.piped && options_.filter;
+  if (options_.sets_fields() || options_.timestamp || filters ||
+      rules.framing.mode != FramingOptions::Mode::kDelimiter)
+    rules.shape = [this, filters](Offset offset, ProducerRecord& record) -> Result<bool> {
+      TRY_ASSIGN(const bool wanted, filters ? fields_.selects(record.value) : true);
+      if (!wanted) return false;
+      TRY(fields_.apply(*options_.topic, file_at(*program_, offset).name, record));
+      if (expiry_ms_ && clock_.now() - record.timestamp > *expiry_ms_)
+        doubt_input(offset, Doubt::kExpired);
+      return true;
+    };
+  if (!options_.piped) return rules;
+
+  rules.on_start = std::bind_front(&ProduceLoop::tell_of_start, this);
+  rules.on_skip = [this](Offset offset, Error why) {
+    if (!account_.strict()) doubt_input(offset, Doubt::kSkippedRecord);
+    account_.take();
+    return account_.skip(Account::Cause::kBadInput, std::move(why));
+  };
+  if (rules.framing.mode != FramingOptions::Mode::kCsv) return rules;
+  rules.dialect = [this](Offset offset) {
+    return ProgramRules::Dialect{
+        file_at(*program_, offset).dialect,
+        program_->input().place({}, offset).line > options_.framing.skip_lines + 1};
+  };
+  rules.keep_dialect = [this](Offset offset, const std::string& dialect) {
+    if (!dialect.empty() && std::exchange(file_at(*program_, offset).dialect, dialect) != dialect &&
+        options_.resume)
+      program_->add_note(LoadNotes::dialect_note(file_number_at(*program_, offset), dialect));
+  };
+  return rules;
+}
+
+Result<void> ProduceLoop::start_program() {
+  const ProgramStage::Partition all{{*options_.topic, PartitionId(0)},
+                                    std::nullopt,
+                                    {topic_, ResultRoute::Copies::kKeepPartition}};
+  return program_->start({program_rules(), {all}, dead_letters_});
+}
+
+InputSource ProduceLoop::next_source(std::int64_t line) {
+  const auto [source, number] = numbers_ ? numbers_->upcoming() : std::pair(-1, Offset(taken_));
+  return {{source, number}, input_file_, line};
+}
+
+ProduceLoop::Flow ProduceLoop::feed_program(const ProducerRecord& record,
+                                            std::optional<PartitionId> partition,
+                                            const Failure* rejected) {
+  const InputQueue::Partition& all = program_->input()[0];
+  program_headers_.assign(record.headers.begin(), record.headers.end());
+  const RecordView stored{all.end, record.timestamp, record.key, record.value, &program_headers_};
+  const bool added = program_->add(
+      {0, all.at, stored, *record.value, options_.program_delimiter, record.key, partition},
+      next_source(framer_.position().first), rejected);
+  if (numbers_) numbers_->advance(1);
+  return added ? Flow::kOn : Flow::kStop;
+}
+
+ProduceLoop::Flow ProduceLoop::feed_program(const ParsedRecord& parsed, ProducerRecord record) {
+  record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
+  if (options_.source_key) record.key = source_name_;  // so that -j keeps a file's order
+  if (auto& topics = program_->input().topics;
+      parsed.topic && topics.size() < kInputTopicsMax && !topics.contains(*parsed.topic))
+    topics.emplace(*parsed.topic);
+  const Flow flow = feed_program(record, parsed.partition, nullptr);
+  note_taken(1);
+  return count_reached() ? Flow::kStop : flow;
+}
+
+std::optional<LineSpan> ProduceLoop::feed_lines(std::string_view text, std::size_t line_max) {
+  const auto lines = program_->add_lines(text, line_max, options_.timestamp.value_or(now_),
+                                         next_source(framer_.position().first + 1));
+  if (lines && numbers_) numbers_->advance(lines->count);
+  return lines;
+}
+
+/// The command gets the text byte for byte. Lines matter only as places where a run may end.
+Result<ProduceLoop::Flow> ProduceLoop::take_piped(std::string_view text, bool eof, Taken& taken) {
+  for (ParsedRecord none; framer_.position().first < options_.framing.skip_lines;) {
+    TRY_ASSIGN(const Framer::Step step, framer_.next(text.substr(taken.used), eof, none));
+    if (step.got != Framer::Got::kSkipped) return Flow::kOn;
+    taken.used += step.consumed;
+    taken.accounted += step.consumed;
+    taken.has_header = true;
+    taken.settle(framer_);
+  }
+  const bool gets_all =
+      !options_.program.batched && (loader_ ? options_.settle_ms.has_value() : !options_.live_pipe);
+  while (taken.used < text.size() || (eof && long_line_bytes_ > 0)) {
+    TRY(stop_if_failed_here());
+    const std::string_view rest = text.substr(taken.used);
+    const bool is_new = !numbers_ || !numbers_->is_ahead();
+    auto lines = feed_lines(rest, SIZE_MAX);
+    if (!lines) return Flow::kStop;
+    if (lines->count == 0) {
+      const bool goes_on = !eof;
+      if (goes_on && !gets_all && rest.size() > line_bytes_max()) {
+        framer_.count_lines(1);
+        return fail(
+            Errc::kTooLarge,
+            fmt::format("{}: longer than --max-record-bytes, which is {}; a line may have any "
+                        "length with --complete or --settle, and without --batch",
+                        framer_.place(), line_bytes_max()));
+      }
+      if (goes_on && (!gets_all || long_line_bytes_ + rest.size() <= kWitnessedLineMax)) break;
+      if (!program_->add_unended(rest, goes_on, next_source(framer_.position().first + 1)))
+        return Flow::kStop;
+      lines = {rest.size(), goes_on ? 0 : 1};
+      if (numbers_) numbers_->advance(lines->count);
+    }
+    run_has_text_ = run_has_text_ || is_new;
+    taken.used += lines->bytes;
+    long_line_bytes_ += lines->bytes;
+    if (lines->count == 0) break;
+    note_taken(lines->count);
+    framer_.count_lines(lines->count);
+    taken.accounted += std::exchange(long_line_bytes_, 0);
+    taken.has_record = true;
+    taken.settle(framer_);
+  }
+  return Flow::kOn;
+}
+
+bool ProduceLoop::end_run(const Result<void>& read, std::string& dialect) {
+  if (!std::exchange(run_has_text_, false)) return true;
+  if (!read && !options_.program.batched) program_->abandon(read.error());
+  program_->end_run(options_.framing.mode == FramingOptions::Mode::kCsv);
+  dialect = input_file_->dialect;
+  last_input_ms_ = steady_ms();
+  return pending_signal() == 0 && !any_failed();
+}
+
+/// Without --resume: says what was read, and is not stored. `rest` was not given to the program.
+void ProduceLoop::say_program_counts(std::int64_t rest, bool closing_failed) {
   std::int64_t results = 0;
-  for (const auto& [name, topic] : program.topics())
+  for (const auto& [name, topic] : producer_.topics())
     results += topic->sent();
-  say_counts(program, results, closing_failed);
-  if (const std::int64_t n = program.unprocessed() + rest; n > 0)
+  say_counts(producer_, results, closing_failed);
+  if (const std::int64_t n = program_->unprocessed() + rest; n > 0)
     say(n == 1 ? "the last record that was read is not processed"
                : fmt::format("the last {} records that were read are not processed", n));
 }

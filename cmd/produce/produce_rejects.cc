@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "pipeline/dead_letter.h"
 #include "produce/bad_records.h"
 #include "produce/produce_loop.h"
 
@@ -58,22 +59,24 @@ Result<ProduceLoop::Flow> ProduceLoop::set_aside() {
   if (const std::string place = framer_.place() + ": ";
       program_ != nullptr && why.context.starts_with(place))
     why.context.erase(0, place.size());
-  const TopicProducer& limits =
-      program_ != nullptr ? *program_->target().topics().at(dead_letters_->name()) : *dead_letters_;
-  DeadLetter letter(text, whole, options_.framing, limits, source_name_, framer_.position().first,
-                    why);
+  const BadText bad = bad_text(text, options_.framing, *dead_letters_);
+  const Failure failure{.text = why.message(), .truncated = bad.truncated || !whole};
+  const ProducerRecord original{clock_.now(), std::nullopt, bad.value, {}};
   if (numbers_ && run_.restarts.refusals.contains(numbers_->upcoming()) &&
       ++run_.refused_letters[numbers_->upcoming()] > kRefusedLettersMax)
     return fail(Errc::kConflict, fmt::format("{}; '{}' does not take it either", why.message(),
                                              dead_letters_->name()));
   // An empty letter in JSON is for an array that has lost its end.
-  if (letter.truncated || (letter.record.value->empty() && framer_.transcodes()))
+  if (failure.truncated || (bad.value.empty() && framer_.transcodes()))
     cast_doubt(Doubt::kPartialDeadLetter);
+  if (program_ != nullptr) return feed_program(original, std::nullopt, &failure);
+  DeadLetter letter(original, {{.file = source_name_, .line = framer_.position().first}, failure},
+                    *dead_letters_);
   const PartitionId partition = dead_letters_->info().partitions.front();
   const bool stored =
       numbers_ && dead_letters_->stored_ahead(numbers_->upcoming().first, partition) >=
                       numbers_->upcoming().second;
-  if (program_ == nullptr && !stored && !is_counted()) {
+  if (!stored && !is_counted()) {
     account_.take();
     account_.dead_letter();
     if (numbers_) run_.unsaved_letters.push_back(numbers_->upcoming());

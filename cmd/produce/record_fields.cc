@@ -75,6 +75,20 @@ Result<void> RecordFields::encode(std::string_view topic, ProducerRecord& record
                                            bytes, options_.framing.record_bytes_max));
 }
 
+Result<bool> RecordFields::selects(const std::optional<std::string_view>& value) const {
+  using Verdict = Printer::Verdict;
+  if (!options_.filter) return true;
+  RecordView record;
+  record.value = value;
+  const Verdict verdict = options_.filter->judge_value(record);
+  if (verdict == Verdict::kWrongType)
+    return fail(Errc::kInvalid, "--where: " + JsonQuery::last_problem());
+  // jq passes over a blank line too.
+  if (verdict == Verdict::kNotJson && (!value || value->find_first_not_of(" \t\r") != value->npos))
+    return fail(Errc::kInvalid, "--where: the value is not JSON");
+  return verdict == Verdict::kWanted;
+}
+
 Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
                                  ProducerRecord& record) {
   if (options_.timestamp.value_or(kNoTimestamp) != kNoTimestamp)
@@ -96,6 +110,7 @@ Result<void> RecordFields::apply(std::string_view topic, std::string_view file,
 }
 
 void RecordFields::report() const {
+  if (options_.filter && !quiet_) options_.filter->report_failures();
   if (untimed_ > 0 && !quiet_)
     say(fmt::format("--timestamp-from found no time in {} record{}; used the default timestamp",
                     untimed_, untimed_ == 1 ? "" : "s"));

@@ -17,6 +17,8 @@ class RecordFields {
                bool quiet)
       : options_(options), framer_(framer), encoder_(encoder), quiet_(quiet) {}
 
+  /// Whether --where and --grep let it pass. A value that --where cannot test is a bad record.
+  [[nodiscard]] Result<bool> selects(const std::optional<std::string_view>& value) const;
   /// `record` borrows from this until the next call, and from the name of its `file`.
   [[nodiscard]] Result<void> apply(std::string_view topic, std::string_view file,
                                    ProducerRecord& record);

@@ -86,13 +86,31 @@ Result<void> read_to(const Args& args, GroupOptions& out) {
   return {};
 }
 
+Result<void> read_pipe(const Args& args, GroupOptions& out) {
+  constexpr std::int64_t kPipeLingerMs = 1000;
+  out.pipe = args.has("pipe");
+  out.batched = args.has("batch");
+  if (!out.pipe) return {};
+  out.exec = args.value("pipe");
+  if (args.has("follow")) out.linger_ms = kPipeLingerMs;
+  for (const std::string_view name : {"stream", "tagged", "keep-metadata", "ack-fd"})
+    TRY(exclusive(args, {"pipe", name}));
+  for (const std::string_view name : {"jobs", "dead-letter", "rate", "state", "offsets-from"})
+    if (args.has(name) && !out.batched)
+      return fail(Errc::kUsage,
+                  fmt::format("with --pipe, {} requires --batch N, because one command otherwise "
+                              "gets all the input; totals are then per batch",
+                              name == "jobs" ? "-j" : fmt::format("--{}", name)));
+  return {};
+}
+
 Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out) {
   for (const std::string_view name :
        {"batch", "linger", "stream", "jobs", "keep-metadata", "grace", "retries", "retry-delay",
         "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures",
         "offsets-from"})
     if (args.has(name) && !out.exec && !(produce && (name == "linger" || name == "rate")))
-      return fail(Errc::kUsage, fmt::format("--{} requires --exec", name));
+      return fail(Errc::kUsage, fmt::format("--{} requires --exec or --pipe", name));
   if (const auto n = args.value("batch")) {
     TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
   }
@@ -100,7 +118,9 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
     TRY_ASSIGN(out.jobs, read_number("jobs", *n, 1, kJobsMax));
   }
   if (const auto linger = args.value("linger"); linger && out.exec) {
-    if (!args.has("batch")) return fail(Errc::kUsage, "--linger requires --batch");
+    if (out.pipe && !args.has("follow"))
+      return fail(Errc::kUsage, "with --pipe, --linger is the time between runs, and requires -f");
+    if (!out.pipe && !out.batched) return fail(Errc::kUsage, "--linger requires --batch");
     TRY_ASSIGN(out.linger_ms, read_exec_duration("linger", *linger, 0));
   }
   if (const auto grace = args.value("grace")) {
@@ -229,6 +249,7 @@ Result<void> read_state(const Args& args, GroupOptions& out) {
 Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out) {
   out.exec = args.value("exec");
   out.run = args.list("run");
+  TRY(read_pipe(args, out));
   TRY(read_exec_options(args, produce, out));
   return read_exec_failure_options(args, out);
 }

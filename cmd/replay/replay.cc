@@ -76,12 +76,6 @@ void Replayer::show_progress() {
   run_.progress.update(target_ != nullptr ? run_.bytes : output_.bytes(), run_.records, part);
 }
 
-Result<void> Replayer::poll_program() {
-  if (program_ == nullptr) return {};
-  program_->poll();
-  return program_->failed() ? program_->finish() : Result<void>();
-}
-
 /// What is to be done from time to time.
 Result<void> Replayer::look_after(std::int64_t now) {
   looks_ %= kRecordsPerLook;
@@ -89,7 +83,7 @@ Result<void> Replayer::look_after(std::int64_t now) {
   show_progress();
   TRY(poll_program());
   if (target_ == nullptr || !changed_) return {};
-  return target_->checkpoint_due(now >= next_sync_ns_) ? checkpoint() : Result<void>();
+  return downstream_->checkpoint_due(now >= next_sync_ns_) ? checkpoint() : Result<void>();
 }
 
 Result<void> Replayer::checkpoint(Producer::Save save) {
@@ -103,7 +97,7 @@ Result<void> Replayer::checkpoint(Producer::Save save) {
   open_since_ns_ = 0;
   changed_ = false;
   unsettled_ = ends_.writer != nullptr;
-  TRY(target_->checkpoint(save));
+  TRY(downstream_->checkpoint(save));
   synced_ns_ = Pacer::now_ns();
   next_sync_ns_ = synced_ns_ + kSyncEveryNs;
   for (ReplaySource& s : sources_)
@@ -123,8 +117,8 @@ Result<bool> Replayer::push_out() {
     piece_.clear();
     return good;
   }
-  (void)target_->flush();
-  if (target_->failed()) TRY(target_->finish());
+  (void)downstream_->flush();
+  if (downstream_->failed()) TRY(downstream_->finish());
   return true;
 }
 
@@ -196,11 +190,10 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
       return refuse(refusal->second);
   if (source.needs_key && !record.key) return refuse(missing_key(target_name(source.at().topic)));
   const ProducerRecord out{
-      options_.timestamps_now && program_ == nullptr ? clock_.now() : record.timestamp,
+      options_.timestamps_now ? clock_.now() : record.timestamp,
       record.key,
       record.value,
-      options_.origin_headers ? origin_headers_.with(source, record)
-                              : std::span<const HeaderView>(*record.headers),
+      options_.origin_headers ? origin_headers_.with(source, record) : *record.headers,
       {source.number, record.offset, source.batch().codec()}};
   const std::size_t bytes = out.bytes();
   if (!source.target->fits(out))
@@ -215,9 +208,9 @@ Result<bool> Replayer::emit(ReplaySource& source, const RecordView& record, Part
   }
   source.first_unsaved = std::min(source.first_unsaved, record.offset);
   run_.bytes += static_cast<std::int64_t>(bytes);
-  program_ != nullptr ? account().give_back(1) : account().write();  // its stage counts it
+  account().write();
   if (source.target->send(partition, out)) return true;
-  if (target_->failed()) TRY(target_->finish());
+  if (downstream_->failed()) TRY(downstream_->finish());
   return fail(Errc::kCancelled, "cancelled");
 }
 
@@ -227,9 +220,9 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   PartitionId partition = source.at().partition;
   if (source.rule != nullptr) partition = source.rule->choose(partition, record.offset, record.key);
   auto chosen = decoder_.select(source, *source.counted);
-  // The program's stage sets it aside.
-  if (!chosen && program_ != nullptr && dead_letters_ && decoder_.take_undecodable())
-    chosen = &record;
+  const auto undecodable =
+      !chosen && program_ != nullptr && dead_letters_ ? decoder_.take_undecodable() : std::nullopt;
+  if (undecodable) chosen = &record;
   TRY_ASSIGN(const RecordView* const selected, std::move(chosen));
   const auto is_stored = [&] {
     return source.target->stored_ahead(source.number, partition) >= record.offset;
@@ -246,8 +239,12 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
     if (flow == Flow::kStop) return flow;
     ++run_.records;
     if (left_) --*left_;
-    TRY_ASSIGN(const bool good, emit(source, target_ == nullptr ? *selected : record, partition));
-    if (!good) return Flow::kStop;
+    if (program_ != nullptr && !run_.restarts.refusals.contains({source.number, record.offset})) {
+      TRY(feed_program(source, *selected, undecodable));
+    } else {
+      TRY_ASSIGN(const bool good, emit(source, target_ == nullptr ? *selected : record, partition));
+      if (!good) return Flow::kStop;
+    }
     if (pacer_.paces()) {
       last_record_ns_ = Pacer::now_ns();
       if (open_since_ns_ == 0) open_since_ns_ = last_record_ns_;
@@ -266,6 +263,8 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
 
 /// Whether the order between partitions can show. Merging hundreds of them is slow.
 bool Replayer::needs_merge() const {
+  // A command reads what replay would print, and each target topic has a run of its own.
+  if (options_.read.group.pipes_all()) return rules_.size() == 1;
   return target_ == nullptr || pacer_.paces() || left_ || options_.timestamps_now ||
          rules_.size() < ends_.topics.size() ||
          std::ranges::any_of(rules_, [](const auto& rule) { return !rule.second.keep; });
@@ -424,12 +423,17 @@ Replayer::Outcome Replayer::run() {
   }
   // What failed in reading does not touch what was read before; a writer that failed refuses.
   const bool target_failed =
-      phase_ != Phase::kOpening && target_->failed();  // then `stored` has the error again
+      phase_ != Phase::kOpening && downstream_->failed();  // then `stored` has the error again
   // The last checkpoint notes where the groups were put. If this one fails, that has the error.
   if (done && groups_ && pending_signal() == 0 && checkpoint(Producer::Save::kNow))
     done = move_groups();
+  if (done && options_.read.group.pipe && (phase_ == Phase::kDone || options_.read.follow))
+    program_->end_run(false);
   const auto stored = store_rest();
-  if (!stored && run_.restarts.absorb_refusal(*target_, stored.error())) return out;
+  if (const std::int64_t n = account().totals().dead_lettered; n > 0 && program_ != nullptr)
+    run_.restarts.say_once(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
+                                       *options_.read.group.dead_letter));
+  if (!stored && run_.restarts.absorb_refusal(*downstream_, stored.error())) return out;
   if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
   if (!options_.read.follow)
     for (const auto& [topic, error] : refused_)

@@ -38,9 +38,9 @@ Result<void> check_target(const Args& args, const ReplayOptions& options) {
   }
   if (!options.to_target()) {
     if (args.has("exec"))
-      return fail(Errc::kUsage,
-                  "--exec stores its results with --to-topic, --to-dir or --to-bootstrap-server; "
-                  "to print them, use consume --exec");
+      return fail(Errc::kUsage, fmt::format("{0} stores its results with --to-topic, --to-dir or "
+                                            "--to-bootstrap-server; to print them, use consume {0}",
+                                            options.read.group.flag()));
     if (options.read.follow)
       return fail(Errc::kUsage,
                   "-f forwards to --to-topic, --to-dir or --to-bootstrap-server; to "
@@ -85,15 +85,22 @@ Result<void> check_program(const Args& args, const ConsumeOptions& read) {
   if (!read.group.exec) return {};
   if (args.has("verbatim"))
     return fail(Errc::kUsage,
-                "--verbatim copies whole batches unchanged and cannot be used with --exec");
+                fmt::format("--verbatim copies whole batches unchanged and cannot be used with {}",
+                            read.group.flag()));
   if (args.has("groups"))
     return fail(Errc::kUsage,
-                "--groups cannot translate offsets, because --exec replaces the records");
+                fmt::format("--groups cannot translate offsets, because {} replaces the records",
+                            read.group.flag()));
+  if (read.group.pipes_all() && args.value("partitions") == "keep" && !read.json)
+    return fail(
+        Errc::kUsage,
+        "one run of --pipe gets all partitions, so --partitions keep requires -J or --batch");
   if ((args.has("origin-headers") || args.value("timestamps") == "keep") && !read.json &&
       !read.group.stream && !read.group.keep_metadata)
     return fail(Errc::kUsage,
-                fmt::format("with --exec, --{} requires --stream, --keep-metadata or -J",
-                            args.has("origin-headers") ? "origin-headers" : "timestamps keep"));
+                fmt::format("with {}, --{} requires {}", read.group.flag(),
+                            args.has("origin-headers") ? "origin-headers" : "timestamps keep",
+                            read.group.pipe ? "-J" : "--stream, --keep-metadata or -J"));
   return {};
 }
 

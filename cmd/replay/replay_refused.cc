@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "pipeline/dead_letter.h"
 #include "replay/replayer.h"
 
 namespace spool {
@@ -37,24 +38,12 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
   }
   CHECK(file_ != nullptr);
   TRY(checkpoint(Producer::Save::kNow));  // it may find an earlier record refused
-  const std::array<std::pair<std::string_view, std::string>, 5> facts{{
-      {"spool.dlq.topic", source.at().topic},
-      {"spool.dlq.partition", std::to_string(source.at().partition.value())},
-      {"spool.dlq.offset", std::to_string(record.offset.value())},
-      {"spool.dlq.timestamp", std::to_string(record.timestamp.value())},
-      {"spool.dlq.error", why.message()},
-  }};
-  std::vector<HeaderView> headers;
-  for (const HeaderView& header : *record.headers)
-    if (!header.name.starts_with("spool.dlq.")) headers.push_back(header);
-  for (const auto& [name, value] : facts)
-    headers.push_back({name, value});
-  // Its own timestamp may be why it was refused.
-  const ProducerRecord letter{clock_.now(), record.key, record.value, headers};
   TopicProducer& topic = *dead_letters_->topics().begin()->second;
+  const DeadLetter letter({record.timestamp, record.key, record.value, *record.headers},
+                          {{source.at(), record.offset}, {why.message()}}, topic);
   const auto written = [&]() -> Result<void> {
-    TRY_ASSIGN(const PartitionId partition, topic.assign(letter, std::nullopt, {}));
-    const bool sent = topic.send(partition, letter);
+    TRY_ASSIGN(const PartitionId partition, topic.assign(letter.record, std::nullopt, {}));
+    const bool sent = topic.send(partition, letter.record);
     TRY(dead_letters_->checkpoint(Producer::Save::kNow));
     return sent ? Result<void>() : fail(Errc::kCancelled, "cancelled");
   }();
@@ -74,7 +63,7 @@ Result<void> Replayer::set_aside(ReplaySource& source, const RecordView& record,
 
 /// Names the record that the target has refused, or else the first that it has not stored.
 Error Replayer::with_first_unstored(Error error) const {
-  const auto refused = target_->refused();
+  const auto refused = downstream_->refused();
   const ReplaySource* first = nullptr;
   for (const ReplaySource& s : sources_) {
     if (refused && refused->source == s.number) {

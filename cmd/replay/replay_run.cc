@@ -120,11 +120,7 @@ class ReplayCommand {
 
 Result<void> ReplayCommand::prepare(const Args& args) {
   if (options_.verbatim && from_.cluster) TRY(check_verbatim_from_cluster(options_));
-  if (options_.read.group.exec) {
-    if (printer_.prints_batch_header() || printer_.prints_reader_state())
-      return fail(Errc::kUsage, "with --exec, -F can print only what belongs to the record");
-    TRY(prepare_program(options_.read.group, from_.common));
-  }
+  if (options_.read.group.exec) TRY(prepare_program(options_.read.group, from_.common));
   if (options_.to_cluster && !options_.backlog) {
     TRY_ASSIGN(to_, target_cluster_endpoint(args, from_));
     to_->common.fs = from_.common.fs;
@@ -150,7 +146,8 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   if (options_.resume) {
     if (options_.read.count && options_.read.group.exec)
       return fail(Errc::kUsage,
-                  "with --exec, -c cannot be used with --resume, -f or --dead-letter");
+                  fmt::format("with {}, -c cannot be used with --resume, -f or --dead-letter",
+                              options_.read.group.flag()));
     options_.resume->has_program = options_.read.group.exec.has_value();
     options_.resume->fs = from_.common.fs;
     options_.resume->accepts_new_topics = options_.read.include.has_value();
@@ -220,6 +217,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     TRY_ASSIGN(destination, open_destination(ends));
   }
   std::unique_ptr<Producer> target;
+  std::unique_ptr<ProgramStage> program;
   if (options_.to_target()) {
     ends.to = to_ ? destination.get() : ends.from;
     ProducerOptions writing;
@@ -231,22 +229,16 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     writing.notice = std::bind_front(&Restarts::say_once, &run_.restarts);
     TRY_ASSIGN(target, ends.to->producer(writing));
     if (read.group.exec) {
-      TRY_ASSIGN(ends.program, ProgramStage::insert(target, writing, *ends.to, from_.common));
+      TRY_ASSIGN(program, ProgramStage::open(*target, read.group, *ends.to, from_.common));
     }
     ends.target = target.get();
     ends.store = ends.to->store();
-    ends.writer = target->directory();
-  }
-  // With a program, records are decoded a second time only where they are selected by that.
-  schema::Serdes for_program;
-  if (read.group.exec) for_program = std::exchange(serdes, {});
-  if (read.group.exec && (printer_.filters() || read.skip_undecodable)) {
-    TRY_ASSIGN(serdes, schema::open_serdes(from_.schemas, say));
+    ends.program = program.get();
+    if (!program) ends.writer = target->directory();
   }
   Replayer::Outcome outcome;
   {
     Replayer replayer(ends, run_, options_, from_.common, printer_, std::move(serdes));
-    replayer.program_serdes = std::move(for_program);
     replayer.result_schemas = from_.result_schemas;
     outcome = replayer.run();
   }

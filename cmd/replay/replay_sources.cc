@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "base/human_time.h"
 #include "mirror/replay_verbatim.h"
-#include "reader/group_args.h"
 #include "reading/read_range.h"
 #include "replay/replayer.h"
 #include "store/shared_id.h"
@@ -23,21 +22,6 @@ constexpr int kGrowthPollMs = 20;
 constexpr double kAnnouncedSeconds = 5;
 /// The last record of a range is looked for among so many offsets, which may be markers.
 constexpr std::int64_t kLastOffsets = 8;
-
-/// Only what says how a program is run, and in which form it gets the records.
-ConsumeOptions unfiltered(const ConsumeOptions& options) {
-  ConsumeOptions out;
-  out.follow = options.follow;
-  out.format = options.format;
-  out.json = options.json;
-  out.embed_json = options.embed_json;
-  out.delimiter = options.delimiter;
-  out.key_delimiter = options.key_delimiter;
-  out.null_marker = options.null_marker;
-  out.schemas = options.schemas;
-  out.group = options.group;
-  return out;
-}
 
 }  // namespace
 
@@ -307,31 +291,6 @@ Result<void> Replayer::add_targets() {
     }
   }
   return {};
-}
-
-Result<void> Replayer::start_program() {
-  ConsumeOptions text = unfiltered(options_.read);
-  Upstream upstream;
-  std::vector<ProgramStage::Input> inputs;
-  for (const ReplaySource& s : sources_) {
-    const bool told = options_.partitions == ReplayOptions::Partitions::kKeep;
-    upstream.routes[s.at().topic] = {s.target->name(), told ? ResultPartition::kInput
-                                                       : s.rule->keep
-                                                           ? ResultPartition::kInputUnlessMoved
-                                                           : ResultPartition::kByKey};
-    inputs.push_back({s.at(), s.number, s.start});
-    text.group.other_outputs.insert(*(text.group.to = s.target->name()));
-  }
-  TRY(open_result_encoder(result_schemas, text.json, text.group));
-  if (options_.timestamps_now)
-    upstream.shape = [this](Offset /*offset*/, ProducerRecord& record) {
-      record.timestamp = clock_.now();
-      return Result<void>();
-    };
-  TRY_ASSIGN(Printer printer, Printer::make(text, say));
-  return program_->start({std::move(text), std::move(printer), std::move(inputs),
-                          std::move(upstream), std::move(program_serdes), dead_letters_.get(),
-                          std::bind_front(&Replayer::sync_source, this)});
 }
 
 /// Making a partition, or repairing its end, takes syncs of the disk: before the pace begins.

@@ -24,6 +24,7 @@
 #include "endpoint/restarts.h"
 #include "mirror/pacer.h"
 #include "pipeline/program_stage.h"
+#include "pipeline/program_text.h"
 #include "reading/printer.h"
 #include "reading/record_decoder.h"
 #include "reading/topic_finder.h"
@@ -48,6 +49,7 @@ struct ReplaySource : PartitionReader {
   Offset* counted = nullptr;            ///< in ReplayRun::counted
   std::int32_t number = -1;             ///< in the resume file, or for a cluster's refusals
   std::optional<Witness> last;          ///< a record of the last batch that was read
+  int input = 0;                        ///< its id in the program's input
   Offset done;                          ///< everything below is replayed
   Offset synced;                        ///< everything below is durable in the source
   Offset first_unsaved = kNoLimit;      ///< of the records sent since the last checkpoint
@@ -59,7 +61,7 @@ struct ReplaySource : PartitionReader {
 /// The headers that --origin-headers adds.
 class OriginHeaders {
  public:
-  std::span<const HeaderView> with(const ReplaySource& source, const RecordView& record) {
+  const std::vector<HeaderView>& with(const ReplaySource& source, const RecordView& record) {
     texts_ = {std::to_string(source.at().partition.value()), std::to_string(record.offset.value()),
               std::to_string(record.timestamp.value())};
     all_.assign(record.headers->begin(), record.headers->end());
@@ -99,8 +101,8 @@ struct ReplayEnds {
   Backend* to = nullptr;
   bool clone = false;               ///< a verbatim copy that keeps the topic ids
   Producer* target = nullptr;       ///< null: records are printed
-  ProgramStage* program = nullptr;  ///< with --exec, the target
-  // Set where the target is a directory.
+  ProgramStage* program = nullptr;  ///< with --exec or --pipe: in front of the target
+  // Set where the target is a directory, and for the writer if there is no program.
   ReplayWriter* writer = nullptr;
   Store* store = nullptr;  ///< the writer's
 };
@@ -118,6 +120,7 @@ class Replayer {
       : consumer_(*ends.consumer),
         target_(ends.target),
         program_(ends.program),
+        downstream_(program_ != nullptr ? static_cast<Downstream*>(program_) : target_),
         file_(target_ != nullptr ? target_->resume_file() : nullptr),
         ends_(ends),
         run_(run),
@@ -133,8 +136,7 @@ class Replayer {
     int status = status::kOk;  ///< of what is reported already
   };
   [[nodiscard]] Outcome run();
-  /// With --exec, before run(): the schemas of the program's input and of its results.
-  schema::Serdes program_serdes;
+  /// With a program, before run().
   schema::SerdeOptions result_schemas;
 
  private:
@@ -157,6 +159,8 @@ class Replayer {
   [[nodiscard]] Result<void> open_targets();
   [[nodiscard]] Result<void> start_program();
   [[nodiscard]] Result<void> poll_program();
+  [[nodiscard]] Result<void> feed_program(ReplaySource& source, const RecordView& shown,
+                                          const std::optional<Error>& undecodable);
   void track_ranges();
   void note_ranges();
   [[nodiscard]] Result<void> move_groups();
@@ -195,13 +199,15 @@ class Replayer {
   Consumer& consumer_;
   Producer* const target_;
   ProgramStage* const program_;
-  ResumeFile* const file_;  ///< the target's, with --resume
+  Downstream* const downstream_;  ///< the program if there is one, else the target
+  ResumeFile* const file_;        ///< the target's, with --resume
   ReplayEnds& ends_;
   ReplayRun& run_;
   const ReplayOptions& options_;
   const Common& common_;
   const Printer& printer_;
   RecordDecoder decoder_;
+  ProgramText program_text_{printer_, options_.read};
   SystemClock clock_;
   Output output_;
   Pacer pacer_;

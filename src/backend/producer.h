@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "backend/backend.h"
+#include "backend/downstream.h"
 #include "backend/new_topic.h"
 #include "backend/resume_file.h"
 #include "record/builder.h"
@@ -37,17 +38,6 @@ enum class Fsync : std::uint8_t {
 };
 
 class ReplayWriter;
-struct WaitSet;
-
-/// Where a record comes from.
-struct RecordOrigin {
-  /// The source of a refusal that only another attempt can trace to its record.
-  static constexpr std::int32_t kUntraced = -2;
-
-  std::int32_t source = -1;  ///< as ResumeFile::add_source() numbers it
-  Offset offset;
-  Codec codec = Codec::kNone;  ///< of its batch, which a copy in a directory keeps
-};
 
 /// Borrowed for the call that takes it.
 struct ProducerRecord {
@@ -201,8 +191,10 @@ class TopicProducer {
   /// nullopt on failure.
   [[nodiscard]] std::optional<BatchBuilder::Taken> send_delimited(
       std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
-      std::size_t value_max, const RecordOrigin& first = {}) {
-    const auto taken = write_delimited(timestamp, text, delimiter, value_max, first);
+      std::size_t value_max, const RecordOrigin& first = {},
+      std::optional<PartitionId> partition = std::nullopt) {
+    const auto taken = write_delimited(partition ? *partition : partition_for(std::nullopt),
+                                       timestamp, text, delimiter, value_max, first);
     if (timestamp && taken && taken->records > 0) check_age(*timestamp);
     return taken;
   }
@@ -228,8 +220,8 @@ class TopicProducer {
   [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
   [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;
   [[nodiscard]] virtual std::optional<BatchBuilder::Taken> write_delimited(
-      std::optional<TimestampMs> timestamp, std::string_view text, char delimiter,
-      std::size_t value_max, const RecordOrigin& first) = 0;
+      PartitionId partition, std::optional<TimestampMs> timestamp, std::string_view text,
+      char delimiter, std::size_t value_max, const RecordOrigin& first) = 0;
   void check_age(TimestampMs timestamp) {
     constexpr std::uint32_t kRecordsPerClock = 1024;
     if (timestamp < expired_before_ || ++aged_ % kRecordsPerClock == 0) warn_if_expired(timestamp);
@@ -245,10 +237,9 @@ class TopicProducer {
 };
 
 /// For one thread.
-class Producer {
+class Producer : public Downstream {
  public:
   explicit Producer(ProducerOptions options) : options_(std::move(options)) {}
-  virtual ~Producer() = default;
 
   /// Finds the topic, or creates it if the options allow. Cheap for one that is open already.
   [[nodiscard]] Result<TopicProducer*> open_topic(std::string_view name);
@@ -260,20 +251,11 @@ class Producer {
   /// With a resume file, Errc::kConflict if the topic is not as the file knows it.
   [[nodiscard]] Result<TopicProducer*> open_topic(const TopicInfo& topic);
 
-  /// Null without ProducerOptions::resume.
-  [[nodiscard]] virtual ResumeFile* resume_file() const { return resume_.get(); }
-  enum class Save : std::uint8_t {
-    kBeside,  ///< may complete in the background
-    kNow,
-    kLast,  ///< no record follows
-  };
-  /// Saves ResumeFile::next once all that was sent is durable; it must describe exactly that. The
-  /// first one comes after the topics are open, and before the first record. After an error no
-  /// other one succeeds.
-  [[nodiscard]] virtual Result<void> checkpoint(Save save);
-  /// Whether to call it now. `timed`: the caller's interval is over.
-  [[nodiscard]] virtual bool checkpoint_due(bool timed) { return timed; }
-  /// Waits for one in the background.
+  [[nodiscard]] bool is_transactional() const { return options_.transactional; }
+  ResumeFile* resume_file() const override { return resume_.get(); }
+  Result<void> checkpoint(Save save) override;
+  bool shows_records_at_once() override { return directory() != nullptr; }
+  /// Waits for a checkpoint in the background.
   [[nodiscard]] virtual Result<void> await_checkpoint() { return {}; }
   /// Records that all runs with the resume file have stored, as known when the topics were opened.
   [[nodiscard]] virtual std::int64_t stored_before() const { return resume_->state.done.count; }
@@ -282,30 +264,16 @@ class Producer {
 
   /// Readable when poll() and flush() should be called again.
   [[nodiscard]] virtual int wake_fd() const = 0;
-  /// Adds wake_fd(), and whatever else poll() is due after.
-  virtual void prepare_wait(WaitSet& wait);
-  /// Handles delivery reports and resets wake_fd(). Does not block.
-  virtual void poll() = 0;
-  /// Starts sending partially filled batches. False if it must be called again after a wake-up.
-  virtual bool flush() = 0;
-  [[nodiscard]] virtual bool failed() = 0;
-  /// After the last record: waits until all are acknowledged, or held for the transaction. Returns
-  /// the first error. Errc::kTimeout after a signal means that a thread is stuck in a system call,
-  /// and the process must exit without running destructors.
-  [[nodiscard]] virtual Result<void> finish() = 0;
-  /// The record that finish() or checkpoint() has failed for, if a broker has refused one.
-  [[nodiscard]] virtual std::optional<RecordOrigin> refused() { return std::nullopt; }
+  void prepare_wait(WaitSet& wait) override;
   /// If the outcome of a failed finish() or commit is unknown, a message that says so; else empty.
   [[nodiscard]] virtual std::string_view doubt() const = 0;
 
-  // These five require ProducerOptions::transactional.
+  // These four require ProducerOptions::transactional.
   /// The ProducerRecord::bytes() that the link passes well within the transaction timeout.
   [[nodiscard]] virtual std::size_t transaction_bytes_max() const { return SIZE_MAX; }
   /// Commits the held records and the offsets atomically. The records stay held after an error.
   [[nodiscard]] virtual Result<void> commit_transaction(
       const TransactionOffsets* offsets = nullptr);
-  /// Drops the held records. With a resume file, no later checkpoint is saved.
-  virtual void discard() {}
   /// After a failed commit: whether it took effect nevertheless.
   [[nodiscard]] virtual Result<bool> settle() { return false; }
   /// Drops the held records and ends whatever a failed commit, or an earlier producer of the same

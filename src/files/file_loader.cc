@@ -222,6 +222,10 @@ bool FileLoader::is_its_own(const Error& error) {
 
 /// Stores what the file has gained. Errc::kDeleted if it changed since the look.
 Result<FileLoader::Next> FileLoader::read_growing(TrackedFile& f) {
+  if (reads_finished()) {
+    TRY_ASSIGN(const bool ready, is_deliverable(f));
+    if (!ready) return Next::kOn;
+  }
   const auto next = read(f);
   const bool moved = !next && next.error().code == Errc::kDeleted;
   // Text that is not stored may still be corrected.
@@ -254,7 +258,7 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   if (f.gone() || (f.scope != TrackedFile::Scope::kNamed && f.path != f.home &&
                    !FileDisposal::applies_to(f) && !is_rotation_name(f.path, f.home))) {
     if (!f.gone()) f.progress = Progress::kAbandoned;
-    if (f.version.size > 0)
+    if (f.version.size > 0 && !f.done())
       notice_(fmt::format("'{}' was {} before it was stored, and is not loaded", f.home,
                           f.gone() ? "deleted" : fmt::format("renamed to '{}'", f.path)));
     f.open.reset();
@@ -273,7 +277,7 @@ Result<bool> FileLoader::is_deliverable(TrackedFile& f) {
   }
   TRY_ASSIGN(const auto open, open_file(f));
   const Finish finish = judge(f, *open);
-  if (finish.writers_unseen && !options_.settle_given) {
+  if (finish.writers_unseen && !options_.settle_given && options_.deliveries) {
     f.progress = Progress::kRefused;
     TRY(set_aside(
         {Errc::kUsage, 0,
@@ -465,13 +469,13 @@ Result<void> FileLoader::dispose(const std::vector<TrackedFile*>& files) {
 }
 
 /// Until a file may have changed. False to stop.
-bool FileLoader::wait(Written& written, std::int64_t began_ms) {
+bool FileLoader::wait(Written& written) {
   const std::int64_t now = steady_ms();
   std::int64_t until = watch_.due_ms();
   if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
   if (dirty_ && notes_) until = std::min(until, checkpoint_ms_);
   if (!dirty_) taker_.note_working();
-  if (!taker_.pause(std::max(now + 1, began_ms + kLookRestMs), -1) ||
+  if (!taker_.pause(std::max({now + 1, pass_ms_ + kLookRestMs, rested_ms_}), -1) ||
       !taker_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
     return false;
   written = watch_.take_written();
@@ -484,19 +488,19 @@ bool FileLoader::wait(Written& written, std::int64_t began_ms) {
 
 Result<void> FileLoader::load() {
   for (Written written;;) {
-    const std::int64_t began_ms = steady_ms();
+    pass_ms_ = steady_ms();
     const auto next = read_all(std::exchange(written, std::nullopt));
     if (!next && (next.error().code != Errc::kDeleted || producer_.failed() || in_delivery_))
       return fail(next.error());
     if (next == Next::kStop) return {};
     // Transactions show records only once they are committed.
-    if (next == Next::kOn && options_.follow && producer_.directory() == nullptr)
+    if (next == Next::kOn && options_.follow && !producer_.shows_records_at_once())
       checkpoint_ms_ = 0;
     TRY(checkpoint_if_due());
     if (next != Next::kOn) {
       if (!taker_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {
-      if (!wait(written, began_ms)) return {};
+      if (!wait(written)) return {};
     } else if (!needs_last_pass_ || std::exchange(last_pass_, true) ||
                !taker_.pause(steady_ms() + kRecordIdleMs, -1)) {
       if (!memory_.failure) return {};

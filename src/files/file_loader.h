@@ -39,7 +39,7 @@ class FileLoader {
     FileText::Decoding decoding;
     Framer& framer;
     TextTaker& taker;
-    Producer& producer;
+    Downstream& producer;
     Account& account;
     Memory& memory;
     Notice notice;  ///< does nothing with -q
@@ -95,6 +95,11 @@ class FileLoader {
   [[nodiscard]] Result<Next> await_packed_rest(Reading& r, const Error& truncated);
   [[nodiscard]] Result<Next> finish_text(Reading& r);
   void hold_back(Reading& r, const std::optional<Finish>& finish, bool joins);
+  /// Whether the file that is being read was finished before that began.
+  [[nodiscard]] bool reads_finished() const {
+    return in_delivery_ || (options_.piped && options_.settle_ms && !skipped_);
+  }
+  [[nodiscard]] Result<Next> read_text(TrackedFile& file);
   [[nodiscard]] Result<Next> read(TrackedFile& file);
   [[nodiscard]] bool is_its_own(const Error& error);
   [[nodiscard]] Result<Next> read_growing(TrackedFile& file);
@@ -106,7 +111,7 @@ class FileLoader {
   [[nodiscard]] Result<Next> read_all(const Written& written);
   [[nodiscard]] Result<bool> may_leave(TrackedFile& file);
   [[nodiscard]] Result<void> dispose(const std::vector<TrackedFile*>& files);
-  [[nodiscard]] bool wait(Written& written, std::int64_t began_ms);
+  [[nodiscard]] bool wait(Written& written);
   [[nodiscard]] Result<void> load();
   [[nodiscard]] Result<void> check_settings();
 
@@ -115,7 +120,7 @@ class FileLoader {
   const bool unpacks_;
   Framer& framer_;
   TextTaker& taker_;
-  Producer& producer_;
+  Downstream& producer_;
   Memory& memory_;
   const Notice notice_;
   /// For --skip-existing, until the first checkpoint: the sources whose text is yet to be skipped.
@@ -140,6 +145,8 @@ class FileLoader {
   std::optional<std::int32_t> dropped_;
   std::int64_t checkpointed_ms_ = 0;
   std::int64_t checkpoint_ms_ = 0;
+  std::int64_t pass_ms_ = 0;    ///< when the present pass began
+  std::int64_t rested_ms_ = 0;  ///< for FileOptions::rest_ms
   std::int64_t bytes_done_ = 0;
   std::int64_t bytes_total_ = 0;
 };

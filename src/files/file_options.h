@@ -25,6 +25,9 @@ struct FileOptions {
   bool follow = false;
   FramingOptions framing;
   std::optional<double> rate;  ///< records a second
+  /// With --pipe, each reading of a file is one run of a command, and so must not be divided.
+  bool piped = false;
+  std::int64_t rest_ms = 0;  ///< with -f: between the starts of two passes that find new text
 };
 
 }  // namespace spool

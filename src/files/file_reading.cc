@@ -77,7 +77,8 @@ bool FileLoader::plan_cut(TrackedFile& f) {
   if (numbers_ == nullptr || f.progress == Progress::kRefused || numbers_->is_ahead(f.source))
     return false;
   if (f.cut > f.stored.bytes) f.cut = 0;
-  if ((!options_.settle_ms && !framer_.joins_lines()) || f.version.size <= f.stored.bytes || whole_)
+  if ((!options_.settle_ms && !framer_.joins_lines()) || f.version.size <= f.stored.bytes ||
+      whole_ || options_.piped)
     return false;
   const auto open = open_file(f);
   if (!open) return false;
@@ -109,7 +110,7 @@ void FileLoader::advance(Reading& r, const TextTaker::Taken& taken) {
     f.accounted += static_cast<std::int64_t>(taken.accounted);
     f.tail = Sample::of(r.recent);
     f.mark = *taken.mark;
-    f.dialect = framer_.dialect();
+    if (!options_.piped) f.dialect = framer_.dialect();
     if (f.stored.bytes <= std::int64_t{TrackedFile::kHeadBytes} && f.stored.bytes > f.head.bytes)
       f.head = f.stored;
     dirty_ = true;
@@ -161,7 +162,7 @@ Result<void> FileLoader::read_more(Reading& r, std::size_t& got) {
 /// At the end of a packed file that is cut off: that is an error only if no more of it is coming.
 Result<FileLoader::Next> FileLoader::await_packed_rest(Reading& r, const Error& truncated) {
   TrackedFile& f = r.file;
-  if (in_delivery_) return fail(truncated);
+  if (reads_finished()) return fail(truncated);
   const Finish finish =
       judge_finish(r.open, f.version, f.last_change, options_.settle_ms.value_or(0));
   const bool arriving = !finish.finished() || (finish.writers_unseen && !options_.settle_given &&
@@ -192,12 +193,12 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
   const bool resumed = f.cut > f.stored.bytes && f.cut == r.text.position();
   const bool has_rest = !buffer_.empty() || !framer_.at_record() || r.text.holds_back();
   std::optional<Finish> finish;
-  if (!in_delivery_ && !r.text.packed() &&
+  if (!reads_finished() && !r.text.packed() &&
       (whole_ || (options_.settle_ms && !resumed && (has_rest || !options_.follow))))
     finish = judge(f, r.open);
   const bool finished = finish && finish->finished();
   // The end of such a text is the same for every run, so it need not be saved first.
-  const bool complete = in_delivery_ || r.text.packed() || (whole_ && finished);
+  const bool complete = reads_finished() || r.text.packed() || (whole_ && finished);
   // A sender may delete a broken upload, and send it again.
   if (finished && f.gone() && has_rest && !whole_) {
     f.open.reset();
@@ -225,7 +226,8 @@ Result<FileLoader::Next> FileLoader::finish_text(Reading& r) {
     if (!complete && !resumed && (bytes > 0 || !framer_.at_record())) {
       f.cut = r.used.bytes + static_cast<std::int64_t>(bytes);
       touch(f);
-      TRY(checkpoint(Producer::Save::kNow));
+      // That would end the run. A rerun notices if the line has changed.
+      if (!options_.piped) TRY(checkpoint(Producer::Save::kNow));
     }
     const auto more = take(r, bytes, true);
     if (!more) f.cut = 0;
@@ -281,7 +283,7 @@ void FileLoader::hold_back(Reading& r, const std::optional<Finish>& finish, bool
                                            : "; use --complete if the file is finished"));
 }
 
-Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
+Result<FileLoader::Next> FileLoader::read_text(TrackedFile& f) {
   TRY_ASSIGN(const auto open, open_file(f));
   TRY_ASSIGN(FileText text, FileText::open(*open, tracker_.decoding(f), f.version.size));
   TRY_ASSIGN(std::string recent, text.skip_to(f.stored.bytes));
@@ -302,6 +304,7 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
   // After copytruncate, a writer without O_APPEND goes on at its old position and leaves a hole.
   bool in_hole = before != nullptr && r.text.plain() && unpacks_;
   taker_.begin_file(f.path, f.name, skipped_.has_value());
+  if (options_.piped) taker_.begin_run(f.dialect.empty() ? framer_.csv().inherited : f.dialect);
   // Reaching the position in a compressed file again costs as much as the turn.
   const std::int64_t turn_end =
       f.stored.bytes + std::max(kTurnBytes * (1 + watch_.look_ms() / kTurnLookMs),
@@ -310,7 +313,7 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
   if (numbers_ != nullptr) numbers_->select(f.source);
   // Whether the end of the file, and not its text, may have ended the last stored record.
   bool was_ended =
-      f.stored.bytes > 0 && (f.cut == f.stored.bytes || in_delivery_ || r.text.packed());
+      f.stored.bytes > 0 && (f.cut == f.stored.bytes || reads_finished() || r.text.packed());
   for (;;) {
     std::size_t got = 0;
     TRY(read_more(r, got));
@@ -331,10 +334,26 @@ Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
     TRY_ASSIGN(const bool more, take(r, buffer_.size(), false));
     if (!more) return Next::kStop;
     taker_.show_progress(bytes_done_, bytes_total_);
-    if (options_.follow && !skipped_ && !in_delivery_ && f.stored.bytes >= turn_end &&
-        f.stored == r.used)
+    if (options_.follow && !skipped_ && !in_delivery_ && !options_.piped &&
+        f.stored.bytes >= turn_end && f.stored == r.used)
       return Next::kBacklog;
   }
+}
+
+Result<FileLoader::Next> FileLoader::read(TrackedFile& f) {
+  const std::int64_t before = f.stored.bytes;
+  auto next = read_text(f);
+  if (!options_.piped || next == Next::kStop || (!next && in_delivery_)) return next;
+  // What was read of a file before it was truncated is all that there will be.
+  const bool whole = next || next.error().code == Errc::kDeleted;
+  if (whole && f.stored.bytes > before) {
+    rested_ms_ = pass_ms_ + options_.rest_ms;
+    touch(f);
+    // It waits for the command, and is saved with its output.
+    if (!in_delivery_) TRY(checkpoint(Producer::Save::kBeside));
+  }
+  const bool goes_on = taker_.end_run(whole ? Result<void>() : fail(next.error()), f.dialect);
+  return goes_on || !whole ? next : Next::kStop;
 }
 
 }  // namespace spool

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/text_file.h"
+#include "format/escapes.h"
 
 namespace spool {
 namespace {
@@ -12,6 +13,7 @@ namespace {
 constexpr std::string_view kSettingsNote = "options ";
 constexpr std::string_view kTimesNote = "began ";
 constexpr std::string_view kDoubtNote = "doubt ";
+constexpr std::string_view kDialectNote = "dialect ";
 constexpr std::size_t kNotesBeforeFiles = 2;
 
 /// The two numbers after the first word.
@@ -22,14 +24,22 @@ std::optional<std::pair<std::int64_t, std::int64_t>> numbers_of_note(std::string
   return out;
 }
 
+bool is_late_note(std::string_view note) {
+  return note.starts_with(kDoubtNote) || note.starts_with(kDialectNote);
+}
+
 /// Null if the note is malformed, or its file is forgotten.
-TrackedFile* apply_doubt_note(std::string_view note, std::vector<TrackedFile>& files) {
-  const auto numbers = numbers_of_note(note);
-  if (!numbers) return nullptr;
-  const auto file = std::ranges::find(files, numbers->first, &TrackedFile::source);
+TrackedFile* apply_late_note(std::string_view note, std::vector<TrackedFile>& files) {
+  const bool is_doubt = note.starts_with(kDoubtNote);
+  std::int32_t source = 0;
+  (void)take_field(note);
+  if (!number(take_field(note), source)) return nullptr;
+  const auto file = std::ranges::find(files, source, &TrackedFile::source);
   if (file == files.end()) return nullptr;
-  file->cast_doubt(static_cast<Doubt>(std::clamp<std::int64_t>(
-      numbers->second, 2, static_cast<std::int64_t>(Doubt::kOlderRelease))));
+  if (int why = 0; is_doubt && number(note, why))
+    file->cast_doubt(
+        static_cast<Doubt>(std::clamp(why, 2, static_cast<int>(Doubt::kOlderRelease))));
+  if (!is_doubt) file->dialect = unescape(note).value_or("");
   return &*file;
 }
 
@@ -44,8 +54,8 @@ std::optional<LoadNotes::Saved> LoadNotes::parse(const std::vector<std::string>&
       const auto numbers = numbers_of_note(note);
       if (!numbers) return std::nullopt;
       out.times = {numbers->first, numbers->second};
-    } else if (note.starts_with(kDoubtNote)) {
-      (void)apply_doubt_note(note, out.files);
+    } else if (is_late_note(note)) {
+      (void)apply_late_note(note, out.files);
     } else if (!note.starts_with(kSettingsNote)) {
       auto file = TrackedFile::from_note(note, old_proof);
       if (!file) return std::nullopt;
@@ -65,6 +75,13 @@ std::string LoadNotes::doubt_note(std::int32_t source, Doubt why) {
   return fmt::format("{}{} {}", kDoubtNote, source, static_cast<int>(why));
 }
 
+std::string LoadNotes::dialect_note(std::int32_t source, const std::string& dialect) {
+  std::string out = fmt::format("{}{} ", kDialectNote, source);
+  for (const char c : dialect)
+    out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
+  return out;
+}
+
 LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settings,
                      FileTracker::Times times)
     : notes_(notes),
@@ -74,8 +91,8 @@ LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settin
       times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {}
 
 void LoadNotes::take_doubts(std::vector<TrackedFile>& files) {
-  for (; !notes_.empty() && notes_.back().starts_with(kDoubtNote); notes_.pop_back())
-    if (const TrackedFile* const file = apply_doubt_note(notes_.back(), files)) touch(*file);
+  for (; !notes_.empty() && is_late_note(notes_.back()); notes_.pop_back())
+    if (const TrackedFile* const file = apply_late_note(notes_.back(), files)) touch(*file);
 }
 
 bool LoadNotes::update(std::vector<TrackedFile>& files) {

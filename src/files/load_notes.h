@@ -1,6 +1,6 @@
 #pragma once
 /// The notes of produce in a resume file: its options, when the job began, a line for each tracked
-/// file, and then any doubts that a program has cast since those lines were written.
+/// file, and then what a program has shown since those lines were written: doubts, and CSV headers.
 
 #include <optional>
 #include <set>
@@ -29,6 +29,7 @@ class LoadNotes {
                                                   bool old_proof);
   /// To be appended to the notes while records of that file are under way.
   [[nodiscard]] static std::string doubt_note(std::int32_t source, Doubt why);
+  [[nodiscard]] static std::string dialect_note(std::int32_t source, const std::string& dialect);
 
   /// Borrows `notes`.
   LoadNotes(std::vector<std::string>& notes, const LoadSettings& settings,
@@ -44,7 +45,7 @@ class LoadNotes {
     if (touched_) touched_->insert(&file);
   }
   void touch_all() { touched_.reset(); }
-  /// Moves the doubts at the end of the notes into the files.
+  /// Moves the doubts and dialects at the end of the notes into the files.
   void take_doubts(std::vector<TrackedFile>& files);
   /// Writes the notes that were touched. False if nothing has changed.
   bool update(std::vector<TrackedFile>& files);

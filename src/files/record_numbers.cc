@@ -17,8 +17,11 @@ std::size_t partitions_to_use(ResumeFile& file, const TopicProducer& topic) {
 
 }  // namespace
 
-RecordNumbers::RecordNumbers(ResumeFile& file, TopicProducer& topic)
-    : file_(file), topic_(topic), partitions_(partitions_to_use(file, topic)) {
+RecordNumbers::RecordNumbers(ResumeFile& file, TopicProducer& topic, Processed processed)
+    : file_(file),
+      topic_(topic),
+      processed_(std::move(processed)),
+      partitions_(partitions_to_use(file, topic)) {
   std::int32_t source = 0;
   for (const ResumePoint::Source& known : file.next.sources) {
     if (known.at.topic != kFilesTopic) {
@@ -42,13 +45,15 @@ void RecordNumbers::add(std::int32_t file) {
 
 void RecordNumbers::select(std::int32_t file) {
   selected_ = source_of(file);
+  if (processed_) return;
   seed();
   for (std::int64_t i = 0; i < next().value() % kSeedRun; ++i)
     (void)topic_.partition_for(std::nullopt);  // round robin and random depend on the calls before
 }
 
 Offset RecordNumbers::stored_end(std::int32_t source) const {
-  return topic_.stored_ahead(source, std::nullopt).value_or(Offset(-1)) + 1;
+  const auto last = processed_ ? processed_(source) : topic_.stored_ahead(source, std::nullopt);
+  return last.value_or(Offset(-1)) + 1;
 }
 
 bool RecordNumbers::is_ahead(std::int32_t file) {
@@ -68,7 +73,7 @@ void RecordNumbers::seed() {
 
 void RecordNumbers::advance(std::int64_t records) {
   next() = next() + records;
-  if (records > 0 && next().value() % kSeedRun == 0) seed();
+  if (records > 0 && !processed_ && next().value() % kSeedRun == 0) seed();
 }
 
 bool RecordNumbers::send(TopicProducer& topic, PartitionId partition, ProducerRecord& record) {

@@ -13,7 +13,10 @@ namespace spool {
 /// For the producer's thread. A file is named by TrackedFile::source.
 class RecordNumbers {
  public:
-  RecordNumbers(ResumeFile& file, TopicProducer& topic);
+  /// With a program, `processed` gives the last record of a source whose results are stored. Those
+  /// are held with their partitions, so nothing is seeded then.
+  using Processed = std::function<std::optional<Offset>(std::int32_t source)>;
+  RecordNumbers(ResumeFile& file, TopicProducer& topic, Processed processed);
 
   /// A checkpoint must be saved between this and the file's first record.
   void add(std::int32_t file);
@@ -47,6 +50,7 @@ class RecordNumbers {
 
   ResumeFile& file_;
   TopicProducer& topic_;
+  const Processed processed_;
   const std::size_t partitions_;       ///< that an interrupted run chose from
   std::vector<std::int32_t> sources_;  ///< by file; -1 for none
   std::int32_t selected_ = -1;

@@ -38,6 +38,11 @@ class TextTaker {
   virtual void inspect(const std::string& path, std::string_view start) = 0;
   /// False to stop. `taken` is valid even after an error.
   [[nodiscard]] virtual Result<bool> take(std::string_view text, bool eof, Taken& taken) = 0;
+  /// With FileOptions::piped, after begin_file(). `dialect` is that of the command's earlier output
+  /// for this file, or else for the one that was rotated away.
+  virtual void begin_run(const std::string& dialect) = 0;
+  /// The command has had all its text, unless reading has failed. Updates `dialect`. False to stop.
+  [[nodiscard]] virtual bool end_run(const Result<void>& read, std::string& dialect) = 0;
   /// Why the program of --exec has failed, if it has and the target has not.
   [[nodiscard]] virtual std::optional<Error> program_failure() = 0;
   /// Waits until that time of the steady clock, or until `fd` is readable. False to stop.

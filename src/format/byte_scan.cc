@@ -39,4 +39,28 @@ std::size_t find_literal(std::string_view text, std::string_view literal) {
   }
 }
 
+LineSpan first_lines(std::string_view text, char delimiter, std::int64_t most, std::size_t shortest,
+                     std::size_t longest) {
+  constexpr std::size_t kStep = 4 * sizeof(ByteVector);
+  LineSpan out;
+  const auto take = [&](std::size_t end) {
+    if (end - out.bytes < shortest || end - out.bytes > longest) return false;
+    out = {end + 1, out.count + 1};
+    return out.count < most;
+  };
+  if (most <= 0) return out;
+  const ByteVector wanted = ByteVector{} + static_cast<unsigned char>(delimiter);
+  std::size_t at = 0;
+  for (; at + kStep <= text.size(); at += kStep) {
+    std::uint64_t bits = 0;
+    for (std::size_t i = 0; i < kStep; i += sizeof(ByteVector))
+      bits |= std::uint64_t{high_bits(load_vector(text.data() + at + i) == wanted)} << i;
+    for (; bits != 0; bits &= bits - 1)
+      if (!take(at + static_cast<std::size_t>(std::countr_zero(bits)))) return out;
+  }
+  while (at < text.size() && (text[at] != delimiter || take(at)))
+    ++at;
+  return out;
+}
+
 }  // namespace spool

@@ -94,4 +94,13 @@ struct ShuffleTable {
 /// The same result as text.find(literal), which is slow when the first byte is a common one.
 [[nodiscard]] std::size_t find_literal(std::string_view text, std::string_view literal);
 
+struct LineSpan {
+  std::size_t bytes = 0;  ///< with the delimiters
+  std::int64_t count = 0;
+};
+/// Up to `most` whole lines at the front of `text`, as long as their lengths without the delimiter
+/// are within the limits.
+[[nodiscard]] LineSpan first_lines(std::string_view text, char delimiter, std::int64_t most,
+                                   std::size_t shortest = 0, std::size_t longest = SIZE_MAX);
+
 }  // namespace spool

@@ -201,13 +201,18 @@ Result<> JsonRecordParser::parse(std::string_view line, ParsedRecord& out, bool 
     return done;
   };
   if (direct && code == simdjson::SUCCESS && read()) return {};
+  dom::element key;
+  const bool key_is_json = code == simdjson::SUCCESS && root["key"].get(key) == simdjson::SUCCESS &&
+                           !key.is_string() && !key.is_null() && !key["base64"].is_string();
   const simdjson::error_code second =
       impl_->parser.parse(normalize_json_record(line, impl_->embedded)).get(root);
   // --on-bad skip would drop a valid record that was reported as invalid.
   if (second == simdjson::MEMALLOC) throw std::bad_alloc();
   if (second != simdjson::SUCCESS)
     return not_json(line, code == simdjson::MEMALLOC ? second : code);
-  return read();
+  TRY(read());
+  out.key_is_json = key_is_json;
+  return {};
 }
 
 const std::string& JsonRecordParser::warning() const {

@@ -32,6 +32,7 @@ struct ParsedRecord {
   std::optional<TimestampMs> timestamp;  ///< kNoTimestamp when the input says -1
   bool value_given = false;              ///< false: the input has no value at all, not even a null
   bool key_given = false;
+  bool key_is_json = false;  ///< the key is the text of a JSON value other than a string
   bool headers_given = false;
 
   /// Empties everything; keeps the capacity of `headers`.
@@ -40,7 +41,7 @@ struct ParsedRecord {
     headers.clear();
     partition.reset();
     timestamp.reset();
-    value_given = key_given = headers_given = false;
+    value_given = key_given = key_is_json = headers_given = false;
   }
 };
 

@@ -1,5 +1,6 @@
 spool_library(spool_pipeline
-  HOT copy_sink.cc held_results.cc input_queue.cc program_stage.cc results.cc stream_*.cc
+  HOT command_output.cc copy_runner.cc group_transaction.cc held_results.cc input_queue.cc job.cc
+      pipe_*.cc program_output.cc program_stage.cc result*.cc runner_sink.cc stream_*.cc
   USES_BACKEND FEWER_CHECKS
   PUBLIC spool_reading
   PRIVATE PkgConfig::XXHASH)

@@ -15,6 +15,7 @@
 
 #include "backend/signals.h"
 #include "base/clock.h"
+#include "base/text_file.h"
 #include "base/uuid.h"
 #include "format/utf8.h"
 #include "io/nameless_file.h"
@@ -34,6 +35,9 @@ constexpr std::size_t kKeyVariableBytesMax = std::size_t{32} << 10;
 constexpr std::size_t kCommandReadBytes = std::size_t{256} << 10;
 constexpr std::size_t kKeptBytesMax = std::size_t{32} << 10;
 constexpr int kWidePipeBytes = 1 << 20;
+/// A slow command would wake spool for every page. Wide pipes let spool rest instead.
+constexpr std::size_t kTrickleBytes = std::size_t{32} << 10;
+constexpr int kTrickleRestMs = 4;
 constexpr std::array<std::string_view, 9> kJobVariables{
     "SPOOL_LAST_OFFSET", "SPOOL_STATE",     "SPOOL_TOPIC",   "SPOOL_PARTITION", "SPOOL_OFFSET",
     "SPOOL_KEY",         "SPOOL_TIMESTAMP", "SPOOL_ATTEMPT", kJobVariable};
@@ -85,8 +89,13 @@ std::vector<std::string> assignments(const JobVariables& job, const std::string&
   return out;
 }
 
-std::vector<std::string> command_words(const GroupOptions& options) {
+std::vector<std::string> command_words(const GroupOptions& options, int statuses_fd) {
   const std::string trap = options.grace_ms ? "trap '' INT; " : "";
+  if (options.pipe)
+    return {"bash", "--norc", "-c",
+            trap + *options.exec +
+                (statuses_fd < 0 ? ""
+                                 : fmt::format("\necho \"${{PIPESTATUS[*]}}\" >&{}", statuses_fd))};
   if (options.run.empty()) return {"sh", "-c", trap + *options.exec};
   std::vector<std::string> words = options.run;
   if (!trap.empty()) words.insert(words.begin(), {"sh", "-c", trap + "exec \"$@\"", "sh"});
@@ -101,21 +110,31 @@ Result<void> prepare_program(const GroupOptions& options, const Common& common) 
   if (!options.run.empty() || common.make_process) return {};
   const std::string& command = *options.exec;
   if (command.find_first_not_of(" \t\n") == std::string::npos)
-    return fail(Errc::kUsage, "--exec needs a command, but it is empty");
-  TRY_ASSIGN(const int pid, spawn({"sh", "-n", "-c", command}, {}));
+    return fail(Errc::kUsage, fmt::format("{} needs a command, but it is empty", options.flag()));
+  TRY_ASSIGN(const int pid,
+             options.pipe ? spawn({"bash", "--norc", "-O", "extglob", "-n", "-c", command}, {})
+                          : spawn({"sh", "-n", "-c", command}, {}));
   int status = 0;
-  if (::waitpid(pid, &status, 0) != pid || !WIFEXITED(status) || WEXITSTATUS(status) == 0)
-    return {};
-  return fail(Errc::kUsage, "--exec: the command has a shell syntax error");
+  if (::waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) != 0)
+    return fail(Errc::kUsage,
+                fmt::format("{}: the command has a shell syntax error", options.flag()));
+  if (options.pipe && !common.quiet && ShellPipeline::parse(command).has_unchecked_stages())
+    common.say(
+        "--pipe: the command is not one pipeline, so only the shell's status counts, and the "
+        "earlier stages of its pipes are not checked");
+  return {};
 }
 
-std::unique_ptr<Process> CommandRunner::make() {
+std::unique_ptr<Process> CommandLauncher::make() {
   return common_.make_process ? common_.make_process() : std::make_unique<Command>(*this);
 }
 
-CommandRunner::CommandRunner(const GroupOptions& options, const Common& common,
-                             std::string scratch_dir)
-    : options_(options), common_(common), scratch_dir_(std::move(scratch_dir)) {
+CommandLauncher::CommandLauncher(const GroupOptions& options, const Common& common,
+                                 std::string scratch_dir)
+    : options_(options),
+      common_(common),
+      scratch_dir_(std::move(scratch_dir)),
+      pipeline_(options.pipe ? ShellPipeline::parse(*options.exec) : ShellPipeline()) {
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
     if (std::ranges::count(kJobVariables, text.substr(0, text.find('='))) == 0)
@@ -123,13 +142,13 @@ CommandRunner::CommandRunner(const GroupOptions& options, const Common& common,
   }
 }
 
-CommandRunner::~CommandRunner() {
+CommandLauncher::~CommandLauncher() {
   relay_daemons();
   for (int& fd : daemon_fds_)
     close_fd(fd);
 }
 
-bool CommandRunner::shares_signal() {
+bool CommandLauncher::shares_signal() {
   const int signal = pending_signal();
   // A process group of their own keeps the terminal's signals from them, and --grace its SIGINT.
   const bool shielded =
@@ -137,13 +156,13 @@ bool CommandRunner::shares_signal() {
   return signal != 0 && !shielded && witness_.was_signalled();
 }
 
-void CommandRunner::relay_daemons() {
+void CommandLauncher::relay_daemons() {
   for (int& fd : daemon_fds_)
     (void)relay(fd);
   std::erase(daemon_fds_, -1);
 }
 
-void CommandRunner::prepare_wait(WaitSet& wait) const {
+void CommandLauncher::prepare_wait(WaitSet& wait) const {
   for (const int fd : daemon_fds_)
     wait.add(fd);
 }
@@ -152,7 +171,7 @@ Command::~Command() {
   if (pid_ > 0 && !end_) {
     processes_.signal(SIGKILL);
     if (!status_) ::waitpid(pid_, nullptr, 0);
-    runner_.guard_->forget(processes_.id);
+    launcher_.guard_->forget(processes_.id);
   }
   for (int* fd : {&pid_fd_, &input_fd_, &unread_fd_, &output_fd_, &errors_fd_, &spill_fd_})
     close_fd(*fd);
@@ -166,16 +185,16 @@ Result<void> Command::give_whole(std::string_view input) {
 }
 
 Result<void> Command::start(Output output, const JobVariables& variables) {
-  const GroupOptions& options = runner_.options_;
-  if (!runner_.guard_) TRY(runner_.witness_.start());
-  if (!runner_.guard_)
-    if (const auto guarded = runner_.guard_.emplace().start(); !guarded)
-      runner_.common_.say("warning: commands may outlive a killed spool: " +
-                          guarded.error().message());
+  const GroupOptions& options = launcher_.options_;
+  if (!launcher_.guard_) TRY(launcher_.witness_.start());
+  if (!launcher_.guard_)
+    if (const auto guarded = launcher_.guard_.emplace().start(); !guarded)
+      launcher_.common_.say("warning: commands may outlive a killed spool: " +
+                            guarded.error().message());
   static const std::string this_run = Uuid::random().text();
-  processes_.id = fmt::format("{}.{}", this_run, ++runner_.started_);
+  processes_.id = fmt::format("{}.{}", this_run, ++launcher_.started_);
   std::vector<std::string> own = assignments(variables, processes_.id);
-  std::vector<char*> environment = runner_.environment_;
+  std::vector<char*> environment = launcher_.environment_;
   for (std::string& assignment : own)
     environment.push_back(assignment.data());
   environment.push_back(nullptr);
@@ -187,23 +206,31 @@ Result<void> Command::start(Output output, const JobVariables& variables) {
     if (unread_fd_ < 0) TRY(open_pipe(input_fd_, unread_fd_, true));
     if (output != Output::kOurs) TRY(open_pipe(output_fd_, their_output, false));
     if (options.dead_letter) TRY(open_pipe(errors_fd_, their_errors, false));
-    runner_.guard_->watch(processes_.id, 0);
-    return spawn(command_words(options), {{unread_fd_, their_output, their_errors},
-                                          options.exec_timeout_ms.has_value(),
-                                          environment.data()});
+    SpawnOptions how{{unread_fd_, their_output, their_errors},
+                     options.exec_timeout_ms.has_value(),
+                     environment.data()};
+    if (launcher_.pipeline_.stages.size() > 1) {
+      statuses_ = UniqueFd(how.extra = ::memfd_create("spool-statuses", MFD_CLOEXEC));
+      if (how.extra < 0) return fail(system_error(errno, "cannot create a file in memory"));
+      how.extra_as = spare_descriptor();
+    }
+    launcher_.guard_->watch(processes_.id, 0);
+    return spawn(command_words(options, how.extra < 0 ? -1 : how.extra_as), how);
   }();
   close_fd(their_output);
   close_fd(their_errors);
   TRY_ASSIGN(pid_, pid);
   processes_.shell = pid_;
-  runner_.guard_->watch(processes_.id, pid_);
+  launcher_.guard_->watch(processes_.id, pid_);
   pid_fd_ = open_pid_fd(pid_);
   return {};
 }
 
 std::size_t Command::write(std::string_view input) {
   const ssize_t n = input.empty() ? 0 : ::write(input_fd_, input.data(), input.size());
-  return static_cast<std::size_t>(std::max<ssize_t>(n, 0));
+  const auto taken = static_cast<std::size_t>(std::max<ssize_t>(n, 0));
+  moved_bytes_ += taken;
+  return taken;
 }
 
 void Command::close_input() {
@@ -216,9 +243,10 @@ std::size_t Command::unread() const {
   return static_cast<std::size_t>(bytes);
 }
 
-void Command::widen_pipes() const {
-  for (const int fd : {unread_fd_, output_fd_})
-    ::fcntl(fd, F_SETPIPE_SZ, kWidePipeBytes);  // only faster, so a refusal does not matter
+void Command::widen_pipes() {
+  is_wide_ = true;
+  for (const int fd : {unread_fd_, output_fd_})  // only faster, so a refusal is no error
+    if (fd >= 0 && ::fcntl(fd, F_SETPIPE_SZ, kWidePipeBytes) < 0) is_wide_ = false;
 }
 
 Result<std::size_t> Command::read_pipe(Buffer& into, std::size_t most) {
@@ -228,6 +256,7 @@ Result<std::size_t> Command::read_pipe(Buffer& into, std::size_t most) {
   if (n < 0 && errno == EAGAIN) return 0;
   if (n < 0) return fail(system_error(errno, "cannot read the command's output"));
   if (n == 0) close_fd(output_fd_);
+  moved_bytes_ += static_cast<std::size_t>(n);
   into.set_end(into.end() + n);
   return static_cast<std::size_t>(n);
 }
@@ -240,11 +269,11 @@ Result<void> Command::keep_output() {
     total += got;
     if (kept_.size() < kKeptBytesMax) continue;
     if (spill_fd_ < 0) {
-      TRY_ASSIGN(spill_fd_, open_nameless(runner_.scratch_dir_));
+      TRY_ASSIGN(spill_fd_, open_nameless(launcher_.scratch_dir_));
     }
     if (!write_all(spill_fd_, kept_.text()))
-      return fail(system_error(
-          errno, fmt::format("cannot buffer the command's output in '{}'", runner_.scratch_dir_)));
+      return fail(system_error(errno, fmt::format("cannot buffer the command's output in '{}'",
+                                                  launcher_.scratch_dir_)));
     spilled_bytes_ += kept_.size();
     kept_.clear();
   }
@@ -296,16 +325,47 @@ void Command::relay_errors() {
 }
 
 /// Processes that outlive the command, as with bash's >(...), may still print its results. A daemon
-/// never closes the pipe, so the wait ends after a while, and later commands are spared it.
+/// never closes the pipe, so the wait ends after a while, and later commands are spared it. --pipe
+/// waits for as long as a shell's pipe would.
 bool Command::awaits_late_output() {
-  if (status_ != 0 || output_fd_ < 0 || terminated_ || runner_.leaves_daemons_) return false;
+  if (status_ != 0 || output_fd_ < 0 || terminated_ || launcher_.leaves_daemons_) return false;
+  if (launcher_.options_.pipe) {
+    if (!waiting_) waiting_.emplace("the command's background processes to close its output");
+    if (!signal_overdue()) return true;
+    interrupted_ = true;
+    stop(false);
+    return false;
+  }
   if (!exited_ms_) exited_ms_ = steady_ms();
   if (steady_ms() - *exited_ms_ < kLateOutputMs) return true;
-  runner_.leaves_daemons_ = true;
-  runner_.common_.say(
+  launcher_.leaves_daemons_ = true;
+  launcher_.common_.say(
       "warning: the command has left a process that keeps its standard output open, and whatever "
       "that prints is dropped; wait for it in the command, or redirect its output");
   return false;
+}
+
+/// Replaces the shell's status by that of the stage that has failed, if any.
+void Command::judge_stages() {
+  const ShellPipeline& pipeline = launcher_.pipeline_;
+  std::vector<int> statuses;
+  if (pipeline.stages.size() == 1) statuses.push_back(*status_);
+  std::string text(pipeline.stages.size() * sizeof "255 ", '\0');
+  const ssize_t n = statuses_.get() < 0 ? 0 : ::pread(statuses_.get(), text.data(), text.size(), 0);
+  statuses_ = UniqueFd();
+  text.resize(static_cast<std::size_t>(std::max<ssize_t>(n, 1) - 1));  // without the line end
+  for (std::string_view rest = text; !rest.empty();)
+    if (!number(take_field(rest), statuses.emplace_back())) statuses.back() = status::kFailure;
+  if (statuses.size() != pipeline.stages.size()) {
+    // The shell was killed, or has other stages than were found. Nothing can be excused then.
+    for (const int status : statuses)
+      status_ = std::max(*status_, status);
+    return;
+  }
+  std::set<int> preferred = launcher_.options_.retry_on;
+  preferred.insert({126, 127});  // a missing program makes its neighbours fail too
+  pipeline.judge(statuses, unread() > 0, preferred, ending_);
+  status_ = ending_.status;
 }
 
 const std::optional<CommandEnd>& Command::poll() {
@@ -313,7 +373,8 @@ const std::optional<CommandEnd>& Command::poll() {
   if (!status_) {
     status_ = end_status(pid_);
     if (status_) {
-      interrupted_ = interrupted_ || (*status_ == 0 && runner_.shares_signal());
+      if (!launcher_.pipeline_.stages.empty()) judge_stages();
+      interrupted_ = interrupted_ || (*status_ == 0 && launcher_.shares_signal());
       close_fd(pid_fd_);
       processes_.pids.erase(std::exchange(processes_.shell, 0));
       // What a killed shell leaves behind must not overlap with the next attempt.
@@ -327,6 +388,7 @@ const std::optional<CommandEnd>& Command::poll() {
     if (awaits_late_output()) return end_;
     if (!kept_whole_ || status_) close_fd(output_fd_);
   }
+  if (output_ == Output::kPipe && launcher_.options_.pipe && awaits_late_output()) return end_;
   if (!status_ && signal_overdue()) {
     interrupted_ = true;
     terminate();
@@ -335,11 +397,12 @@ const std::optional<CommandEnd>& Command::poll() {
   const bool left = terminated_ && (status_ || overdue) && processes_.signal(overdue ? SIGKILL : 0);
   if (!status_ || left) return end_;
   relay_errors();
-  if (errors_fd_ >= 0) runner_.daemon_fds_.push_back(std::exchange(errors_fd_, -1));
+  if (errors_fd_ >= 0) launcher_.daemon_fds_.push_back(std::exchange(errors_fd_, -1));
   close_input();
-  runner_.guard_->forget(processes_.id);
+  launcher_.guard_->forget(processes_.id);
   ending_.status = ending_.timed_out ? status::kTimeout : *status_;
-  ending_.interrupted = interrupted_ || (exited_ms_ && runner_.shares_signal());
+  ending_.interrupted = interrupted_ || ((exited_ms_ || waiting_) && launcher_.shares_signal());
+  waiting_.reset();
   return end_ = std::move(ending_);
 }
 
@@ -347,10 +410,14 @@ void Command::prepare_wait(WaitSet& wait, bool writes, bool reads) const {
   // After its end the output has to be read to the last byte, which a daemon may not signal.
   if (end_ && reads) wait.at_most(0);
   if (end_) return;
-  if (reads || output_ == Output::kKept) wait.add(output_fd_);
   wait.add(pid_fd_);
   wait.add(errors_fd_);
+  const std::size_t moved = std::exchange(moved_bytes_, 0);
+  if (launcher_.options_.pipe && is_wide_ && !status_ && moved > 0 && moved < kTrickleBytes)
+    return wait.at_most(kTrickleRestMs);
+  if (reads || output_ == Output::kKept) wait.add(output_fd_);
   if (writes) wait.fds.push_back({input_fd_, POLLOUT, 0});
+  if (waiting_ && output_fd_ < 0 && !terminated_) wait.at_most(0);
   if (pid_fd_ < 0 || terminated_) wait.at_most(kEndPollMs);
 }
 

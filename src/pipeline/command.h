@@ -9,20 +9,23 @@
 #include <vector>
 
 #include "backend/signals.h"
+#include "base/long_wait.h"
+#include "io/unique_fd.h"
 #include "pipeline/job_guard.h"
 #include "pipeline/process.h"
+#include "pipeline/shell_pipeline.h"
 #include "reading/group_options.h"
 #include "runtime/common.h"
 
 namespace spool {
 
 /// What all runs share. It must outlive them. Not thread-safe.
-class CommandRunner {
+class CommandLauncher {
  public:
-  CommandRunner(const GroupOptions& options, const Common& common, std::string scratch_dir);
-  ~CommandRunner();
-  CommandRunner(const CommandRunner&) = delete;
-  CommandRunner& operator=(const CommandRunner&) = delete;
+  CommandLauncher(const GroupOptions& options, const Common& common, std::string scratch_dir);
+  ~CommandLauncher();
+  CommandLauncher(const CommandLauncher&) = delete;
+  CommandLauncher& operator=(const CommandLauncher&) = delete;
 
   [[nodiscard]] std::unique_ptr<Process> make();
   /// Passes on what daemons of finished runs write to their standard error.
@@ -37,6 +40,7 @@ class CommandRunner {
   const GroupOptions& options_;
   const Common& common_;
   const std::string scratch_dir_;
+  const ShellPipeline pipeline_;    ///< with --pipe
   std::vector<char*> environment_;  ///< ours, without the variables of a job
   std::optional<JobGuard> guard_;
   SignalWitness witness_;
@@ -50,7 +54,7 @@ class CommandRunner {
 
 class Command final : public Process {
  public:
-  explicit Command(CommandRunner& runner) : runner_(runner) {}
+  explicit Command(CommandLauncher& launcher) : launcher_(launcher) {}
   ~Command() override;
   Command(const Command&) = delete;
   Command& operator=(const Command&) = delete;
@@ -60,7 +64,7 @@ class Command final : public Process {
   std::size_t write(std::string_view input) override;
   void close_input() override;
   std::size_t unread() const override;
-  void widen_pipes() const override;
+  void widen_pipes() override;
   Result<std::size_t> read(Buffer& into) override;
   std::size_t shed() override;
   /// What shed() counts a descriptor as.
@@ -78,9 +82,10 @@ class Command final : public Process {
   [[nodiscard]] Result<void> keep_output();
   [[nodiscard]] bool awaits_late_output();
   void terminate();
+  void judge_stages();
   void relay_errors();
 
-  CommandRunner& runner_;
+  CommandLauncher& launcher_;
   JobProcesses processes_;
   int pid_ = -1;
   int pid_fd_ = -1;
@@ -88,6 +93,10 @@ class Command final : public Process {
   int unread_fd_ = -1;  ///< the command's end of that pipe
   int output_fd_ = -1;
   int errors_fd_ = -1;
+  UniqueFd statuses_;  ///< where bash reports those of a pipeline's stages
+  bool is_wide_ = false;
+  mutable std::size_t moved_bytes_ = 0;  ///< through its pipes since the last wait
+  std::optional<LongWait> waiting_;
   Output output_ = Output::kOurs;
   int spill_fd_ = -1;  ///< the beginning of a long output
   std::size_t spilled_bytes_ = 0;

@@ -18,31 +18,24 @@ constexpr std::int64_t kCautiousMs = 3000;
 }  // namespace
 
 Result<bool> CrashCount::mark(int id, Offset offset, const std::string& metadata) {
-  const auto done = context_.committer.commit_by({{id, offset}}, [&](const auto& all) {
-    return context_.subscription.commit(all, nullptr, metadata);
-  });
-  if (!done && done.error().code == Errc::kRebalancing) return false;
-  TRY(done);
-  lanes_[id].marked = offset;
-  return true;
+  TRY_ASSIGN(const bool marked, context_.output.set_mark(id, offset, metadata));
+  if (marked) lanes_[id].marked = offset;
+  return marked;
 }
 
-Result<bool> CrashCount::enter(ConsumedPartition& p) {
-  const GroupOptions& options = context_.options.group;
-  if (!options.dead_letter || lanes_.contains(p.id)) return true;
-  const auto metadata = context_.subscription.committed_metadata(p);
-  if (!metadata && context_.subscription.outlasts(metadata.error())) return false;
-  TRY(metadata);
+Result<bool> CrashCount::enter(int id) {
+  const GroupOptions& options = context_.rules.options;
+  if (!options.dead_letter || lanes_.contains(id)) return true;
+  TRY_ASSIGN(const auto metadata, context_.output.mark(id));
+  if (!metadata) return false;
   std::int64_t crashes = 0;
   if (!metadata->starts_with(kCrashesPrefix) ||
       !number(std::string_view(*metadata).substr(kCrashesPrefix.size()), crashes)) {
-    // Skipped records may have been committed already.
-    return mark(p.id, std::max(p.processed, context_.committer.ready(p.id)),
-                fmt::format("{}0", kCrashesPrefix));
+    return mark(id, context_.output.position(id), fmt::format("{}0", kCrashesPrefix));
   }
-  lanes_[p.id] = {p.start, crashes, options.batch * options.jobs.value_or(1),
-                  steady_ms() + kCautiousMs};
-  suspects_.insert(p.id);
+  lanes_[id] = {context_.input.find(id)->start, crashes, options.batch * options.jobs.value_or(1),
+                steady_ms() + kCautiousMs};
+  suspects_.insert(id);
   return true;
 }
 
@@ -52,20 +45,20 @@ bool CrashCount::suspects(int id) const {
 
 bool CrashCount::cautious() const {
   return std::ranges::any_of(suspects_, [&](int id) {
-    const ConsumedPartition* const p = context_.subscription.find(id);
-    return p != nullptr && (p->in_flight() || !p->caught_up);
+    const auto p = context_.input.find(id);
+    return p && (p->in_flight || !p->caught_up);
   });
 }
 
-Result<CrashCount::Verdict> CrashCount::begin(const ConsumedPartition& p, Offset first,
-                                              std::int64_t records, bool held) {
-  if (!suspects(p.id) || held) return Verdict::kRun;
-  Lane& lane = lanes_.at(p.id);
+Result<CrashCount::Verdict> CrashCount::begin(int id, Offset first, std::int64_t records,
+                                              bool held) {
+  if (!suspects(id) || held) return Verdict::kRun;
+  Lane& lane = lanes_.at(id);
   if (first != lane.marked) lane.crashes = 0;
   if (lane.crashes >= kCrashesMax && records == 1) return Verdict::kDeadLetter;
   TRY_ASSIGN(
       const bool marked,
-      mark(p.id, first, fmt::format("{}{}", kCrashesPrefix, records == 1 ? lane.crashes + 1 : 0)));
+      mark(id, first, fmt::format("{}{}", kCrashesPrefix, records == 1 ? lane.crashes + 1 : 0)));
   return marked ? Verdict::kRun : Verdict::kNotNow;
 }
 
@@ -88,7 +81,7 @@ Failure CrashCount::crash() {
 void CrashCount::finish() {
   // If this fails, the next run is merely cautious.
   for (const auto& [id, lane] : lanes_)
-    if (context_.subscription.find(id) != nullptr && context_.committer.ready(id) <= lane.marked)
+    if (context_.input.find(id) && context_.output.position(id) <= lane.marked)
       (void)mark(id, lane.marked, {});
 }
 

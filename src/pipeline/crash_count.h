@@ -12,7 +12,7 @@
 #include <set>
 
 #include "pipeline/outcome.h"
-#include "reading/sink.h"
+#include "pipeline/runner.h"
 
 namespace spool {
 
@@ -20,10 +20,10 @@ class CrashCount {
  public:
   static constexpr std::int64_t kCrashesMax = 5;
 
-  explicit CrashCount(SinkContext& context) : context_(context) {}
+  explicit CrashCount(RunnerContext& context) : context_(context) {}
 
   /// Before the partition's records are run. False: not now, because the group is rebalancing.
-  [[nodiscard]] Result<bool> enter(ConsumedPartition& partition);
+  [[nodiscard]] Result<bool> enter(int id);
   /// Whether runs must be alone, with nothing uncommitted, and go through begin().
   [[nodiscard]] bool cautious() const;
   /// Whether the partition is one that a crash was found in.
@@ -33,8 +33,7 @@ class CrashCount {
 
   enum class Verdict : std::uint8_t { kRun, kNotNow, kDeadLetter };
   /// `held`: an earlier record's dead letter is held back, so that no mark may pass it.
-  [[nodiscard]] Result<Verdict> begin(const ConsumedPartition& partition, Offset first,
-                                      std::int64_t records, bool held);
+  [[nodiscard]] Result<Verdict> begin(int id, Offset first, std::int64_t records, bool held);
   /// The run that begin() allowed has ended, and spool is alive.
   void survived(int id, std::int64_t records);
   /// For the dead letter after Verdict::kDeadLetter.
@@ -52,7 +51,7 @@ class CrashCount {
   };
   [[nodiscard]] Result<bool> mark(int id, Offset offset, const std::string& metadata);
 
-  SinkContext& context_;
+  RunnerContext& context_;
   std::map<int, Lane> lanes_;  ///< by assignment
   std::set<int> suspects_;
 };

@@ -1,7 +1,7 @@
 #include "pipeline/held_results.h"
 
 #include <array>
-#include <deque>
+#include <fcntl.h>
 
 #include <fmt/format.h>
 
@@ -12,90 +12,23 @@ namespace spool {
 namespace {
 
 constexpr std::size_t kHeldMemoryMax = std::size_t{1} << 20;
+/// Once there is a file, a block of this size is written without a copy.
+constexpr std::size_t kHeldDirectMin = std::size_t{64} << 10;
+constexpr std::int64_t kWritebackBytes = std::int64_t{4} << 20;
 constexpr std::uint32_t kResultsMode = 0600;
 
 /// The results follow it, and the note follows them.
 struct ResultsHeader {
   std::array<char, 16> magic{'s', 'p', 'o', 'o', 'l', ' ', 'r', 'e',
-                             's', 'u', 'l', 't', 's', ' ', '1', '\n'};
+                             's', 'u', 'l', 't', 's', ' ', '2', '\n'};
   std::int64_t results_bytes = 0;
   std::uint32_t note_bytes = 0;
   std::uint32_t crc = 0;  ///< of both
 };
 constexpr std::int64_t kResultsAt = sizeof(ResultsHeader);
-
-class HoldingProducer final : public Producer {
- public:
-  HoldingProducer(const ProducerOptions& options, HeldResults& held,
-                  const std::vector<TopicProducer*>& targets)
-      : Producer(options), held_(held), targets_(targets) {}
-
-  Result<TopicInfo> find_topic(const std::string& name) override { return (*find(name))->info(); }
-  int wake_fd() const override { return -1; }
-  void poll() override {}
-  bool flush() override { return true; }
-  bool failed() override { return !status_; }
-  Result<void> finish() override { return status_; }
-  std::string_view doubt() const override { return {}; }
-  void discard() override { held_.clear(); }
-  Result<void> close() override { return {}; }
-
- private:
-  class Topic final : public TopicProducer {
-   public:
-    Topic(HoldingProducer& owner, const TopicProducer& target, std::int32_t number)
-        : TopicProducer(target.info(), owner.options_),
-          owner_(owner),
-          target_(target),
-          number_(number) {}
-    std::int64_t sent() override { return 0; }
-    std::int64_t acknowledged() override { return 0; }
-    Codec codec_for(const ProducerRecord& r) const override { return target_.codec_for(r); }
-
-   private:
-    bool write(PartitionId partition, const ProducerRecord& r) override {
-      auto added = owner_.held_.add(
-          {r.origin.offset.value(), 0, r.origin.source, partition.value(), number_}, r);
-      if (!added) owner_.status_ = added;
-      return added.has_value();
-    }
-    std::optional<BatchBuilder::Taken> write_delimited(std::optional<TimestampMs> /*timestamp*/,
-                                                       std::string_view /*text*/,
-                                                       char /*delimiter*/, std::size_t /*max*/,
-                                                       const RecordOrigin& /*first*/) override {
-      return BatchBuilder::Taken{};
-    }
-
-    HoldingProducer& owner_;
-    const TopicProducer& target_;
-    const std::int32_t number_;
-  };
-
-  std::vector<TopicProducer*>::const_iterator find(const std::string& name) const {
-    const auto found = std::ranges::find(targets_, name, &TopicProducer::name);
-    CHECK(found != targets_.end());
-    return found;
-  }
-  Result<TopicInfo> create_topic(const std::string& name, const TopicSpec& /*spec*/) override {
-    return find_topic(name);
-  }
-  Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
-    const auto found = find(topic.name);
-    return &open_.emplace_back(*this, **found, static_cast<std::int32_t>(found - targets_.begin()));
-  }
-
-  HeldResults& held_;
-  const std::vector<TopicProducer*>& targets_;
-  std::deque<Topic> open_;
-  Result<void> status_;
-};
+constexpr std::size_t kResultsVersionAt = 14;
 
 }  // namespace
-
-std::unique_ptr<Producer> HeldResults::producer(const ProducerOptions& options,
-                                                const std::vector<TopicProducer*>& topics) {
-  return std::make_unique<HoldingProducer>(options, *this, topics);
-}
 
 Result<void> HeldResults::write(Bytes bytes, std::int64_t at) {
   TRY(before_write_());
@@ -113,20 +46,44 @@ Result<void> HeldResults::write(Bytes bytes, std::int64_t at) {
   return file_->write_at(bytes, at);
 }
 
+Result<void> HeldResults::spill(Bytes bytes) {
+  TRY(write(bytes, kResultsAt + spilled_));
+  if (!path_.empty()) crc_ = crc32c_extend(crc_, bytes);
+  const std::int64_t from = spilled_ - spilled_ % kWritebackBytes;
+  spilled_ += std::ssize(bytes);
+  if (const std::int64_t to = spilled_ - spilled_ % kWritebackBytes;
+      writes_back && to > from && file_->descriptor() >= 0)
+    ::sync_file_range(file_->descriptor(), from, to - from, SYNC_FILE_RANGE_WRITE);  // a hint
+  return {};
+}
+
 Result<void> HeldResults::add(const QueuedHead& head, const ProducerRecord& record) {
   append_queued(memory_, head, record);
   if (memory_.size() <= kHeldMemoryMax) return {};
-  TRY(write(memory_.bytes(), kResultsAt + spilled_));
-  if (!path_.empty()) crc_ = crc32c_extend(crc_, memory_.bytes());
-  spilled_ += std::ssize(memory_);
+  TRY(spill(memory_.bytes()));
   memory_.clear();
   return {};
+}
+
+Result<void> HeldResults::add_lines(QueuedHead head, std::string_view text) {
+  head.key_bytes = QueuedHead::kLines;
+  head.value_bytes = static_cast<std::int32_t>(text.size());
+  memory_.append(std::as_bytes(std::span(&head, 1)));
+  if (memory_.size() + text.size() <= kHeldMemoryMax &&
+      (spilled_ == 0 || text.size() < kHeldDirectMin)) {
+    memory_.append(as_bytes(text));
+    return {};
+  }
+  TRY(spill(memory_.bytes()));
+  memory_.clear();
+  return spill(as_bytes(text));
 }
 
 void HeldResults::clear() {
   memory_.clear();
   memory_.shrink(4 * kHeldMemoryMax);
   spilled_ = crc_ = 0;
+  seal_id_.reset();
 }
 
 /// Appends the next piece of the file. Errc::kCorrupt if it ends early.
@@ -155,7 +112,13 @@ Result<void> HeldResults::each(const Each& call) {
   };
   Buffer piece;
   for (std::int64_t at = kResultsAt; at < kResultsAt + spilled_;) {
-    TRY(read(piece, at, kResultsAt + spilled_));
+    // Only the rest of a large block and the next head, so that little has to be moved afterwards.
+    std::int64_t end = kResultsAt + spilled_;
+    if (piece.size() >= sizeof(QueuedHead))
+      if (const std::size_t bytes = QueuedHead::at(piece.data()).bytes(); bytes >= kHeldDirectMin)
+        end = std::min(end,
+                       at + static_cast<std::int64_t>(bytes - piece.size() + sizeof(QueuedHead)));
+    TRY(read(piece, at, end));
     TRY_ASSIGN(const std::size_t used, each_whole(piece.bytes()));
     piece.consume_front(used);
   }
@@ -167,11 +130,10 @@ Result<void> HeldResults::seal(std::string_view note) {
   ResultsHeader header;
   header.results_bytes = spilled_ + std::ssize(memory_);
   header.note_bytes = static_cast<std::uint32_t>(note.size());
-  memory_.append(as_bytes(note));
-  header.crc = crc32c_extend(crc_, memory_.bytes());
-  const auto written = write(memory_.bytes(), kResultsAt + spilled_);
-  memory_.resize(memory_.size() - note.size());
-  TRY(written);
+  header.crc = crc32c_extend(crc32c_extend(crc_, memory_.bytes()), as_bytes(note));
+  seal_id_ = header.crc;
+  TRY(write(memory_.bytes(), kResultsAt + spilled_));
+  TRY(write(as_bytes(note), kResultsAt + header.results_bytes));
   TRY(write(std::as_bytes(std::span(&header, 1)), 0));
   return file_->sync();
 }
@@ -186,6 +148,8 @@ Result<std::optional<std::string>> HeldResults::load() {
   ResultsHeader header;
   TRY_ASSIGN(const FileStat stat, file_->stat());
   TRY(file_->read_at(std::as_writable_bytes(std::span(&header, 1)), 0));
+  // Version 1 is the same without blocks.
+  if (header.magic[kResultsVersionAt] == '1') header.magic[kResultsVersionAt] = '2';
   if (header.magic != ResultsHeader().magic || header.results_bytes <= 0 ||
       header.results_bytes > stat.size - kResultsAt - header.note_bytes)
     return std::nullopt;
@@ -201,6 +165,7 @@ Result<std::optional<std::string>> HeldResults::load() {
     TRY(read(piece, at, end + header.note_bytes));
   if (crc32c_extend(crc, piece.bytes()) != header.crc) return std::nullopt;
   spilled_ = header.results_bytes;
+  seal_id_ = header.crc;
   return std::optional(std::string(piece.text()));
 }
 

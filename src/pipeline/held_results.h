@@ -4,6 +4,7 @@
 /// A directory cannot store records and a checkpoint atomically, and the program may answer
 /// differently the next time. So there the file has a name, and seal() is the commit point: a run
 /// that finds sealed results stores those, instead of asking the program again.
+/// The same goes for results that a cluster gets in several transactions.
 
 #include <functional>
 #include <memory>
@@ -28,10 +29,12 @@ class HeldResults {
         scratch_dir_(std::move(scratch_dir)),
         before_write_(std::move(before_write)) {}
 
-  /// What holds the records that are sent to it. QueuedHead::topic is a place in `topics`.
-  [[nodiscard]] std::unique_ptr<Producer> producer(const ProducerOptions& options,
-                                                   const std::vector<TopicProducer*>& topics);
+  /// Whether the file is sure to be sealed, so that the disk may as well begin to write it.
+  bool writes_back = false;
+
   [[nodiscard]] Result<void> add(const QueuedHead& head, const ProducerRecord& record);
+  /// each() gives them as one value, with QueuedHead::kLines.
+  [[nodiscard]] Result<void> add_lines(QueuedHead head, std::string_view text);
   [[nodiscard]] bool empty() const { return spilled_ == 0 && memory_.empty(); }
   using Each = std::function<Result<void>(const QueuedHead&, ProducerRecord&)>;
   [[nodiscard]] Result<void> each(const Each& call);
@@ -41,10 +44,14 @@ class HeldResults {
   [[nodiscard]] Result<void> seal(std::string_view note);
   /// Takes up the results that the file has, and returns their note; nullopt if none were sealed.
   [[nodiscard]] Result<std::optional<std::string>> load();
+  /// Tells the results that were sealed or loaded from others; nullopt before that.
+  [[nodiscard]] std::optional<std::uint32_t> seal_id() const { return seal_id_; }
+  [[nodiscard]] std::int64_t bytes() const { return spilled_ + std::ssize(memory_); }
   void remove();
   [[nodiscard]] const std::string& path() const { return path_; }
 
  private:
+  [[nodiscard]] Result<void> spill(Bytes bytes);
   [[nodiscard]] Result<void> write(Bytes bytes, std::int64_t at);
   [[nodiscard]] Result<void> read(Buffer& into, std::int64_t& at, std::int64_t end);
 
@@ -56,6 +63,7 @@ class HeldResults {
   Buffer memory_;  ///< the last results, which follow those in the file
   std::int64_t spilled_ = 0;
   std::uint32_t crc_ = 0;  ///< of those in the file
+  std::optional<std::uint32_t> seal_id_;
 };
 
 }  // namespace spool

@@ -3,132 +3,296 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "format/byte_scan.h"
 
 namespace spool {
 namespace {
 
-/// All lanes together keep so much memory while they are empty.
-constexpr std::size_t kQueueKeptBytes = std::size_t{32} << 20;
+/// All partitions together keep so much memory while they are empty: what a full window grows to.
+constexpr std::size_t kQueueKeptBytes = std::size_t{40} << 20;
 
-/// Where the first record at or after `offset` begins, and how many precede it.
-std::pair<std::size_t, std::int64_t> find_queued(const Buffer& records, Offset offset) {
-  std::pair<std::size_t, std::int64_t> out;
-  while (out.first < records.size()) {
-    const QueuedHead head = QueuedHead::at(records.data() + out.first);
-    if (Offset(head.offset) >= offset) break;
-    out = {out.first + head.bytes(), out.second + 1};
-  }
-  return out;
+std::uint64_t checksum_of(const RecordView& record, const InputSource& source) {
+  return source.file ? record_checksum(record.key, record.value) : source_checksum(record);
 }
 
 }  // namespace
 
-class InputQueue::Reader final : public Fetcher {
- public:
-  Reader(InputQueue& queue, Lane& lane) : Fetcher(lane.at), queue_(queue), lane_(lane) {
-    log_start = last_stable = high_watermark = position_ = lane.committed;
-    lane.fetcher = this;
+std::uint64_t last_line_checksum(std::string_view text, char delimiter) {
+  if (text.ends_with(delimiter)) text.remove_suffix(1);
+  text.remove_prefix(text.rfind(delimiter) + 1);
+  return text.size() > kWitnessedLineMax ? kAnyRecord : record_checksum(std::nullopt, text);
+}
+
+/// A queued record. QueuedHead::topic is its Kind, and QueuedHead::source the number of records.
+struct InputQueue::Entry {
+  enum Kind : std::int32_t {
+    kValue,      ///< the program reads its value and the delimiter
+    kFormatted,  ///< a second queued record has the shown key and the text
+    kLines,      ///< its value is InputLines::text
+  };
+  Entry(const Partition& partition, std::size_t at)
+      : data(partition.entries.data() + at), head(QueuedHead::at(data)), end(at + head.bytes()) {
+    if (head.topic == kFormatted) end += QueuedHead::at(data + head.bytes()).bytes();
+  }
+  [[nodiscard]] Offset first() const { return Offset(head.offset); }
+  [[nodiscard]] Offset next() const { return first() + head.source; }
+  [[nodiscard]] std::string_view lines() const {
+    return as_text({data + sizeof head, static_cast<std::size_t>(head.value_bytes)});
+  }
+  [[nodiscard]] std::string_view lines_below(Offset offset, char delimiter) const {
+    if (offset >= next()) return lines();
+    return lines().substr(0, first_lines(lines(), delimiter, offset - first()).bytes);
+  }
+  [[nodiscard]] std::optional<PartitionId> partition() const {
+    return head.partition < 0 ? std::nullopt : std::optional(PartitionId(head.partition));
+  }
+  /// Where the first entry begins that has a record at or after `offset`.
+  [[nodiscard]] static std::size_t find(const Partition& partition, Offset offset) {
+    std::size_t at = offset >= partition.end ? partition.entries.size() : 0;
+    while (at < partition.entries.size() && Entry(partition, at).next() <= offset)
+      at = Entry(partition, at).end;
+    return at;
   }
 
-  Result<void> seek(Offset from, Access /*access*/, std::size_t /*peers*/) override {
-    CHECK(from >= lane_.committed);
-    move_to(find_queued(lane_.records, position_ = from).first);
-    return {};
-  }
-  void close() override {}
-  Result<Batch> next(Offset /*end*/) override {
-    if (lane_.cursor == lane_.records.size())
-      return Batch{queue_.expects_more ? Status::kPending : Status::kEnd};
-    const std::byte* const begin = lane_.records.data() + lane_.cursor;
-    const QueuedHead head = QueuedHead::at(begin);
-    record_ = read_queued(begin, headers_);
-    lane_.delivered_bad = head.topic != 0;
-    position_ = record_.offset + 1;
-    move_to(lane_.cursor + head.bytes());
-    return Batch{Status::kRecords, &batch_, &record_};
-  }
-  Offset position() const override { return position_; }
-  Result<std::optional<BatchView>> next_stored(Offset /*end*/) override { return std::nullopt; }
-  Result<void> scan_newest(std::int64_t /*count*/, RecordTimes& /*times*/) override { return {}; }
-
- private:
-  void move_to(std::size_t cursor) {
-    queue_.delivered_bytes_ += cursor - std::exchange(lane_.cursor, cursor);
-  }
-
-  InputQueue& queue_;
-  Lane& lane_;
-  const BatchHeader batch_ = {};
-  RecordView record_;
-  std::vector<HeaderView> headers_;
-  Offset position_;
+  const std::byte* data;
+  QueuedHead head;
+  std::size_t end;
 };
 
-const InputQueue::Run& InputQueue::Lane::run_of(Offset offset) const {
-  const auto after = std::ranges::upper_bound(runs, offset, {}, &Run::first);
-  CHECK(after != runs.begin());
+const InputQueue::Span& InputQueue::Partition::span_of(Offset offset) const {
+  const auto after = std::ranges::upper_bound(spans, offset, {}, &Span::first);
+  CHECK(after != spans.begin());
   return *std::prev(after);
 }
 
-void InputQueue::add(Lane& lane, Offset offset, const ProducerRecord& record, bool bad,
-                     const std::shared_ptr<const std::string>& file, std::int64_t line) {
-  const Run* const last = lane.runs.empty() ? nullptr : &lane.runs.back();
-  const std::int64_t ahead = last != nullptr ? offset - last->first : 0;
-  if (last == nullptr || last->origin.source != record.origin.source || last->file != file ||
-      last->origin.offset + ahead != record.origin.offset || (file && last->line + ahead != line))
-    lane.runs.push_back({offset, record.origin, file, line});
-  const std::size_t before = lane.records.size();
-  append_queued(lane.records, {.offset = offset.value(), .topic = bad ? 1 : 0}, record);
-  lane.last_bytes = lane.records.size() - before;
-  bytes_ += lane.last_bytes;
-  ++records_;
-  lane.end = offset + 1;
-  lane.fetcher->ready = true;
+InputQueue::Partition& InputQueue::extend(int id, Offset first, std::int64_t count,
+                                          const InputSource& source) {
+  Partition& p = (*this)[id];
+  const auto continues = [&](const Span& span) {
+    const std::int64_t ahead = first - span.first;
+    const InputSource& last = span.source;
+    return last.origin.source == source.origin.source && last.file == source.file &&
+           last.origin.offset + ahead == source.origin.offset &&
+           (!source.file || last.line + ahead == source.line);
+  };
+  if (p.spans.empty() || !continues(p.spans.back())) p.spans.push_back({first, source});
+  p.end = first + count;
+  p.caught_up = false;
+  p.last = p.entries.size();
+  return p;
 }
 
-void InputQueue::each_last(const Lane& lane, Offset next, const EachLast& each) {
+void InputQueue::add(const InputRecord& record, const InputSource& source,
+                     const Failure* rejected) {
+  const RecordView& r = record.stored;
+  Partition& p = extend(record.id, r.offset, 1, source);
+  const bool is_value = rejected != nullptr || (r.value && r.value->data() == record.text.data() &&
+                                                r.key == record.shown_key);
+  append_queued(p.entries,
+                {.offset = r.offset.value(),
+                 .source = 1,
+                 .partition = record.partition.value_or(PartitionId(-1)).value(),
+                 .topic = is_value ? Entry::kValue : Entry::kFormatted},
+                {r.timestamp, r.key, r.value, *r.headers});
+  if (!is_value) {
+    const std::string joined =
+        record.ending.empty() ? "" : std::string(record.text).append(record.ending);
+    append_queued(p.entries, {},
+                  {r.timestamp, record.shown_key, joined.empty() ? record.text : joined, {}});
+  }
+  if (rejected != nullptr) p.rejected[r.offset] = *rejected;
+  bytes_ += p.entries.size() - p.last;
+}
+
+void InputQueue::add(const InputLines& lines, const InputSource& source) {
+  CHECK(lines.count > 0);
+  Partition& p = extend(lines.id, lines.first, lines.count, source);
+  append_queued(p.entries,
+                {.offset = lines.first.value(),
+                 .source = static_cast<std::int32_t>(lines.count),
+                 .partition = lines.partition.value_or(PartitionId(-1)).value(),
+                 .topic = Entry::kLines},
+                {lines.timestamp, std::nullopt, lines.text, {}});
+  bytes_ += p.entries.size() - p.last;
+}
+
+void InputQueue::pass(Runner& runner, const InputRecord& record, const InputSource& source) {
+  Partition& p = extend(record.id, record.stored.offset, 1, source);
+  p.delivered = p.end;
+  p.passed_checksum = checksum_of(record.stored, source);
+  account_.take();
+  const bool taken = runner.take(record);
+  CHECK(taken);
+}
+
+void InputQueue::pass(Runner& runner, const InputLines& lines, const InputSource& source) {
+  Partition& p = extend(lines.id, lines.first, lines.count, source);
+  p.delivered = p.end;
+  const bool ends_long_line = std::exchange(in_long_line_, lines.count == 0) && lines.count == 1;
+  if (lines.count > 0)
+    p.passed_checksum =
+        ends_long_line ? kAnyRecord : last_line_checksum(lines.text, rules_.delimiter.front());
+  account_.take(lines.count);
+  runner.take_lines(lines);
+}
+
+void InputQueue::move_cursor(Partition& p, std::size_t cursor) {
+  delivered_bytes_ += cursor - std::exchange(p.cursor, cursor);
+  p.within = 0;
+}
+
+bool InputQueue::deliver_record(Runner& runner, int id, const Entry& entry) {
+  Partition& p = (*this)[id];
+  const RecordView stored = read_queued(entry.data, headers_);
+  InputRecord record{id, p.at, stored, stored.value.value_or(""), rules_.delimiter};
+  record.partition = entry.partition();
+  if (entry.head.topic == Entry::kFormatted) {
+    std::vector<HeaderView> none;
+    const RecordView shown = read_queued(entry.data + entry.head.bytes(), none);
+    record.text = *shown.value;
+    record.ending = {};
+    record.shown_key = shown.key;
+  }
+  account_.take();
+  if (const auto rejected = p.rejected.find(stored.offset); rejected != p.rejected.end()) {
+    runner.reject(record, rejected->second);
+  } else if (!runner.take(record)) {
+    return false;
+  }
+  p.delivered = entry.next();
+  move_cursor(p, entry.end);
+  return true;
+}
+
+/// As much of the block as the runner wants.
+bool InputQueue::deliver_lines(Runner& runner, int id, const Entry& entry) {
+  Partition& p = (*this)[id];
+  const char delimiter = rules_.delimiter.front();
+  const Offset first = std::max(p.delivered, entry.first());
+  const TimestampMs timestamp(entry.head.timestamp);
+  const std::int64_t wanted = runner.lines_wanted();
+  const std::int64_t count = std::clamp<std::int64_t>(wanted, 1, entry.next() - first);
+  std::string_view text = entry.lines().substr(p.within);
+  if (first + count < entry.next())
+    text = text.substr(0, first_lines(text, delimiter, count).bytes);
+  account_.take(count);
+  if (wanted > 0) {
+    runner.take_lines({id, p.at, first, count, timestamp, text, entry.partition()});
+  } else {
+    headers_.clear();
+    const std::string_view value =
+        text.substr(0, text.size() - (text.ends_with(delimiter) ? 1 : 0));
+    const RecordView stored{first, timestamp, std::nullopt, value, &headers_};
+    if (!runner.take({id, p.at, stored, text, {}, std::nullopt, entry.partition()})) return false;
+  }
+  p.delivered = first + count;
+  p.within += text.size();
+  if (p.delivered == entry.next()) move_cursor(p, entry.end);
+  return true;
+}
+
+bool InputQueue::deliver(Runner& runner, bool expects_more) {
+  for (int id = 0; id < std::ssize(partitions); ++id) {
+    Partition& p = (*this)[id];
+    while (p.cursor < p.entries.size() && runner.accepts(id)) {
+      const Entry entry(p, p.cursor);
+      if (!(entry.head.topic == Entry::kLines ? deliver_lines(runner, id, entry)
+                                              : deliver_record(runner, id, entry)))
+        return false;
+    }
+    if (p.cursor == p.entries.size() && !expects_more) p.caught_up = true;
+  }
+  return true;
+}
+
+bool InputQueue::can_deliver(const Runner& runner) const {
+  return undelivered_bytes() > 0 && has_records([&](int id) {
+           return (*this)[id].cursor < (*this)[id].entries.size() && runner.accepts(id);
+         });
+}
+
+void InputQueue::each_last(int id, Offset next, const EachLast& each) const {
+  const Partition& p = (*this)[id];
+  if (next <= p.committed) return;
+  if (p.entries.empty()) {
+    CHECK(next == p.end);
+    return each(p.origin_of(next - 1), p.passed_checksum);
+  }
   std::vector<HeaderView> headers;
-  const std::byte* at = lane.records.data();
-  const std::byte* const end = at + lane.records.size();
-  for (auto run = lane.runs.begin(); run != lane.runs.end() && run->first < next; ++run) {
-    const Offset until = run + 1 == lane.runs.end() ? next : std::min(next, (run + 1)->first);
-    const std::byte* last = nullptr;
-    if (until >= lane.end && at < end) at = end - lane.last_bytes;
-    while (at < end && Offset(QueuedHead::at(at).offset) < until)
-      last = std::exchange(at, at + QueuedHead::at(at).bytes());
-    if (last == nullptr) continue;
-    const RecordView record = read_queued(last, headers);
-    each(lane.origin_of(record.offset), record, QueuedHead::at(last).topic != 0);
+  std::size_t at = 0;
+  for (auto span = p.spans.begin(); span != p.spans.end() && span->first < next; ++span) {
+    const Offset until = span + 1 == p.spans.end() ? next : std::min(next, (span + 1)->first);
+    std::optional<Entry> last;
+    if (until >= p.end && at < p.entries.size()) at = p.last;
+    while (at < p.entries.size() && Entry(p, at).first() < until)
+      at = last.emplace(p, at).end;
+    if (!last) continue;
+    const Offset offset = std::min(until, last->next()) - 1;
+    const char delimiter = rules_.delimiter[0];
+    each(p.origin_of(offset),
+         last->head.topic == Entry::kLines
+             ? last_line_checksum(last->lines_below(until, delimiter), delimiter)
+         : p.rejected.contains(offset) && span->source.file
+             ? kAnyRecord
+             : checksum_of(read_queued(last->data, headers), span->source));
   }
 }
 
-void InputQueue::drop(Lane& lane, Offset next) {
-  const auto [bytes, count] = next >= lane.end && lanes.size() == 1
-                                  ? std::pair(lane.records.size(), records_)
-                                  : find_queued(lane.records, next);
-  CHECK(bytes <= lane.cursor);
-  lane.records.consume_front(bytes);
-  if (lane.records.empty()) lane.records.shrink(kQueueKeptBytes / lanes.size());
-  lane.cursor -= bytes;
+void InputQueue::drop(int id, Offset next) {
+  Partition& p = (*this)[id];
+  const std::size_t bytes = Entry::find(p, next);
+  CHECK(bytes <= p.cursor);
+  p.entries.consume_front(bytes);
+  if (p.entries.empty()) p.entries.shrink(kQueueKeptBytes / partitions.size());
+  p.cursor -= bytes;
+  p.last -= std::min(p.last, bytes);
   bytes_ -= bytes;
   delivered_bytes_ -= bytes;
-  records_ -= count;
-  lane.committed = std::max(lane.committed, next);
-  while (lane.runs.size() > 1 && lane.runs[1].first <= next)
-    lane.runs.pop_front();
+  p.committed = std::max(p.committed, next);
+  p.rejected.erase(p.rejected.begin(), p.rejected.lower_bound(next));
+  while (p.spans.size() > 1 && p.spans[1].first <= next)
+    p.spans.pop_front();
 }
 
-Result<TopicInfo> InputQueue::find_topic(const std::string& name) {
-  TopicInfo out;
-  out.name = name;
-  for (auto lane = lanes.lower_bound({name, PartitionId(0)});
-       lane != lanes.end() && lane->first.topic == name; ++lane)
-    out.partitions.push_back(lane->first.partition);
-  return out;
+std::int64_t InputQueue::uncommitted() const {
+  std::int64_t sum = 0;
+  for (const Partition& p : partitions)
+    sum += p.end - p.committed;
+  return sum;
 }
 
-std::unique_ptr<Fetcher> InputQueue::fetcher(const TopicInfo& topic, PartitionId partition) {
-  return std::make_unique<Reader>(*this, lanes.at({topic.name, partition}));
+std::optional<ProgramInput::Status> InputQueue::find(int id) const {
+  const Partition& p = (*this)[id];
+  return Status{.has_records = !p.caught_up,
+                .caught_up = p.caught_up,
+                .finished = is_ended && p.cursor == p.entries.size(),
+                .in_flight = p.committed < p.delivered,
+                .start = p.start};
+}
+
+bool InputQueue::has_records(const Among& among) const {
+  for (int id = 0; id < std::ssize(partitions); ++id)
+    if (!(*this)[id].caught_up && (!among || among(id))) return true;
+  return false;
+}
+
+void InputQueue::rewind(int id, Offset offset) {
+  Partition& p = (*this)[id];
+  CHECK(offset >= p.committed);
+  move_cursor(p, Entry::find(p, offset));
+  p.delivered = offset;
+  if (p.cursor == p.entries.size()) return;
+  p.caught_up = false;
+  if (const Entry entry(p, p.cursor); entry.first() < offset)
+    p.within = entry.lines_below(offset, rules_.delimiter.front()).size();
+}
+
+InputPlace InputQueue::place(const TopicPartition& at, Offset offset) const {
+  const Partition& p = partitions.front();
+  if (p.spans.empty() || !p.spans.front().source.file) return {at, offset};
+  const Span& span = p.span_of(offset);
+  return {at, offset, span.source.file->name, span.source.line + (offset - span.first),
+          rules_.delimiter == "\n" ? "line" : "record"};
 }
 
 }  // namespace spool

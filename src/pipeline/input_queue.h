@@ -1,115 +1,128 @@
 #pragma once
-/// The records that produce or replay has read, until their results are committed. To the code that
-/// runs the program it is a Consumer like any other, so that code can read a record again.
+/// The ProgramInput of produce and replay, which cannot read a record again: it keeps what they
+/// have read until the results are committed.
 
 #include <deque>
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "backend/consumer.h"
 #include "pipeline/queued_record.h"
+#include "pipeline/runner.h"
 
 namespace spool {
 
-/// For one thread.
-class InputQueue final : public Consumer {
+/// What the results of a file's records need to know of it.
+struct InputFile {
+  std::string name;     ///< empty for standard input
+  std::string dialect;  ///< as ProgramRules::Dialect::text
+};
+
+/// Where a record or a block is from.
+struct InputSource {
+  RecordOrigin origin;
+  std::shared_ptr<InputFile> file = {};  ///< null for a topic
+  std::int64_t line = 0;
+};
+
+/// A longer line may reach --pipe in pieces, so no checksum is kept of it.
+inline constexpr std::size_t kWitnessedLineMax = std::size_t{1} << 20;
+/// Stands for the checksum of such a line, and of a record that was set aside before the program.
+/// If a broker has refused that, the next run does not know so, and sends it in another form.
+inline constexpr std::uint64_t kAnyRecord = 0;
+/// Of the last line of a block.
+[[nodiscard]] std::uint64_t last_line_checksum(std::string_view text, char delimiter);
+
+/// For one thread. The id of a partition is its place in `partitions`.
+class InputQueue final : public ProgramInput {
  public:
   /// Records with consecutive offsets, origins and lines.
-  struct Run {
+  struct Span {
     Offset first;
-    RecordOrigin origin;                      ///< of the first
-    std::shared_ptr<const std::string> file;  ///< null in a replay
-    std::int64_t line = 0;
+    InputSource source;
   };
-  /// The records that keep their order: a partition of a replay, or all the input of produce.
-  struct Lane {
+  struct Partition {
     TopicPartition at;
-    Offset committed;
-    Offset end;  ///< after the last record
-    Buffer records = {};
-    std::size_t cursor = 0;      ///< where the next one to be delivered begins
-    std::size_t last_bytes = 0;  ///< of the last record
-    std::deque<Run> runs = {};
-    Fetcher* fetcher = nullptr;
+    Offset start;
+    Offset committed = start;
+    Offset delivered = start;  ///< after the last record that the runner has taken
+    Offset end = start;        ///< after the last record
+    bool caught_up = true;
+    std::deque<Span> spans = {};
 
-    bool delivered_bad = false;  ///< the last record is bad input, and not for the program
+    Buffer entries = {};     ///< a record, or a block, which stays until all of it is committed
+    std::size_t cursor = 0;  ///< the entry that is to be delivered next
+    std::size_t within = 0;  ///< bytes of that block that are delivered
+    std::size_t last = 0;    ///< the last entry
+    std::map<Offset, Failure> rejected = {};
+    std::uint64_t passed_checksum = kAnyRecord;  ///< of the last record, if nothing is kept
 
-    /// The run of a record that is not committed yet.
-    [[nodiscard]] const Run& run_of(Offset offset) const;
+    /// Of a record that is not committed yet.
+    [[nodiscard]] const Span& span_of(Offset offset) const;
     [[nodiscard]] RecordOrigin origin_of(Offset offset) const {
-      const Run& run = run_of(offset);
-      return {run.origin.source, run.origin.offset + (offset - run.first)};
+      const Span& span = span_of(offset);
+      return {span.source.origin.source, span.source.origin.offset + (offset - span.first)};
     }
   };
-  using Commit = std::function<Result<void>(const PartitionOffsets&, const CommitTarget&)>;
-  using Mark = std::function<std::string(const TopicPartition&)>;
 
-  InputQueue(ConsumerOptions given, Commit commit, Mark mark)
-      : Consumer(std::move(given)), commit_(std::move(commit)), mark_(std::move(mark)) {}
+  /// Borrows both.
+  InputQueue(Account& account, const ProgramRules& rules) : account_(account), rules_(rules) {}
 
-  /// By partition. The caller adds them before the first fetcher is made.
-  std::map<TopicPartition, Lane> lanes;
-  /// Whether a lane that has delivered all is about to get more, so that a batch may wait for it.
-  bool expects_more = false;
+  std::vector<Partition> partitions;
+  std::set<std::string, std::less<>> topics;  ///< for has_topic()
+  bool is_ended = false;
+  bool is_pressed = false;
 
-  void add(Lane& lane, Offset offset, const ProducerRecord& record, bool bad,
-           const std::shared_ptr<const std::string>& file, std::int64_t line);
-  /// Calls `each` with the last record of each run that begins below `next`, or with the last one
-  /// below `next`.
-  using EachLast = std::function<void(const RecordOrigin&, const RecordView&, bool bad)>;
-  static void each_last(const Lane& lane, Offset next, const EachLast& each);
+  /// `rejected` is null for a record that goes to the program.
+  void add(const InputRecord& record, const InputSource& source, const Failure* rejected);
+  void add(const InputLines& lines, const InputSource& source);
+  /// For a runner that never rewinds, and commits all that it has: hands over without keeping.
+  void pass(Runner& runner, const InputRecord& record, const InputSource& source);
+  void pass(Runner& runner, const InputLines& lines, const InputSource& source);
+  /// Gives the runner what it takes. False as Runner::take(). `expects_more`: a partition that has
+  /// delivered all is about to get more, so that a batch may wait for it.
+  [[nodiscard]] bool deliver(Runner& runner, bool expects_more);
+  [[nodiscard]] bool can_deliver(const Runner& runner) const;
+
+  /// Calls `each` for the last record below `next` of each span.
+  using EachLast = std::function<void(const RecordOrigin&, std::uint64_t checksum)>;
+  void each_last(int id, Offset next, const EachLast& each) const;
   /// Forgets the records below `next`.
-  void drop(Lane& lane, Offset next);
+  void drop(int id, Offset next);
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] std::size_t undelivered_bytes() const { return bytes_ - delivered_bytes_; }
-  /// Of the records that are not committed.
-  [[nodiscard]] std::int64_t records() const { return records_; }
-
-  Result<TopicInfo> find_topic(const std::string& name) override;
-  std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override;
-  Result<std::string> committed_metadata(const TopicPartition& at) override { return mark_(at); }
-  Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override {
-    return commit_(offsets, target);
+  /// The offsets that are not committed.
+  [[nodiscard]] std::int64_t uncommitted() const;
+  [[nodiscard]] Partition& operator[](int id) { return partitions[static_cast<std::size_t>(id)]; }
+  [[nodiscard]] const Partition& operator[](int id) const {
+    return partitions[static_cast<std::size_t>(id)];
   }
 
-  // Its partitions are fixed, and no group shares them.
-  Result<std::vector<TopicInfo>> list_topics() override { return std::vector<TopicInfo>(); }
-  Result<std::optional<Uuid>> subscribe(const TopicInfo& /*topic*/,
-                                        const std::vector<PartitionId>& /*partitions*/) override {
-    return std::nullopt;
-  }
-  void unsubscribe(const std::string& /*topic*/) override {}
-  std::set<std::string> deleted_topics(bool /*confirm*/) override { return {}; }
-  Result<void> load_offsets(const std::vector<Fetcher*>& /*fetchers*/,
-                            OffsetsQuery /*query*/) override {
-    return {};
-  }
-  Result<PartitionOffsets> offsets_for_time(const std::vector<Fetcher*>& /*fetchers*/,
-                                            TimestampMs /*time*/) override {
-    return PartitionOffsets();
-  }
-  Result<bool> poll() override { return false; }
-  void prepare_wait(WaitSet& /*wait*/) override {}
-  Result<std::optional<Rebalance>> poll_group() override { return std::nullopt; }
-  void release(const std::vector<TopicPartition>& /*partitions*/) override {}
-  bool fully_assigned() const override { return true; }
-  Result<PartitionOffsets> committed(const std::vector<TopicPartition>& /*partitions*/,
-                                     bool /*stable*/) override {
-    return PartitionOffsets();
-  }
-  Result<void> close() override { return {}; }
+  std::optional<Status> find(int id) const override;
+  bool has_records(const Among& among) const override;
+  bool ended() const override { return is_ended && undelivered_bytes() == 0; }
+  bool pressed() const override { return is_pressed; }
+  void give_back(std::int64_t records) override { account_.give_back(records); }
+  void rewind(int id, Offset offset) override;
+  InputPlace place(const TopicPartition& at, Offset offset) const override;
+  bool has_topic(const std::string& name) const override { return topics.contains(name); }
 
  private:
-  class Reader;
+  struct Entry;
+  Partition& extend(int id, Offset first, std::int64_t count, const InputSource& source);
+  void move_cursor(Partition& partition, std::size_t cursor);
+  [[nodiscard]] bool deliver_record(Runner& runner, int id, const Entry& entry);
+  [[nodiscard]] bool deliver_lines(Runner& runner, int id, const Entry& entry);
 
-  const Commit commit_;
-  const Mark mark_;
+  Account& account_;
+  const ProgramRules& rules_;
+  std::vector<HeaderView> headers_;
   std::size_t bytes_ = 0;
-  std::size_t delivered_bytes_ = 0;  ///< the sum of the lanes' cursors
-  std::int64_t records_ = 0;
+  std::size_t delivered_bytes_ = 0;  ///< the sum of the cursors
+  bool in_long_line_ = false;        ///< pass() has had the start of one
 };
 
 }  // namespace spool

@@ -14,18 +14,26 @@ std::string ExecJob::name() const {
   return at.topic + "-" + std::to_string(at.partition.value());
 }
 
-std::string& ExecJob::add(const RecordView& record, const RecordView& shown) {
-  entries_.push_back(
-      {record.offset, record.timestamp, input_.size(), std::optional<std::string>(shown.key)});
-  copied_bytes_ += shown.key.value_or("").size();
+void ExecJob::add(const InputRecord& record, bool traces_key) {
+  const RecordView& stored = record.stored;
+  if (entries_.empty()) partition_ = record.partition;
+  entries_.push_back({stored.offset, stored.timestamp, input_.size(),
+                      std::optional<std::string>(record.shown_key)});
+  copied_bytes_ += record.shown_key.value_or("").size();
   if (options_.dead_letter || options_.keep_metadata)
-    copied_bytes_ += originals_.emplace_back(record, options_.dead_letter.has_value()).bytes();
-  return input_;
+    copied_bytes_ += originals_.emplace_back(stored, options_.dead_letter.has_value()).bytes();
+  if (input_.empty()) input_.reserve(record.text.size() + record.ending.size());
+  input_.append(record.text).append(record.ending);
+  traced_.add(record.partition, traces_key ? record.shown_key : std::nullopt);
+  has_keys_ = has_keys_ || stored.key;
+}
+
+bool ExecJob::fills_memory() const {
+  return input_.size() >= kJobBytesMax || copied_bytes_ >= kJobOriginalBytesMax;
 }
 
 bool ExecJob::full() const {
-  return remaining() >= options_.batch || input_.size() >= kJobBytesMax ||
-         copied_bytes_ >= kJobOriginalBytesMax;
+  return closed_ || remaining() >= options_.batch || fills_memory();
 }
 
 const std::vector<std::size_t>& ExecJob::keys() {
@@ -37,8 +45,13 @@ const std::vector<std::size_t>& ExecJob::keys() {
   return keys_;
 }
 
-bool ExecJob::has_key(const std::optional<std::string_view>& key) {
-  return key && std::ranges::binary_search(keys(), std::hash<std::string_view>()(*key));
+ResultOrigin ExecJob::origin(int id) const {
+  return {.id = id,
+          .offset = first(),
+          .kept = options_.keep_metadata ? &original() : nullptr,
+          .partition = partition_,
+          .keys = &traced_,
+          .had_keys = has_keys_};
 }
 
 std::string_view ExecJob::input() const {

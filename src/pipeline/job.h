@@ -10,6 +10,7 @@
 
 #include "pipeline/outcome.h"
 #include "pipeline/record_copy.h"
+#include "pipeline/result_records.h"
 #include "reading/group_options.h"
 
 namespace spool {
@@ -24,12 +25,14 @@ class ExecJob {
   const TopicPartition at;
   [[nodiscard]] std::string name() const;
 
-  /// Returns the buffer to append the record's formatted text to. Only before the first run.
-  /// `shown` is the record after decoding.
-  [[nodiscard]] std::string& add(const RecordView& record, const RecordView& shown);
+  /// Only before the first run. `traces_key`: as ResultRecords::needs_keys().
+  void add(const InputRecord& record, bool traces_key);
+  /// It takes no further record.
+  void close() { closed_ = true; }
+  [[nodiscard]] bool fills_memory() const;
   [[nodiscard]] bool full() const;
   [[nodiscard]] std::size_t bytes() const {
-    return input_.size() + copied_bytes_ + entries_.size() * sizeof(Entry);
+    return input_.size() + copied_bytes_ + entries_.size() * sizeof(Entry) + traced_.bytes();
   }
   /// The number of records that are not completed.
   [[nodiscard]] std::int64_t remaining() const {
@@ -37,7 +40,6 @@ class ExecJob {
   }
   /// The hashes of its keys, after decoding.
   [[nodiscard]] const std::vector<std::size_t>& keys();
-  [[nodiscard]] bool has_key(const std::optional<std::string_view>& key);
 
   // The current range.
   [[nodiscard]] std::string_view input() const;
@@ -47,6 +49,7 @@ class ExecJob {
   [[nodiscard]] Offset next() const { return entries_[end() - 1].offset + 1; }
   [[nodiscard]] const Attempts& attempts() const { return attempts_; }
   [[nodiscard]] JobVariables variables() const;
+  [[nodiscard]] ResultOrigin origin(int id) const;
   /// Its first record. Requires --dead-letter or --keep-metadata.
   [[nodiscard]] const RecordCopy& original() const { return originals_[begin_]; }
 
@@ -82,6 +85,10 @@ class ExecJob {
   std::size_t begin_ = 0;
   std::vector<std::size_t> splits_;  ///< the ends of pending ranges, nearest last
   Attempts attempts_;
+  InputKeys traced_;
+  std::optional<PartitionId> partition_;  ///< of its first record
+  bool has_keys_ = false;
+  bool closed_ = false;
 };
 
 }  // namespace spool

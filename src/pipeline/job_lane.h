@@ -20,6 +20,7 @@ struct LaneJob : ExecJob {
     kNew,      ///< has not run, and may take more records
     kWaiting,  ///< runs again at due_ms
     kRunning,
+    kUnparsed,   ///< has succeeded, but its output needs the CSV header of an earlier job
     kSignalled,  ///< is dead-lettered at due_ms, unless spool is signalled too
     kDone,       ///< waits for the earlier jobs of its partition
     kFailed,     ///< ends the consumer

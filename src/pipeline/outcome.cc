@@ -61,13 +61,23 @@ std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
     return fmt::format("the command was interrupted, and exited with status {}", end.status);
   std::string text =
       end.timed_out ? fmt::format("the command timed out after {} ms", *options.exec_timeout_ms)
-                    : fmt::format("the command exited with status {}", end.status);
+                    : fmt::format("{} exited with status {}",
+                                  end.stage.empty() ? "the command" : end.stage, end.status);
   if (cannot_run(end)) return text + " (not found or not executable)";
   if (stdout_closed) return text + " (standard output is closed)";
   if (options.retries > 0 && attempt > 0 && pending_signal() == 0 &&
       outcome_of(end, options, false) == Outcome::kBadRecord)
     text += fmt::format(" (attempt {} of {})", attempt, options.retries + 1);
   return text;
+}
+
+Error with_batch_advice(Error error, std::string_view condition) {
+  if (recovery_of(error.code) == Recovery::kStop && error.code != Errc::kConflict) return error;
+  return {error.code, 0,
+          fmt::format("{}; if the output of --pipe is too large for one transaction, --batch N{} "
+                      "stores it in parts, but totals are then per batch",
+                      error.message(), condition),
+          error.cause, error.subject};
 }
 
 std::int64_t shutdown_skew_ms(const CommandEnd& end) {

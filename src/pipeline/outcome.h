@@ -38,6 +38,7 @@ struct Failure {
   std::string text;
   CommandEnd end = {};
   std::int64_t attempts = 0;  ///< 0 if no command has seen it
+  bool truncated = false;     ///< only the start of the record was kept
 };
 
 /// "the command exited with status 1", and what is known of the cause.
@@ -50,6 +51,9 @@ struct Failure {
 [[nodiscard]] inline bool is_bad_record(const Error& error) {
   return error.code == Errc::kInvalid || error.code == Errc::kTooLarge;
 }
+
+/// For an error that a smaller transaction might not have met: adds how --pipe gets one.
+[[nodiscard]] Error with_batch_advice(Error error, std::string_view condition = {});
 
 /// Work may start for this long after its partition is revoked.
 inline constexpr std::int64_t kRevokedJobMs = 10'000;

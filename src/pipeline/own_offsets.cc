@@ -35,14 +35,15 @@ Result<PartitionOffsets> parse_own_offsets(std::string_view text) {
 }  // namespace
 
 OwnOffsets::OwnOffsets(const GroupOptions& options, const Common& common, std::string scratch_dir)
-    : options_(options), say_(common.say), runner_(options_, common, std::move(scratch_dir)) {
+    : options_(options), say_(common.say), launcher_(options_, common, std::move(scratch_dir)) {
   options_.exec = options.offsets_from;
   options_.run.clear();
+  options_.pipe = false;
 }
 
 Result<std::optional<PartitionOffsets>> OwnOffsets::ask() {
   if (steady_ms() < due_ms_) return std::nullopt;
-  const std::unique_ptr<Process> process = runner_.make();
+  const std::unique_ptr<Process> process = launcher_.make();
   Process& command = *process;
   TRY(command.start(Process::Output::kPipe, {}));
   command.close_input();

@@ -19,7 +19,7 @@ class OwnOffsets {
  private:
   GroupOptions options_;  ///< with that command
   const Notice say_;
-  CommandRunner runner_;
+  CommandLauncher launcher_;
   Attempts attempts_;
   std::int64_t due_ms_ = 0;
 };

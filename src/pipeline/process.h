@@ -28,6 +28,9 @@ struct CommandEnd {
   bool timed_out = false;
   bool interrupted = false;  ///< it got spool's signal too, or spool had to stop it
   std::string errors = {};   ///< the end of its standard error, with --dead-letter
+  // With --pipe.
+  std::string stage = {};   ///< names the stage that `status` is from
+  std::string advice = {};  ///< for the end of an error, as "; ADVICE"
 };
 
 /// Never blocks, except that destroying a running one kills it and waits for that.
@@ -46,7 +49,7 @@ class Process {
   /// The bytes in its input pipe, also after its end.
   [[nodiscard]] virtual std::size_t unread() const = 0;
   /// For a command that moves much data.
-  virtual void widen_pipes() const {}
+  virtual void widen_pipes() {}
   /// Appends the next piece of its output, and returns its size: 0 if there is no more for now.
   [[nodiscard]] virtual Result<std::size_t> read(Buffer& into) = 0;
   /// After its end: lets go of all but its output. Returns what keeping that costs in memory.

@@ -135,7 +135,8 @@ std::vector<int> ProgramState::assignment() const {
   return out;
 }
 
-Result<void> ProgramState::copy_current(PartitionReader& reader, Writer& out) {
+Result<void> ProgramState::each_current(
+    PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call) {
   Account unused(context_.common.say);
   TRY_ASSIGN(const Printer printer, Printer::make({}, context_.common.say));
   LastPerKey last(unused);
@@ -155,9 +156,7 @@ Result<void> ProgramState::copy_current(PartitionReader& reader, Writer& out) {
             Errc::kConflict,
             fmt::format("--state: topic '{}' has the state of group {}; each group needs its own",
                         name_, in_quotes(header.value.value_or(""))));
-    append_line_start(reader.at().partition, *record.key, out.text);
-    append_line_rest(*record.value, out.text);
-    TRY(out.flush(kStatePieceBytes));
+    TRY(call(record));
   }
   reader.close();
   if (last.missed() == 0) return {};
@@ -166,7 +165,7 @@ Result<void> ProgramState::copy_current(PartitionReader& reader, Writer& out) {
       fmt::format("--state: another process has changed {} while it was read", reader.name()));
 }
 
-Result<bool> ProgramState::restore(Writer& out) {
+Result<TopicInfo> ProgramState::find_topic() {
   if (!consumer_) {
     ConsumerOptions reading;
     reading.notice = [](const std::string& /*text*/) {};
@@ -175,7 +174,37 @@ Result<bool> ProgramState::restore(Writer& out) {
     };
     TRY_ASSIGN(consumer_, backend_.consumer(reading));
   }
-  TRY_ASSIGN(const TopicInfo topic, consumer_->find_topic(name_));
+  return consumer_->find_topic(name_);
+}
+
+Result<void> ProgramState::check_without_offsets(const std::vector<TopicPartition>& partitions) {
+  if (partitions.empty()) return {};
+  TRY_ASSIGN(const TopicInfo topic, find_topic());
+  std::int64_t seeded = 0;
+  for (const TopicPartition& at : partitions) {
+    if (!std::ranges::binary_search(topic.partitions, at.partition)) continue;
+    PartitionReader reader(*consumer_, topic, at.partition);
+    TRY(consumer_->load_offsets({reader.fetcher.get()}, {.last_stable = true}));
+    TRY(each_current(reader, [&](const RecordView& record) -> Result<void> {
+      ++seeded;
+      if (std::ranges::count(*record.headers, owner_.name, &HeaderView::name) == 0) return {};
+      return fail(
+          Errc::kConflict,
+          fmt::format("--state: '{0}' has state that group '{1}' committed, but the group has no "
+                      "offset for {2}-{3}, so records would be counted twice. To continue, set the "
+                      "offsets that the job had reached with 'spool reset-offsets -g {1} -t {2}'; "
+                      "to start afresh, run 'spool topics delete {0}'",
+                      name_, *owner_.value, at.topic, at.partition.value()));
+    }));
+  }
+  if (seeded > 0)
+    context_.notice(fmt::format("--state: group '{}' starts with {} key{} seeded in '{}'",
+                                *owner_.value, seeded, seeded == 1 ? "" : "s", name_));
+  return {};
+}
+
+Result<bool> ProgramState::restore(Writer& out) {
+  TRY_ASSIGN(const TopicInfo topic, find_topic());
   std::list<PartitionReader> readers;
   std::vector<Fetcher*> fetchers;
   for (const ConsumedPartition& p : context_.subscription.partitions()) {
@@ -209,7 +238,11 @@ Result<bool> ProgramState::restore(Writer& out) {
   awaited_.clear();
   waiting_.reset();
   for (PartitionReader& reader : readers)
-    TRY(copy_current(reader, out));
+    TRY(each_current(reader, [&](const RecordView& record) {
+      append_line_start(reader.at().partition, *record.key, out.text);
+      append_line_rest(*record.value, out.text);
+      return out.flush(kStatePieceBytes);
+    }));
   return true;
 }
 

@@ -30,6 +30,9 @@ class ProgramState {
 
   /// Creates a missing topic.
   [[nodiscard]] Result<void> open(Producer& producer, std::span<const TopicInfo> sources);
+  /// For partitions in which the group has no offset. Errc::kConflict if it has committed state
+  /// there, to which their records would be applied again.
+  [[nodiscard]] Result<void> check_without_offsets(const std::vector<TopicPartition>& partitions);
   /// Errc::kInvalid or Errc::kTooLarge.
   [[nodiscard]] Result<void> check(PartitionId partition, ProducerRecord record);
   void update(PartitionId partition, const ProducerRecord& record);
@@ -58,7 +61,9 @@ class ProgramState {
 
   [[nodiscard]] std::vector<int> assignment() const;
   [[nodiscard]] Result<bool> restore(Writer& out);
-  [[nodiscard]] Result<void> copy_current(PartitionReader& reader, Writer& out);
+  [[nodiscard]] Result<void> each_current(
+      PartitionReader& reader, const std::function<Result<void>(const RecordView&)>& call);
+  [[nodiscard]] Result<TopicInfo> find_topic();
   [[nodiscard]] Result<void> merge(Writer& out);
 
   SinkContext& context_;

@@ -17,6 +17,9 @@ namespace spool {
 static_assert(std::endian::native == std::endian::little, "files of results are little-endian");
 
 struct QueuedHead {
+  /// As `key_bytes`: the value is the text of ResultLines.
+  static constexpr std::int32_t kLines = -2;
+
   std::int64_t offset = 0;
   std::int64_t timestamp = 0;
   std::int32_t source = 0;

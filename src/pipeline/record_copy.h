@@ -12,6 +12,7 @@ namespace spool {
 
 /// As the log has it, whatever form the command is given.
 struct RecordCopy {
+  RecordCopy(Offset at, TimestampMs time) : offset(at), timestamp(time) {}
   RecordCopy(const RecordView& record, bool with_value)
       : offset(record.offset), timestamp(record.timestamp), key(record.key) {
     if (with_value) value = record.value;
@@ -19,6 +20,13 @@ struct RecordCopy {
       headers.emplace_back(header.name, header.value);
   }
 
+  /// Borrows from this, and from `scratch`.
+  [[nodiscard]] ProducerRecord view(std::vector<HeaderView>& scratch) const {
+    scratch.clear();
+    for (const auto& [name, text] : headers)
+      scratch.push_back({name, text});
+    return {timestamp, key, value, scratch};
+  }
   /// Roughly, in memory.
   [[nodiscard]] std::size_t bytes() const {
     std::size_t sum = sizeof *this + (key ? key->size() : 0) + (value ? value->size() : 0);

@@ -1,69 +1,114 @@
 #include "pipeline/stage_commits.h"
 
 #include <algorithm>
+#include <sys/statvfs.h>
 
 #include <fmt/format.h>
 
 #include "backend/user_file.h"
 #include "base/check.h"
+#include "base/text_file.h"
 #include "io/posix_fs.h"
 
 namespace spool {
 namespace {
 
-/// No topic can have this name.
+/// No topic can have this name. Its mark has Parts::stored, and the seal of those results.
 const TopicPartition kResultsSource{"@results", PartitionId(0)};
-/// The checksum of a record that was set aside before the program. If a broker has refused it, the
-/// next run does not know that, and sends it in another form.
-constexpr std::uint64_t kAnyRecord = 0;
 /// A later checkpoint replaces the last of so many.
 constexpr std::size_t kDeferredMax = 3;
+constexpr std::size_t kWindowMax = std::size_t{24} << 20;
+/// A window is one transaction on a cluster, so it follows the pace of the link.
+constexpr std::size_t kWindowMin = std::size_t{32} << 10;
+constexpr std::size_t kWindowFirst = std::size_t{256} << 10;
+constexpr std::int64_t kWindowCommitMs = 2000;
+/// Of large output, a part is committed after so long.
+constexpr std::int64_t kPartMs = 500;
+constexpr std::size_t kPartCheckBytes = std::size_t{8} << 10;
+/// Results without keys move on to another partition after about a batch.
+constexpr std::size_t kRotateBytes = std::size_t{1} << 20;
+/// A larger file of results is not kept for the next commit.
+constexpr std::int64_t kResultsKeptMax = std::int64_t{64} << 20;
 
-bool seals(Producer& target) {
+/// The results of a window wait in a file, which must not take the space that storing them needs.
+std::size_t window_for_disk(const ResumeFile* file) {
+  constexpr std::size_t kShareOfFreeSpace = 8;
+  struct statvfs disk{};
+  if (file == nullptr || ::statvfs(parent_path(file->options.path).c_str(), &disk) != 0)
+    return kWindowMax;
+  return std::clamp<std::size_t>(disk.f_bavail * disk.f_frsize / kShareOfFreeSpace, kWindowMin,
+                                 kWindowMax);
+}
+
+bool always_seals(Producer& target) {
   return target.resume_file() != nullptr && target.directory() != nullptr;
 }
 
-Fs& fs_of(Producer& target) {
-  return seals(target) && target.resume_file()->options.fs != nullptr
-             ? *target.resume_file()->options.fs
-             : posix_fs();
+HeldResults held_results_for(Producer& target, Backend& backend, bool piped) {
+  const ResumeFile* const file = target.resume_file();
+  const bool named =
+      always_seals(target) ||
+      (file != nullptr &&
+       (piped || (file->next.program && file->next.program->marks.contains(kResultsSource))));
+  HeldResults out(named && file->options.fs != nullptr ? *file->options.fs : posix_fs(),
+                  named ? behind_links(file->options.path) + kResultsSuffix : "",
+                  backend.scratch_dir(), [&target] { return target.await_checkpoint(); });
+  out.writes_back = always_seals(target);
+  return out;
 }
 
 }  // namespace
 
-StageCommits::StageCommits(Producer& target, InputQueue& queue, const std::string& scratch_dir)
-    : held(fs_of(target),
-           seals(target) ? behind_links(target.resume_file()->options.path) + kResultsSuffix : "",
-           scratch_dir, [&target] { return target.await_checkpoint(); }),
-      target_(target),
+StageCommits::StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped)
+    : target_(target),
       queue_(queue),
-      file_(target.resume_file()) {}
+      file_(target.resume_file()),
+      piped_(piped),
+      follows_link_(file_ != nullptr && backend.store() == nullptr && !piped),
+      window_bytes_(follows_link_ ? kWindowFirst : window_for_disk(file_)),
+      held_(held_results_for(target, backend, piped)) {}
 
-Result<std::unique_ptr<StageCommits>> StageCommits::open(Producer& target, InputQueue& queue,
-                                                         const std::string& scratch_dir) {
-  std::unique_ptr<StageCommits> out(new StageCommits(target, queue, scratch_dir));
-  if (out->file_ != nullptr) TRY(out->load());
-  return out;
+Result<void> StageCommits::load_sealed() {
+  const auto mark = program_.marks.extract(kResultsSource);
+  if (held_.path().empty() || (results_ < 0 && !mark)) return {};
+  TRY_ASSIGN(const auto note, held_.load());
+  const auto sealed = parse_resume_state(note.value_or(""), held_.path(), file_->options.kind);
+  Parts parts{{file_->next.sources, file_->next.notes}, program_};
+  // Otherwise a checkpoint has passed them, or they belong to another job.
+  bool pending = sealed && sealed->done.program;
+  if (mark) {
+    std::string_view fields = mark.mapped();
+    std::uint32_t seal = 0;
+    pending = pending && number(take_field(fields), parts.stored) && number(fields, seal) &&
+              seal == held_.seal_id();
+    if (!pending)
+      TRY(file_->decide(
+          fmt::format("the target has only a part of the output of --pipe, and '{}' with the rest "
+                      "is missing or has other results",
+                      held_.path()),
+          "run the command again, so that this part is repeated", ""));
+  } else {
+    pending = pending && sealed->done.sources.size() == 1 &&
+              sealed->done.sources.front().producer_id == file_->source(results_).producer_id &&
+              sealed->done.sources.front().next == file_->source(results_).next;
+  }
+  if (!pending) {
+    held_.clear();
+    return {};
+  }
+  parts_ = std::move(parts);
+  program_ = *sealed->done.program;
+  sealed_topics_ = sealed->done.notes;
+  return {};
 }
 
 Result<void> StageCommits::load() {
+  if (file_ == nullptr) return {};
   std::vector<ResumePoint::Source>& sources = file_->next.sources;
   program_ = file_->next.program.value_or(ResumePoint::Program());
   const auto results = std::ranges::find(sources, kResultsSource, &ResumePoint::Source::at);
-  if (results != sources.end()) {
-    results_ = static_cast<std::int32_t>(results - sources.begin());
-    TRY_ASSIGN(const auto note, held.load());
-    const auto sealed = parse_resume_state(note.value_or(""), held.path(), file_->options.kind);
-    // Otherwise a checkpoint has passed them, or they belong to another job.
-    if (sealed && sealed->done.program && sealed->done.sources.size() == 1 &&
-        sealed->done.sources.front().producer_id == results->producer_id &&
-        sealed->done.sources.front().next == results->next) {
-      program_ = *sealed->done.program;
-      sealed_topics_ = sealed->done.notes;
-    } else {
-      held.clear();
-    }
-  }
+  if (results != sources.end()) results_ = static_cast<std::int32_t>(results - sources.begin());
+  TRY(load_sealed());
   for (const auto& [source, last] : program_.processed) {
     if (source >= std::ssize(sources))
       return fail(Errc::kConflict, fmt::format("'{}' is damaged", file_->options.path));
@@ -75,15 +120,21 @@ Result<void> StageCommits::load() {
   return {};
 }
 
-Result<void> StageCommits::start() {
-  if (file_ == nullptr) return {};
-  if (seals(target_) && results_ < 0) {
+Result<void> StageCommits::start(Targets targets) {
+  targets_ = std::move(targets);
+  for (const ResultRoute& route : targets_.routes)
+    if (std::ranges::count(topics_, route.topic) == 0) topics_.push_back(route.topic);
+  if (targets_.dead_letters != nullptr) topics_.push_back(targets_.dead_letters);
+  return file_ != nullptr ? note(store_sealed()) : Result<void>();
+}
+
+Result<void> StageCommits::store_sealed() {
+  if (always_seals(target_) && results_ < 0) {
     TRY_ASSIGN(results_, file_->add_source(kResultsSource, std::nullopt, Offset(0)));
   }
   saved_ = {file_->next.sources, file_->next.notes};
-  if (results_ < 0) return {};
   const auto unsaved = [&](std::int32_t source) {
-    const auto last = topics.front()->stored_ahead(source, std::nullopt);
+    const auto last = topics_.front()->stored_ahead(source, std::nullopt);
     return last.value_or(Offset(-1)) + 1 - file_->source(source).next;
   };
   for (std::int32_t source = 0; source < std::ssize(saved_.sources); ++source)
@@ -97,12 +148,13 @@ Result<void> StageCommits::start() {
     for (const std::string& name : *sealed_topics_) {
       TRY_ASSIGN(to.emplace_back(), name == "-" ? nullptr : target_.open_topic(name));
     }
+    if (results_ < 0) TRY(save_part(Producer::Save::kNow));  // a cluster's first epoch
     TRY(send(to));
   }
-  if (const std::int64_t count = unsaved(results_); count > 0) {
+  if (const std::int64_t count = results_ < 0 ? 0 : unsaved(results_); count > 0) {
     TRY(file_->decide(fmt::format("the target has {} results that the file does not know, and '{}' "
                                   "is missing or has others",
-                                  count, held.path()),
+                                  count, held_.path()),
                       "process their records again, so that those results may be repeated", ""));
     file_->source(results_).next = file_->source(results_).next + count;
   }
@@ -123,121 +175,212 @@ std::int64_t StageCommits::count_processed() const {
   return sum;
 }
 
-Result<bool> StageCommits::verify(const ProducerRecord& record, const std::string* file) {
-  if (!unverified_.contains(record.origin.source)) return false;
-  const Witness last = program_.processed.at(record.origin.source);
-  if (record.origin.offset != last.offset) return record.origin.offset < last.offset;
-  unverified_.erase(record.origin.source);
-  if (last.value == kAnyRecord || last.value == record_checksum(record.key, record.value))
-    return true;
+Result<void> StageCommits::verify(const InputSource& source, std::uint64_t checksum) {
+  const Witness last = program_.processed.at(source.origin.source);
+  unverified_.erase(source.origin.source);
+  if (last.value == kAnyRecord || checksum == kAnyRecord || last.value == checksum) return {};
   TRY(file_->decide(
       fmt::format("the first {} records of '{}' were processed, but the last of them "
                   "is now another one, so lines before it were added, removed or changed",
-                  last.offset.value() + 1, file != nullptr ? *file : ""),
+                  last.offset.value() + 1, source.file->name),
       "", "continue after that many records"));
-  return true;
+  return {};
 }
 
-std::string StageCommits::mark_of(const TopicPartition& at) const {
-  const auto found = program_.marks.find(at);
-  return found == program_.marks.end() ? std::string() : found->second;
+void StageCommits::poll() {
+  target_.poll();
+  if (!flushed_) flushed_ = target_.flush();
+  if (status_ && target_.failed()) note(target_.finish());
+}
+
+std::size_t StageCommits::record_bytes_max() const {
+  std::size_t most = 0;
+  for (const ResultRoute& route : targets_.routes)
+    most = std::max(most, route.topic->record_bytes_max());
+  return most;
+}
+
+QueuedHead StageCommits::head_for(TopicProducer& topic, PartitionId partition,
+                                  const RecordOrigin& origin, std::size_t bytes) {
+  if ((unrotated_bytes_ += bytes) >= kRotateBytes) {
+    unrotated_bytes_ = 0;
+    topic.rotate();
+  }
+  return {.offset = origin.offset.value(),
+          .source = origin.source,
+          .partition = partition.value(),
+          .topic = static_cast<std::int32_t>(std::ranges::find(topics_, &topic) - topics_.begin())};
+}
+
+Result<void> StageCommits::add_lines(TopicProducer& topic, PartitionId partition,
+                                     const ResultLines& lines) {
+  QueuedHead head = head_for(topic, partition, lines.first, lines.text.size());
+  head.timestamp = lines.timestamp.value();
+  return held_.add_lines(head, lines.text);
 }
 
 Result<void> StageCommits::seal() {
   ResumeState note;
   note.kind = file_->options.kind;
-  note.done.sources = {file_->source(results_)};
+  if (results_ >= 0) note.done.sources = {file_->source(results_)};
   note.done.program = program_;
-  for (const TopicProducer* topic : topics)
-    note.done.notes.push_back(aside != nullptr && topic == topics.back() ? "-" : topic->name());
-  return held.seal(format_resume_state(note));
+  for (const TopicProducer* topic : topics_)
+    note.done.notes.push_back(
+        targets_.aside != nullptr && topic == targets_.dead_letters ? "-" : topic->name());
+  return held_.seal(format_resume_state(note));
 }
 
 Result<void> StageCommits::send_aside() {
   bool any = false;
-  TRY(held.each([&](const QueuedHead& head, const ProducerRecord& record) -> Result<void> {
-    if (head.topic + 1 != std::ssize(topics)) return {};
+  TRY(held_.each([&](const QueuedHead& head, const ProducerRecord& record) -> Result<void> {
+    if (head.topic + 1 != std::ssize(topics_)) return {};
     any = true;
-    (void)topics.back()->send(PartitionId(head.partition), record);  // the checkpoint fails too
+    (void)topics_.back()->send(PartitionId(head.partition), record);  // the checkpoint fails too
     return {};
   }));
-  return any ? aside->checkpoint(Producer::Save::kNow) : Result<void>();
+  return any ? targets_.aside->checkpoint(Producer::Save::kNow) : Result<void>();
+}
+
+Result<void> StageCommits::save_part(Producer::Save save) {
+  if (!held_.seal_id()) TRY(seal());
+  ResumePoint::Program& program = file_->next.program.emplace(parts_->program);
+  if (is_replay()) program.processed.clear();
+  program.marks[kResultsSource] = fmt::format("{} {}", parts_->stored, *held_.seal_id());
+  return save_as(parts_->before, false, save);
 }
 
 /// Leaves out the results whose topic is null.
 Result<void> StageCommits::send(const std::vector<TopicProducer*>& to) {
-  Offset* const number = results_ >= 0 ? &file_->source(results_).next : nullptr;
-  const bool traces = number == nullptr && target_.directory() == nullptr;
-  std::pair<int, const InputQueue::Lane*> lane{-1, nullptr};
+  const bool traces = results_ < 0 && target_.directory() == nullptr && !piped_ && !parts_;
+  std::int64_t stored_before = parts_ ? parts_->stored : 0;
+  std::int64_t part_ms = steady_ms();
+  std::size_t unchecked_bytes = 0;
   const auto send_one = [&](const QueuedHead& head, ProducerRecord& record) -> Result<void> {
+    if (stored_before-- > 0) return {};
+    if (parts_ && unchecked_bytes >= std::min(kPartCheckBytes, part_bytes)) {
+      if (std::exchange(unchecked_bytes, 0) >= part_bytes ||
+          target_.checkpoint_due(steady_ms() - part_ms >= kPartMs)) {
+        TRY(save_part(Producer::Save::kBeside));
+        part_ms = steady_ms();
+      }
+    }
+    unchecked_bytes += head.bytes();
+    if (parts_) ++parts_->stored;
     TopicProducer* const topic = to.at(static_cast<std::size_t>(head.topic));
     if (topic == nullptr) return {};
-    if (number != nullptr) record.origin = {results_, std::exchange(*number, *number + 1)};
-    if (traces) {
-      if (lane.first != head.source) lane = {head.source, &lane_of(head.source)};
-      record.origin = lane.second->origin_of(Offset(head.offset));
-    }
-    if (topic->send(PartitionId(head.partition), record)) return {};
+    if (results_ >= 0) record.origin = {results_, file_->source(results_).next};
+    if (traces) record.origin = queue_[head.source].origin_of(Offset(head.offset));
+    const PartitionId partition(head.partition);
+    const std::int64_t before = results_ >= 0 ? topic->sent() : 0;
+    const bool sent =
+        head.key_bytes == QueuedHead::kLines
+            ? send_lines(*topic, partition, {*record.value, record.timestamp, record.origin})
+            : topic->send(partition, record);
+    if (results_ >= 0)
+      file_->source(results_).next = record.origin.offset + (topic->sent() - before);
+    if (sent) return {};
     TRY(target_.finish());
     return fail(Errc::kCancelled, "cancelled");
   };
-  TRY(held.each(send_one));
-  held.clear();
+  TRY(held_.each(send_one));
+  held_.clear();
+  parts_.reset();
   return {};
 }
 
-Result<void> StageCommits::commit(const PartitionOffsets& offsets,
-                                  const Consumer::CommitTarget& target) {
-  const auto note = [&](const RecordOrigin& origin, const RecordView& record, bool bad) {
-    const std::uint64_t sum =
-        is_replay() ? source_checksum(record) : record_checksum(record.key, record.value);
-    program_.processed[origin.source] = {origin.offset, bad ? kAnyRecord : sum};
-  };
-  for (const auto& [at, next] : offsets) {
-    if (file_ != nullptr) InputQueue::each_last(queue_.lanes.at(at), next, note);
-    if (target.metadata.empty()) program_.marks.erase(at);
-    if (!target.metadata.empty()) program_.marks[at] = target.metadata;
+/// Notes the last processed record of each source. Nothing is saved yet.
+Result<void> StageCommits::advance(const InputPositions& positions, const std::string& mark) {
+  if (targets_.before_commit) TRY(targets_.before_commit());
+  for (const auto& [id, next] : positions) {
+    if (file_ != nullptr)
+      queue_.each_last(id, next, [&](const RecordOrigin& origin, std::uint64_t checksum) {
+        program_.processed[origin.source] = {origin.offset, checksum};
+      });
+    if (mark.empty()) program_.marks.erase(queue_[id].at);
+    if (!mark.empty()) program_.marks[queue_[id].at] = mark;
   }
-  if (target.transaction != nullptr && !held.empty()) {
-    std::vector<TopicProducer*> to = topics;
-    if (aside != nullptr) TRY(send_aside());
-    if (aside != nullptr) to.back() = nullptr;
+  return {};
+}
+
+/// Saves the positions, once their results are sent.
+Result<void> StageCommits::pass(const InputPositions& positions) {
+  for (const auto& [id, next] : positions)
+    queue_.drop(id, next);
+  return file_ != nullptr ? save(Producer::Save::kBeside) : Result<void>();
+}
+
+Result<void> StageCommits::store(const InputPositions& positions) {
+  const std::int64_t bytes = held_.bytes();
+  if (piped_ && file_ != nullptr && bytes > 0 && !target_.is_transactional())
+    parts_ = Parts{saved_, program_};
+  TRY(advance(positions, {}));
+  if (bytes > 0) {
+    std::vector<TopicProducer*> to = topics_;
+    if (targets_.aside != nullptr) TRY(send_aside());
+    if (targets_.aside != nullptr) to.back() = nullptr;
     // The commit point in a directory. It must precede forget_passed(), because a rerun starts
     // from the checkpoint that the file has now.
-    if (results_ >= 0) TRY(seal());
+    if (always_seals(target_)) TRY(seal());
     TRY(send(to));
   }
-  for (const auto& [at, next] : offsets)
-    queue_.drop(queue_.lanes.at(at), next);
-  return file_ != nullptr ? save(Producer::Save::kBeside) : Result<void>();
+  TRY(pass(positions));
+  if (bytes <= kResultsKeptMax) return {};
+  TRY(target_.await_checkpoint());
+  held_.remove();
+  return {};
+}
+
+Result<ProgramOutput::Commit> StageCommits::commit(const InputPositions& positions) {
+  const std::size_t before = queue_.bytes();
+  const std::int64_t began = steady_ms();
+  if (!status_ || !note(store(positions))) return fail(Errc::kCancelled, "the target has failed");
+  flushed_ = target_.flush();
+  for (TopicProducer* topic : topics_)
+    topic->rotate();
+  const std::size_t bytes = before - queue_.bytes();
+  const std::int64_t ms = std::max<std::int64_t>(steady_ms() - began, 1);
+  if (follows_link_ && (ms > kWindowCommitMs || 2 * bytes >= window_bytes_))
+    window_bytes_ =
+        std::clamp(bytes * kWindowCommitMs / static_cast<std::size_t>(ms), kWindowMin, kWindowMax);
+  return Commit::kDone;
+}
+
+Result<bool> StageCommits::set_mark(int id, Offset position, const std::string& text) {
+  const InputPositions one{{id, position}};
+  if (status_ && note(advance(one, text)) && note(pass(one))) return true;
+  return fail(Errc::kCancelled, "the target has failed");
+}
+
+Result<std::optional<std::string>> StageCommits::mark(int id) {
+  const auto found = program_.marks.find(queue_[id].at);
+  return std::optional(found == program_.marks.end() ? std::string() : found->second);
 }
 
 void StageCommits::defer_checkpoint() {
   Checkpoint now;
   if (file_ != nullptr) now = {file_->next.sources, file_->next.notes};
-  for (const auto& [at, lane] : queue_.lanes)
-    now.ends.push_back(lane.end);
+  for (const InputQueue::Partition& p : queue_.partitions)
+    now.ends.push_back(p.end);
   if (!deferred_.empty() && (deferred_.size() >= kDeferredMax || deferred_.back().ends == now.ends))
     deferred_.pop_back();
   deferred_.push_back(std::move(now));
 }
 
-Result<void> StageCommits::add_note(const std::string& text) {
-  if (file_ == nullptr || (!file_->next.notes.empty() && file_->next.notes.back() == text))
-    return {};
+void StageCommits::add_note(const std::string& text) {
+  if (!status_ || file_ == nullptr ||
+      (!file_->next.notes.empty() && file_->next.notes.back() == text))
+    return;
   file_->next.notes.push_back(text);
   saved_.notes.push_back(text);
   for (Checkpoint& checkpoint : deferred_)
     checkpoint.notes.push_back(text);
-  TRY(save(Producer::Save::kBeside));
-  return target_.await_checkpoint();
+  if (note(save(Producer::Save::kBeside))) note(target_.await_checkpoint());
 }
 
 bool StageCommits::has_due_checkpoint() const {
   return !deferred_.empty() &&
-         std::ranges::equal(queue_.lanes, deferred_.front().ends, [](const auto& lane, Offset end) {
-           return lane.second.committed >= end;
-         });
+         std::ranges::equal(queue_.partitions, deferred_.front().ends,
+                            [](const auto& p, Offset end) { return p.committed >= end; });
 }
 
 /// A replay can start at any offset, so its checkpoint says all.
@@ -268,24 +411,30 @@ Result<void> StageCommits::save(Producer::Save save) {
     saved_ = std::move(deferred_.front());
   if (file_ == nullptr) return target_.checkpoint(save);
   ResumePoint& next = file_->next;
-  if (results_ >= 0)
-    saved_.sources.at(static_cast<std::size_t>(results_)) = file_->source(results_);
   if (is_replay()) advance_sources(saved_.sources);
   if (!is_replay()) forget_passed();
   next.program = program_;
   if (is_replay()) next.program->processed.clear();
   const bool last = save == Producer::Save::kLast;
   const bool settled =
-      last && !is_ahead() && program_.marks.empty() && queue_.records() == 0 && !unfinished;
+      last && !is_ahead() && program_.marks.empty() && queue_.uncommitted() == 0 && !unfinished;
   if (settled) next.program.reset();
-  const bool ended = std::exchange(file_->ended, file_->ended && last && deferred_.empty());
-  std::swap(next.sources, saved_.sources);
-  std::swap(next.notes, saved_.notes);
-  const auto done = target_.checkpoint(save);
-  std::swap(next.sources, saved_.sources);
-  std::swap(next.notes, saved_.notes);
-  file_->ended = ended;
-  if (done && last) held.remove();
+  TRY(save_as(saved_, file_->ended && last && deferred_.empty(), save));
+  if (last) held_.remove();
+  return {};
+}
+
+/// The command has read on, so ResumeFile::next describes `point` only for the call.
+Result<void> StageCommits::save_as(Checkpoint& point, bool ended, Producer::Save save) {
+  if (results_ >= 0) point.sources.at(static_cast<std::size_t>(results_)) = file_->source(results_);
+  const auto exchange = [&] {
+    std::swap(file_->next.sources, point.sources);
+    std::swap(file_->next.notes, point.notes);
+    std::swap(file_->ended, ended);
+  };
+  exchange();
+  auto done = target_.checkpoint(save);
+  exchange();
   return done;
 }
 

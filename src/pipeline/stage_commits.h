@@ -1,10 +1,13 @@
 #pragma once
-/// What a ProgramStage stores in its target, and what it saves in the resume file.
+/// The ProgramOutput of produce and replay: what they store, and save in the resume file.
 ///
 /// The command reads ahead of the program, so a checkpoint that it asks for waits here until the
 /// records before it are committed. Each commit saves the last such checkpoint, and for each source
 /// the last record whose results are stored. A rerun reads from the checkpoint, and drops the
 /// records up to that one.
+///
+/// The output of --pipe may need several checkpoints. All but the last have the positions from
+/// before the run, and count the sealed results that are stored.
 
 #include <deque>
 #include <map>
@@ -14,65 +17,93 @@
 #include <vector>
 
 #include "backend/producer.h"
+#include "format/byte_scan.h"
 #include "pipeline/held_results.h"
 #include "pipeline/input_queue.h"
 
 namespace spool {
 
 /// For one thread. Nothing may be stored or saved after an error.
-class StageCommits {
+class StageCommits final : public ProgramOutput {
  public:
-  /// Borrows both. Takes up what a killed run has sealed.
-  [[nodiscard]] static Result<std::unique_ptr<StageCommits>> open(Producer& target,
-                                                                  InputQueue& queue,
-                                                                  const std::string& scratch_dir);
+  /// Borrows `target` and `queue`. `piped`: a commit may have any size.
+  StageCommits(Producer& target, InputQueue& queue, Backend& backend, bool piped);
 
-  HeldResults held;
-  /// Of the results. The last one may belong to `aside`.
-  std::vector<TopicProducer*> topics;
-  /// Another producer that gets the dead letters, at least once.
-  Producer* aside = nullptr;
-  bool unfinished = false;  ///< records are left for a program, although none is queued
-  /// The lane of each assignment that a result may name as its origin.
-  std::function<const InputQueue::Lane&(int)> lane_of;
+  bool unfinished = false;            ///< records are left for a program, although none is queued
+  std::size_t part_bytes = SIZE_MAX;  ///< as in Common
 
+  /// Takes up what a killed run has sealed.
+  [[nodiscard]] Result<void> load();
+  struct Targets {
+    std::vector<ResultRoute> routes;  ///< by input partition
+    TopicProducer* dead_letters = nullptr;
+    Producer* aside = nullptr;  ///< another producer that gets those, at least once
+    std::function<Result<void>()> before_commit = {};
+  };
   /// Once the topics are open: stores the rest of what was sealed.
-  [[nodiscard]] Result<void> start();
+  [[nodiscard]] Result<void> start(Targets targets);
+  /// The target's first error, which the command deals with, and not the runner.
+  [[nodiscard]] const Result<void>& status() const { return status_; }
+  const Result<void>& note(const Result<void>& done) { return status_ ? status_ = done : status_; }
+  void poll();
+  /// How much input may wait for a commit.
+  [[nodiscard]] std::size_t window_bytes() const { return window_bytes_; }
+
   /// The last record of a source whose results are stored.
   [[nodiscard]] std::optional<Offset> processed(std::int32_t source) const;
   /// Of all sources, so that the records of a single file are numbered alike in each run.
   [[nodiscard]] std::int64_t count_processed() const;
-  /// Whether an earlier run has processed the record. Errc::kConflict if it was another one.
-  [[nodiscard]] Result<bool> is_processed(const ProducerRecord& record, const std::string* file) {
-    return unverified_.empty() ? Result<bool>(false) : verify(record, file);
+  /// How many records from this one on an earlier run has processed.
+  [[nodiscard]] std::int64_t count_repeated(const RecordOrigin& origin) const {
+    if (unverified_.empty() || !unverified_.contains(origin.source)) return 0;
+    return std::max<std::int64_t>(*processed(origin.source) + 1 - origin.offset, 0);
   }
-  [[nodiscard]] std::string mark_of(const TopicPartition& at) const;
+  /// At the last of them. Errc::kConflict if it was another record.
+  [[nodiscard]] Result<void> verify(const InputSource& source, std::uint64_t checksum);
 
-  /// Stores the held results, if the target names a transaction, and saves the offsets.
-  [[nodiscard]] Result<void> commit(const PartitionOffsets& offsets,
-                                    const Consumer::CommitTarget& target);
   /// Keeps ResumeFile::next as it is now, until all that is queued by now is committed.
   void defer_checkpoint();
   /// Adds the note to the saved checkpoint too, and to those that wait.
-  [[nodiscard]] Result<void> add_note(const std::string& text);
+  void add_note(const std::string& text);
   [[nodiscard]] bool has_due_checkpoint() const;
   [[nodiscard]] Result<void> save(Producer::Save save);
   /// Whether the last checkpoint is before a record whose results are stored.
   [[nodiscard]] bool is_ahead() const { return !is_replay() && !program_.processed.empty(); }
 
+  ResultRoute route(int id) override { return targets_.routes[static_cast<std::size_t>(id)]; }
+  std::size_t record_bytes_max() const override;
+  TopicProducer* dead_letters() override { return targets_.dead_letters; }
+  Result<void> add(TopicProducer& topic, PartitionId partition,
+                   const ProducerRecord& record) override {
+    return held_.add(head_for(topic, partition, record.origin, record.bytes()), record);
+  }
+  Result<void> add_lines(TopicProducer& topic, PartitionId partition,
+                         const ResultLines& lines) override;
+  void discard() override { held_.clear(); }
+  Result<Commit> commit(const InputPositions& positions) override;
+  Offset position(int id) override { return queue_[id].committed; }
+  Result<bool> set_mark(int id, Offset position, const std::string& text) override;
+  Result<std::optional<std::string>> mark(int id) override;
+
  private:
   struct Checkpoint {
     std::vector<ResumePoint::Source> sources;
     std::vector<std::string> notes;
-    std::vector<Offset> ends = {};  ///< of the lanes
+    std::vector<Offset> ends = {};  ///< of the input partitions
   };
 
-  StageCommits(Producer& target, InputQueue& queue, const std::string& scratch_dir);
   [[nodiscard]] bool is_replay() const {
     return file_ != nullptr && file_->options.kind == ResumeKind::kReplay;
   }
-  [[nodiscard]] Result<void> load();
-  [[nodiscard]] Result<bool> verify(const ProducerRecord& record, const std::string* file);
+  [[nodiscard]] Result<void> load_sealed();
+  [[nodiscard]] Result<void> store_sealed();
+  [[nodiscard]] QueuedHead head_for(TopicProducer& topic, PartitionId partition,
+                                    const RecordOrigin& origin, std::size_t bytes);
+  [[nodiscard]] Result<void> advance(const InputPositions& positions, const std::string& mark);
+  [[nodiscard]] Result<void> store(const InputPositions& positions);
+  [[nodiscard]] Result<void> pass(const InputPositions& positions);
+  [[nodiscard]] Result<void> save_part(Producer::Save save);
+  [[nodiscard]] Result<void> save_as(Checkpoint& point, bool ended, Producer::Save save);
   [[nodiscard]] Result<void> seal();
   [[nodiscard]] Result<void> send_aside();
   [[nodiscard]] Result<void> send(const std::vector<TopicProducer*>& to);
@@ -82,6 +113,16 @@ class StageCommits {
   Producer& target_;
   InputQueue& queue_;
   ResumeFile* const file_;
+  const bool piped_;
+  const bool follows_link_;  ///< the window is one transaction on a cluster
+  std::size_t window_bytes_;
+  HeldResults held_;
+  Targets targets_;
+  std::vector<TopicProducer*> topics_;  ///< by QueuedHead::topic
+  std::size_t unrotated_bytes_ = 0;
+  bool flushed_ = true;
+  Result<void> status_;
+
   ResumePoint::Program program_;
   std::set<std::int32_t> unverified_;  ///< sources whose processed record has yet to come again
   Checkpoint saved_;
@@ -89,6 +130,13 @@ class StageCommits {
   /// In a directory the results are a source of their own, which numbers them; else -1.
   std::int32_t results_ = -1;
   std::optional<std::vector<std::string>> sealed_topics_;  ///< until start()
+  /// While results are stored that may need several checkpoints.
+  struct Parts {
+    Checkpoint before;
+    ResumePoint::Program program;
+    std::int64_t stored = 0;  ///< entries of `held_`
+  };
+  std::optional<Parts> parts_;
 };
 
 }  // namespace spool

@@ -8,42 +8,45 @@ namespace {
 /// A reader of the results that takes nothing for so long is blocked.
 constexpr std::int64_t kReaderBlockedMs = 5000;
 
+ResultOrigin origin_of(const StreamRun::Sent& sent) {
+  return {sent.lane, sent.record.offset, &sent.record, sent.partition};
+}
+
 }  // namespace
 
-StreamAnswers::StreamAnswers(SinkContext& context, Results& results)
-    : delimiter(context.options.json || context.options.format ? "\n" : context.options.delimiter),
+StreamAnswers::StreamAnswers(RunnerContext& context, Results& results)
+    : delimiter(context.rules.delimiter),
       context_(context),
       results_(results),
-      options_(context.options.group) {
-  if (!options_.to) context.output.never_block();
+      options_(context.rules.options) {
+  if (!options_.to) context.printed->never_block();
 }
 
 Result<void> StreamAnswers::open() {
   if (options_.to && !framer_) {
-    TRY_ASSIGN(framer_, results_.framer());
+    TRY_ASSIGN(framer_, results_.records.framer());
   }
   return {};
 }
 
-Result<void> StreamAnswers::check(const RecordView& record, std::string_view text) const {
-  const ConsumeOptions& options = context_.options;
-  if (options.json) return {};
-  const std::size_t end =
-      delimiter.size() == 1 ? text.find(delimiter.front()) : text.find(delimiter);
-  const bool empty =
-      !options.format && (record.value ? record.value->empty() : options.null_marker.empty());
-  // The empty lines of a file reach the program as they would through a pipe.
-  if (((end != 0 && !empty) || context_.reads_files()) && end != std::string_view::npos &&
-      end + delimiter.size() == text.size())
-    return {};
-  if (context_.reads_files()) return fail(Errc::kInvalid, "the record has several lines");
-  if (end == std::string_view::npos)
-    return fail(Errc::kInvalid, "the format must end with a newline");
-  return fail(
-      Errc::kInvalid,
-      end + delimiter.size() < text.size()
-          ? "the record contains the delimiter; use -J, or -0 if no record contains a NUL byte"
-          : "the value is empty or null, which as an answer means no result; use -J");
+Result<void> StreamAnswers::check(const InputRecord& record) const {
+  const ProgramRules& rules = context_.rules;
+  if (rules.json) return {};
+  const std::size_t size = record.text.size() + record.ending.size();
+  // A longer delimiter may begin in the text and end after it.
+  std::size_t end = delimiter.size() == 1
+                        ? record.text.find(delimiter.front())
+                        : std::string(record.text).append(record.ending).find(delimiter);
+  if (end == std::string_view::npos && record.ending.empty())
+    return fail(Errc::kUsage, "the format must end with a newline");
+  end = std::min(end, record.text.size());
+  if (end + delimiter.size() < size)
+    return fail(Errc::kInvalid,
+                "the record contains the delimiter; " + std::string(rules.framing_advice));
+  if (rules.is_blank && rules.is_blank(record))
+    return fail(Errc::kInvalid,
+                "the value is empty or null, which as an answer means no result; use -J");
+  return {};
 }
 
 Result<void> StreamAnswers::print(const StreamRun::Sent& sent, std::string_view answer) {
@@ -52,8 +55,8 @@ Result<void> StreamAnswers::print(const StreamRun::Sent& sent, std::string_view 
   const auto [last, first] = printed_.try_emplace(sent.lane, now);
   if (!first && (now.first < last->second.first || now == last->second)) return {};
   last->second = now;
-  std::string& out = context_.output.text();
-  if (!context_.options.json || !answer.starts_with('[')) {
+  std::string& out = context_.printed->text();
+  if (!context_.rules.json || !answer.starts_with('[')) {
     out.append(answer) += delimiter;
     context_.account().process(0, 1);
     return {};
@@ -74,14 +77,15 @@ Result<void> StreamAnswers::print(const StreamRun::Sent& sent, std::string_view 
 /// Unless it is to `send`, it only validates, but for an answer that is one record.
 Result<void> StreamAnswers::add_json(const StreamRun::Sent& sent, std::string_view answer,
                                      bool send) {
-  Results::Origin origin{sent.partition, &sent.record, sent.lane, sent.record.offset};
+  using Pass = ResultRecords::Pass;
   framer_->begin_file({});
   for (std::string_view rest = answer;;) {
     TRY_ASSIGN(const Framer::Step step, framer_->next(rest, true, parsed_));
     if (step.got == Framer::Got::kEnd) return send ? Result<void>() : add_json(sent, answer, true);
     send = send || step.consumed == answer.size();
-    origin.same_key = !parsed_.key_given || parsed_.key == sent.record.key;
-    if (step.got == Framer::Got::kRecord) TRY(results_.add(parsed_, *framer_, origin, send));
+    if (step.got == Framer::Got::kRecord)
+      TRY(results_.records.add(parsed_, *framer_, origin_of(sent),
+                               send ? Pass::kAdd : Pass::kValidate));
     rest.remove_prefix(step.consumed);
   }
 }
@@ -90,29 +94,36 @@ Result<void> StreamAnswers::take(const StreamRun::Sent& sent, std::string_view a
   if (answer.empty()) return {};
   if (!options_.to) return print(sent, answer);
   if (framer_->json() != nullptr) return add_json(sent, answer, !options_.dead_letter);
-  const Results::Origin origin{sent.partition, &sent.record, sent.lane, sent.record.offset};
-  TRY_ASSIGN(const bool added, results_.add_plain(answer, origin));
+  const ResultOrigin origin = origin_of(sent);
+  TRY_ASSIGN(const bool added, results_.records.add_value(answer, origin));
   if (added) {
     framer_->count_lines(1);
     return {};
   }
   TRY(framer_->take_line(answer, parsed_));
-  return results_.add(parsed_, *framer_, origin);
+  return results_.records.add(parsed_, *framer_, origin);
+}
+
+Result<LineSpan> StreamAnswers::take_lines(const StreamRun::Sent& sent, std::string_view text) {
+  if (!options_.to) return LineSpan();
+  TRY_ASSIGN(const LineSpan lines, results_.records.add_lines(text, sent.count, origin_of(sent)));
+  framer_->count_lines(lines.count);
+  return lines;
 }
 
 Result<void> StreamAnswers::flush() {
   if (options_.to) return {};
-  context_.output.note_records(context_.account().totals().written);
-  if (context_.output.flush()) return {};
-  return fail(system_error(context_.output.problem(), "cannot write to stdout"));
+  context_.printed->note_records(context_.account().totals().written);
+  if (context_.printed->flush()) return {};
+  return fail(system_error(context_.printed->problem(), "cannot write to stdout"));
 }
 
 Result<bool> StreamAnswers::delivered(bool ended) {
   if (options_.to) return true;
-  const bool gone = context_.delivery.reader_gone();
-  const bool drained = context_.output.drained();
-  const std::int64_t taken = context_.delivery.taken();
-  const bool all = drained && taken >= context_.delivery.written();
+  const bool gone = context_.delivery->reader_gone();
+  const bool drained = context_.printed->drained();
+  const std::int64_t taken = context_.delivery->taken();
+  const bool all = drained && taken >= context_.delivery->written();
   if (std::exchange(taken_, taken) != taken || all) taken_ms_ = steady_ms();
   blocked_ = steady_ms() - taken_ms_ >= kReaderBlockedMs;
   if (all) return true;

@@ -8,23 +8,25 @@
 
 #include "pipeline/results.h"
 #include "pipeline/stream_run.h"
-#include "reading/sink.h"
 
 namespace spool {
 
 class StreamAnswers {
  public:
-  StreamAnswers(SinkContext& context, Results& results);
+  StreamAnswers(RunnerContext& context, Results& results);
 
   const std::string delimiter;
 
   /// After Results::settle().
   [[nodiscard]] Result<void> open();
-  /// Errc::kInvalid if `text`, the formatted record, is not one line that an answer could repeat.
-  [[nodiscard]] Result<void> check(const RecordView& record, std::string_view text) const;
+  /// Errc::kInvalid if the record's text is not one line that an answer could repeat, and
+  /// Errc::kUsage if that of no record would be.
+  [[nodiscard]] Result<void> check(const InputRecord& record) const;
   /// Adds the results to the transaction, or prints them. With --dead-letter, an answer that is
   /// bad leaves nothing behind.
   [[nodiscard]] Result<void> take(const StreamRun::Sent& sent, std::string_view answer);
+  /// As StreamRun::Options::on_lines.
+  [[nodiscard]] Result<LineSpan> take_lines(const StreamRun::Sent& sent, std::string_view text);
   [[nodiscard]] Result<void> flush();
   /// Whether all results on standard output count as delivered. Fails if they never will.
   [[nodiscard]] Result<bool> delivered(bool ended);
@@ -36,7 +38,7 @@ class StreamAnswers {
   [[nodiscard]] Result<void> add_json(const StreamRun::Sent& sent, std::string_view answer,
                                       bool send);
 
-  SinkContext& context_;
+  RunnerContext& context_;
   Results& results_;
   const GroupOptions& options_;
   std::optional<Framer> framer_;

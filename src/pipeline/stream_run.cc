@@ -28,26 +28,35 @@ StreamRun::StreamRun(Options options)
       workers_(options_.commands),
       input_bytes_max_(kInputBytesNarrow) {}
 
-std::string& StreamRun::input_for(const RecordView& record) {
-  if (workers_.size() > 1)
-    chosen_ = static_cast<std::uint32_t>(
-        (record.key ? std::hash<std::string_view>()(*record.key) : turn_++) % workers_.size());
-  std::string& input = workers_[chosen_].input;
-  input_before_ = input.size();
+void StreamRun::add(const InputRecord& record) {
+  std::uint32_t chosen = 0;
+  if (const auto& key = record.stored.key; workers_.size() > 1)
+    chosen = static_cast<std::uint32_t>((key ? std::hash<std::string_view>()(*key) : turn_++) %
+                                        workers_.size());
+  std::string& input = workers_[chosen].input;
   if (options_.tagged) {
     const fmt::format_int tag(passed_ + static_cast<std::int64_t>(unanswered()) + 1);
     input.append(tag.data(), tag.size()) += '\t';
   }
-  return input;
+  input.append(record.text).append(record.ending);
+  note_sent(sent_.emplace_back(record, options_.keeps_values), chosen);
 }
 
-void StreamRun::add(int lane, PartitionId partition, const RecordView& record) {
-  Worker& worker = workers_[chosen_];
-  ++worker.sent;
-  Sent& sent = sent_.emplace_back(record, options_.keeps_values, lane, partition, chosen_);
+void StreamRun::add(const InputLines& lines) {
+  CHECK(workers_.size() == 1 && !options_.tagged && !options_.keeps_values);
+  Worker& worker = workers_.front();
+  const bool direct = worker.command && !worker.ended && worker.input.empty() &&
+                      lines.text.size() >= kInputBytesNarrow;
+  worker.input.append(lines.text.substr(direct ? worker.command->write(lines.text) : 0));
+  note_sent(sent_.emplace_back(lines), 0);
+}
+
+void StreamRun::note_sent(Sent& sent, std::uint32_t chosen) {
+  Worker& worker = workers_[sent.worker = chosen];
+  worker.sent += sent.count;
   if (std::exchange(now_is_old_, false)) now_ms_ = steady_ms();
   sent.sent_ms = now_ms_;
-  unanswered_bytes_ += sent.record.bytes();
+  unanswered_bytes_ += sent.record.bytes() * static_cast<std::size_t>(sent.count);
   backlogged_ = worker.input.size() - worker.written >= input_bytes_max_;
 }
 
@@ -115,12 +124,20 @@ Result<std::optional<std::string_view>> StreamRun::next_line(Worker& worker) {
               fmt::format("--stream: an answer is longer than {} MiB", kAnswerBytesMax >> 20));
 }
 
+/// So many records of oldest() are answered.
+void StreamRun::advance(std::int64_t answers) {
+  Sent& sent = sent_[answered_];
+  unanswered_bytes_ -= sent.record.bytes() * static_cast<std::size_t>(answers);
+  passed_ += answers;
+  sent.record.offset = sent.record.offset + answers;
+  sent.count -= answers;
+  if (sent.count == 0) ++answered_;
+}
+
 /// The answer to the oldest record.
 Result<void> StreamRun::pass_on(std::string_view answer, const OnAnswer& on_answer) {
   TRY(on_answer(oldest(), answer));
-  unanswered_bytes_ -= oldest().record.bytes();
-  ++answered_;
-  ++passed_;
+  advance(1);
   return {};
 }
 
@@ -163,6 +180,15 @@ Result<void> StreamRun::take_answers(const OnAnswer& on_answer) {
     }
   while (!options_.tagged && unanswered() > 0) {
     Worker& worker = workers_[oldest().worker];
+    if (oldest().count > 1 && worker.searched == 0) {
+      TRY_ASSIGN(const LineSpan lines,
+                 options_.on_lines(oldest(), worker.output.text().substr(worker.used)));
+      worker.used += lines.bytes;
+      worker.answered += lines.count;
+      answers_ += lines.count;
+      advance(lines.count);
+      if (lines.count > 0) continue;
+    }
     TRY_ASSIGN(const auto line, next_line(worker));
     if (!line) break;
     TRY(pass_on(*line, on_answer));
@@ -176,9 +202,8 @@ Result<void> StreamRun::take_answers(const OnAnswer& on_answer) {
   return {};
 }
 
-bool StreamRun::printed_too_much() const {
-  // What a failing command prints last may be its complaint.
-  return !failure_ && !options_.tagged && std::ranges::any_of(workers_, [](const Worker& worker) {
+bool StreamRun::has_spare_output() const {
+  return !options_.tagged && std::ranges::any_of(workers_, [](const Worker& worker) {
     return worker.answered == worker.sent && worker.used < worker.output.size();
   });
 }

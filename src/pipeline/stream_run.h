@@ -10,7 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "format/byte_scan.h"
 #include "pipeline/process.h"
+#include "pipeline/program_input.h"
 #include "pipeline/record_copy.h"
 
 namespace spool {
@@ -18,13 +20,19 @@ namespace spool {
 /// Never blocks. Not thread-safe.
 class StreamRun {
  public:
+  /// A record, or what is unanswered of a block of InputLines.
   struct Sent {
-    Sent(const RecordView& from, bool with_value, int in_lane, PartitionId in_partition,
-         std::uint32_t to_worker)
-        : record(from, with_value), lane(in_lane), partition(in_partition), worker(to_worker) {}
-    RecordCopy record;
+    Sent(const InputRecord& from, bool with_value)
+        : record(from.stored, with_value), lane(from.id), partition(from.partition) {}
+    explicit Sent(const InputLines& from)
+        : record(from.first, from.timestamp),
+          count(from.count),
+          lane(from.id),
+          partition(from.partition) {}
+    RecordCopy record;  ///< the first one
+    std::int64_t count = 1;
     int lane = 0;
-    PartitionId partition;
+    std::optional<PartitionId> partition;
     std::uint32_t worker = 0;
     std::int64_t sent_ms = 0;  ///< about when
   };
@@ -35,24 +43,26 @@ class StreamRun {
     bool tagged = false;
     bool keeps_values = false;
     std::int64_t attempt = 1;
+    /// Takes answers to a block from the front of the text. If it takes none, OnAnswer gets one.
+    std::function<Result<LineSpan>(const Sent&, std::string_view text)> on_lines;
   };
   using OnAnswer = std::function<Result<void>(const Sent&, std::string_view answer)>;
 
   explicit StreamRun(Options options);
 
-  /// Chooses the command for a record: the same one for the same key. The caller appends the
-  /// record's text to the buffer, and then calls add() or take_back().
-  [[nodiscard]] std::string& input_for(const RecordView& record);
-  void take_back() { workers_[chosen_].input.resize(input_before_); }
+  /// The same key goes to the same command.
+  void add(const InputRecord& record);
+  /// Requires one command, and neither tags nor kept values.
+  void add(const InputLines& lines);
   /// Makes pump() start a command that gets no records.
   void start_idle() { idle_ = true; }
   /// For SPOOL_STATE, before the first pump().
   void set_state(std::string path) { state_ = std::move(path); }
   [[nodiscard]] bool has_state() const { return !state_.empty(); }
-  void add(int lane, PartitionId partition, const RecordView& record);
   [[nodiscard]] bool has_room() const {
     return !backlogged_ && unanswered_bytes_ <= kUnansweredBytesMax;
   }
+  /// A block counts as one.
   [[nodiscard]] std::size_t unanswered() const { return sent_.size() - answered_; }
   /// Of all its commands, since they started.
   [[nodiscard]] std::int64_t answers() const { return answers_; }
@@ -68,7 +78,9 @@ class StreamRun {
   /// Whether a command has read more since the last call, and still owes an answer from before.
   [[nodiscard]] bool reads_ahead();
   void widen_pipes();
-  [[nodiscard]] bool printed_too_much() const;
+  /// What a failing command prints last may be its complaint.
+  [[nodiscard]] bool printed_too_much() const { return !failure_ && has_spare_output(); }
+  [[nodiscard]] bool has_spare_output() const;
   /// After start_idle().
   [[nodiscard]] std::int64_t lines_begun() const {
     const std::string_view text = workers_.front().output.text();
@@ -108,6 +120,8 @@ class StreamRun {
       return input.empty() && (!command || command->unread() == 0);
     }
   };
+  void note_sent(Sent& sent, std::uint32_t worker);
+  void advance(std::int64_t answers);
   [[nodiscard]] Result<void> pump(Worker& worker, bool reads);
   /// The next whole line of the worker's output, if there is one.
   [[nodiscard]] Result<std::optional<std::string_view>> next_line(Worker& worker);
@@ -127,12 +141,10 @@ class StreamRun {
   std::int64_t passed_ = 0;
   std::int64_t answers_ = 0;
   std::map<std::int64_t, std::string> early_;  ///< answers that wait for an earlier one, by tag
-  std::size_t input_before_ = 0;
   std::int64_t now_ms_ = steady_ms();  ///< as of the last pump(), or of the first record after it
   bool now_is_old_ = true;
   bool idle_ = false;
   std::string state_;
-  std::uint32_t chosen_ = 0;
   std::uint32_t turn_ = 0;
   std::size_t input_bytes_max_;
   bool backlogged_ = false;

@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::int64_t kStreamPollMs = 50;
 constexpr std::int64_t kStreamCommitMs = 200;
+/// The count of the answers is checked by closing the input, at the latest after so long.
+constexpr std::int64_t kUnverifiedMs = 2000;
 /// After so long without an answer, a follower is told why that may be.
 constexpr std::int64_t kSilenceNoticeMs = 3000;
 /// After so long without an answer, closing the input is the only way to go on.
@@ -58,7 +60,7 @@ void StreamSteering::warn_of_silence(const Sight& s, std::int64_t now) {
     rules_.tell(
         "--stream: the command has read records and has not answered them. If it buffers its "
         "output, use jq --unbuffered, sed -u, awk's fflush(), python3 -u or stdbuf -oL; if it "
-        "drops records, print an empty line for them or use --batch",
+        "drops records, print an empty line for them or use --pipe",
         true);
 }
 
@@ -71,6 +73,9 @@ bool StreamSteering::must_close(const Sight& s, std::int64_t now) const {
   if (s.stays_open && state_ == State::kOwing &&
       now - heard_ms_ < kSilenceCloseMs + 2 * longest_silence_ms_)
     return false;
+  const bool needs_commit = s.revoked || s.pressed || now - window_ms_ >= kUnverifiedMs ||
+                            (state_ == State::kAnswered && !s.has_room);
+  if (!s.verified && !s.is_trial && needs_commit) return true;
   return s.must_end || stuck || is_overdue(s, now);
 }
 
@@ -110,7 +115,8 @@ void StreamSteering::test_pace(const Sight& s, std::int64_t now) {
 
 StreamSteering::Step StreamSteering::steer_answered(const Sight& s, std::int64_t now) {
   pace_.answered(s.sent, s.has_input && s.sent >= pace_.allowed(), heard_ms_);
-  if (!s.revoked && s.has_input && s.has_room && now - window_ms_ < kStreamCommitMs) {
+  if (!s.verified ||
+      (!s.revoked && s.has_input && s.has_room && now - window_ms_ < kStreamCommitMs)) {
     pace_.resume(s.sent);
     return Step::kWait;
   }
@@ -138,7 +144,7 @@ StreamSteering::Step StreamSteering::steer(const Sight& s, std::int64_t now) {
   }
   if (rules_.tagged) return steer_tagged(s, now);
   if (s.is_trial || s.taken == 0) return Step::kWait;
-  if (s.revoked || now - window_ms_ >= kStreamCommitMs) pace_.pause(s.sent, now);
+  if (s.verified && (s.revoked || now - window_ms_ >= kStreamCommitMs)) pace_.pause(s.sent, now);
   if (state_ == State::kAnswered) return steer_answered(s, now);
   test_pace(s, now);
   return Step::kWait;

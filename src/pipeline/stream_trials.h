@@ -2,9 +2,9 @@
 /// How many records the next run of --stream gets.
 ///
 /// A run either flows, or is a trial: one command gets a fixed number of records, and then its
-/// input is closed. Only that proves that it answers each record with one line, so the first run of
-/// an untagged stream is a trial. After a failure, trials narrow down to the record that fails
-/// alone.
+/// input is closed. Only closing the input proves that it answers each record with one line, so the
+/// first run of an untagged stream commits nothing before that; under -f it is a short trial. After
+/// a failure, trials narrow down to the record that fails alone.
 
 #include <algorithm>
 #include <cstdint>
@@ -17,11 +17,11 @@ class StreamTrials {
  public:
   static constexpr std::int64_t kFirstTrial = 16;
 
-  explicit StreamTrials(bool tagged) : verified_(tagged) {}
+  StreamTrials(bool tagged, bool follows) : follows_(follows), verified_(tagged) {}
 
   /// nullopt if the run flows.
   [[nodiscard]] std::optional<std::int64_t> trial() const {
-    return verified_ ? trial_ : std::min(trial_.value_or(kFirstTrial), kFirstTrial);
+    return verified_ || !follows_ ? trial_ : std::min(trial_.value_or(kFirstTrial), kFirstTrial);
   }
   /// The input of a flowing run is closed after so many records.
   [[nodiscard]] std::int64_t lifetime() const { return lifetime_; }
@@ -75,6 +75,7 @@ class StreamTrials {
   static constexpr std::int64_t kEndless = INT64_MAX;
   static constexpr std::int64_t kLivesPerGrowth = 32;
 
+  const bool follows_;
   bool verified_;
   std::optional<std::int64_t> trial_;
   std::int64_t suspects_ = 0;  ///< the failure is among so many of the next records

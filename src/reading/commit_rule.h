@@ -63,6 +63,9 @@ class Delivery {
   bool is_pipe_ = false;
 };
 
+/// How long a final commit is retried while the group rebalances.
+inline constexpr std::int64_t kFinalCommitMs = 10'000;
+
 struct LaneCommit {
   int lane = 0;
   Offset next;  ///< everything below is consumed

@@ -28,6 +28,8 @@ struct GroupOptions {
   std::optional<std::string> exec;
   std::vector<std::string> run;  ///< with --run: the command's words; `exec` is then only set
   std::int64_t batch = 1;
+  bool pipe = false;     ///< `exec` is the command of --pipe
+  bool batched = false;  ///< --batch is given
   std::int64_t linger_ms = 0;
   bool stream = false;
   bool tagged = false;
@@ -49,6 +51,10 @@ struct GroupOptions {
   std::optional<std::string> dead_letter;
   std::shared_ptr<RecordEncoder> encoder;  ///< of the results, with --to-value-schema
 
+  /// The option that names the program, for messages.
+  [[nodiscard]] std::string_view flag() const { return pipe ? "--pipe" : "--exec"; }
+  /// Whether one command gets all that is new.
+  [[nodiscard]] bool pipes_all() const { return pipe && !batched; }
   /// Whether offsets are kept anywhere.
   [[nodiscard]] bool commits() const { return name || offsets_file; }
   /// `commit`, where offsets are kept.

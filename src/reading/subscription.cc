@@ -64,10 +64,6 @@ std::vector<std::string> Subscription::topic_names() const {
   return out;
 }
 
-bool Subscription::has_records() const {
-  return std::ranges::any_of(partitions_, &ConsumedPartition::has_records);
-}
-
 bool Subscription::all_finished() const {
   return std::ranges::none_of(partitions_, [](const ConsumedPartition& p) {
     return p.state == State::kAssigned ||
@@ -115,7 +111,7 @@ void Subscription::reassign(int id) {
 Result<void> Subscription::open(ConsumedPartition& p, Offset from) {
   p.rewound = false;
   p.topic_partitions = finder_.topics().at(p.at().topic).partitions.size();
-  const bool turns = options_.follow || group_.exec;
+  const bool turns = options_.follow || (group_.exec && !group_.pipes_all());
   return p.open(from, turns ? Access::kInterleaved : Access::kSequential, p.topic_partitions);
 }
 
@@ -237,11 +233,20 @@ Result<void> Subscription::poll_group() {
     index_.at(at)->state = State::kAssigned;
     next_start_ms_ = 0;
   }
-  const std::set<TopicPartition> revoking(change->revoking.begin(), change->revoking.end());
+  revoking_ = {change->revoking.begin(), change->revoking.end()};
+  apply_revoking();
+  return {};
+}
+
+void Subscription::delay_revoking(bool delays) {
+  if (std::exchange(delays_revoking_, delays) && !delays) apply_revoking();
+}
+
+void Subscription::apply_revoking() {
   for (ConsumedPartition& p : partitions_) {
-    if (!revoking.contains(p.at())) {
+    if (!revoking_.contains(p.at())) {
       if (p.state == State::kRevoking) p.state = State::kReading;
-    } else if (p.state == State::kReading) {
+    } else if (p.state == State::kReading && !delays_revoking_) {
       p.state = State::kRevoking;
       committer_.end_lane(p.id);
       revoking_progress_ms_ = steady_ms();
@@ -250,10 +255,10 @@ Result<void> Subscription::poll_group() {
       consumer_.release({p.at()});
     }
   }
-  return {};
 }
 
 void Subscription::unassign(ConsumedPartition& p) {
+  revoking_.erase(p.at());
   if (p.owned()) {
     committer_.publish();
     committer_.drop(p.id);
@@ -387,29 +392,45 @@ Result<void> Subscription::start_assigned(const std::function<Result<void>()>& p
   return {};
 }
 
-/// The group follows the program's store, so they differ by more than a batch only after a mistake.
-void Subscription::report_own_offsets(const PartitionOffsets& own,
-                                      const PartitionOffsets& committed) {
-  for (const ConsumedPartition* p : in_state(State::kAssigned)) {
-    const Offset theirs = own.contains(p->at()) ? own.at(p->at()) : Offset(0);
-    const Offset ours = committed.contains(p->at()) ? committed.at(p->at()) : Offset(0);
-    if (p->explicit_start) continue;
-    if (own.contains(p->at()) && theirs < ours && group_.dead_letter)
-      consumer_.options.notice(
-          fmt::format("--offsets-from returns {} from offset {} to {}; a record in between that "
-                      "fails again is dead-lettered again",
-                      p->name(), ours.value(), theirs.value()));
-    if (!own.contains(p->at()) && ours > Offset(0))
-      consumer_.options.notice(
+/// The group follows the program's store, so they differ only after a kill, a reset or a mistake.
+Result<void> Subscription::report_own_offset(ConsumedPartition& p, const PartitionOffsets& own,
+                                             const PartitionOffsets& committed) {
+  if (p.explicit_start || !group_.commits()) return {};
+  const ConsumerOptions& tell = consumer_.options;
+  const Offset oldest = p.fetcher->log_start;
+  const Offset ours = committed.contains(p.at()) ? committed.at(p.at()) : oldest;
+  if (!own.contains(p.at())) {
+    if (ours > oldest)
+      tell.notice(
           fmt::format("warning: --offsets-from has no line for {}, which continues at the group's "
                       "offset {}; to load an empty store, reset the group",
-                      p->name(), ours.value()));
-    if (!committed.contains(p->at()) && theirs > Offset(0))
-      consumer_.options.notice(
-          fmt::format("warning: --offsets-from skips to offset {} of {}, which the group has never "
-                      "read; if the topic was recreated, that position is of the old one",
-                      theirs.value(), p->name()));
+                      p.name(), ours.value()));
+    return {};
   }
+  const Offset theirs = own.at(p.at());
+  // A job commits its start before it stores anything, and a topic's offsets are deleted with it.
+  if (!committed.contains(p.at()))
+    return tell.lose(
+        p.name(), oldest, theirs,
+        fmt::format("warning: --offsets-from skips to offset {} of {}, which the group has never "
+                    "read; if the topic was recreated, that position is of the old one",
+                    theirs.value(), p.name()));
+  if (theirs > ours)
+    tell.notice(
+        fmt::format("--offsets-from moves {} from the group's offset {} to {}; to read "
+                    "records again after a reset, change the stored position too",
+                    p.name(), ours.value(), theirs.value()));
+  p.overridden = ours;
+  return {};
+}
+
+/// Not at the start, because the group is also ahead after markers and filtered records.
+void Subscription::report_return(ConsumedPartition& p) {
+  consumer_.options.notice(fmt::format(
+      "--offsets-from returns {} from offset {} to {}; {}", p.name(),
+      std::exchange(p.overridden, Offset()).value(), p.start.value(),
+      group_.dead_letter ? "a record in between that fails again is dead-lettered again"
+                         : "the stored position overrides that of the group, also after a reset"));
 }
 
 Result<void> Subscription::try_start_assigned() {
@@ -417,7 +438,13 @@ Result<void> Subscription::try_start_assigned() {
   TRY_ASSIGN(auto own, own_offsets ? own_offsets() : std::optional(PartitionOffsets()));
   if (!own) return {};
   TRY_ASSIGN(auto offsets, committed(assigned, true));
-  if (own_offsets) report_own_offsets(*own, offsets);
+  if (check_without_offsets) {
+    std::vector<TopicPartition> missing;
+    for (const ConsumedPartition* p : assigned)
+      if (!offsets.contains(p->at())) missing.push_back(p->at());
+    TRY(check_without_offsets(missing));
+  }
+  const PartitionOffsets of_group = own_offsets ? offsets : PartitionOffsets();
   for (const auto& [at, offset] : *own)
     offsets[at] = offset;
   for (ConsumedPartition* p : assigned)
@@ -447,6 +474,7 @@ Result<void> Subscription::try_start_assigned() {
           fmt::format("--offsets-from has offset {} for {}, which ends at {}; if the topic was "
                       "recreated or has lost records, correct the stored position",
                       own->at(p->at()).value(), p->name(), p->fetcher->high_watermark.value()));
+    if (own_offsets) TRY(report_own_offset(*p, *own, of_group));
     std::optional<Offset> offset = p->uncommitted;
     if (!offset && offsets.contains(p->at())) offset = offsets.at(p->at());
     TRY_ASSIGN(const Start::Reason reason, choose_start(*p, offset, at_reset_time));
@@ -464,12 +492,11 @@ Result<void> Subscription::try_start_assigned() {
     p->state = State::kReading;
     p->delivered = p->processed = p->start;
     // These are committed even if no record follows.
-    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest ||
-        own->contains(p->at()))
+    if (reason == Start::Reason::kChosen || reason == Start::Reason::kLatest || own_offsets)
       committer_.done(p->id, p->start);
     TRY(open(*p, p->start));
   }
-  return {};
+  return own_offsets ? committer_.commit_now() : Result<void>();
 }
 
 Result<void> Subscription::stop_following() {

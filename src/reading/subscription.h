@@ -41,9 +41,10 @@ struct ConsumedPartition : PartitionReader {
 
   std::size_t topic_partitions = 0;  ///< all of its topic, when it was assigned
   int id = -1;                       ///< for the Committer; each assignment gets a new one
-  Offset delivered;  ///< after the last record that was printed or queued for a command
-  Offset processed;  ///< after the last record that --exec or --ack-fd confirmed
-  Offset counted;    ///< after the last record that any assignment filtered or skipped
+  Offset delivered;   ///< after the last record that was printed or queued for a command
+  Offset processed;   ///< after the last record that --exec or --ack-fd confirmed
+  Offset counted;     ///< after the last record that any assignment filtered or skipped
+  Offset overridden;  ///< the group's offset, until the user knows that --offsets-from is before it
 
   bool resolved = false;        ///< its range is known
   bool deferred = false;        ///< it had no leader when the command began
@@ -65,6 +66,8 @@ class Subscription {
   std::optional<StartUndo> undo;
   /// --offsets-from: positions that win over the committed ones; nullopt to be asked again later.
   std::function<Result<std::optional<PartitionOffsets>>()> own_offsets;
+  /// For --state: is asked before partitions start that have no committed offset.
+  std::function<Result<void>(const std::vector<TopicPartition>&)> check_without_offsets;
 
   [[nodiscard]] std::list<ConsumedPartition>& partitions() { return partitions_; }
   [[nodiscard]] std::vector<PartitionReader*> readers(const std::string& topic);
@@ -80,7 +83,10 @@ class Subscription {
   /// After the last record that an earlier assignment of the partition delivered.
   [[nodiscard]] Offset delivered_before(const TopicPartition& at) { return delivered_before_[at]; }
 
-  [[nodiscard]] bool has_records() const;
+  /// Whether the group is about to assign further partitions, and takes none away.
+  [[nodiscard]] bool expects_partitions() const {
+    return group_.name && revoking_.empty() && !consumer_.fully_assigned();
+  }
   [[nodiscard]] bool all_finished() const;
   [[nodiscard]] bool has_deleted() { return !consumer_.deleted_topics(false).empty(); }
   [[nodiscard]] Result<std::vector<TopicInfo>> topics_with_configs();
@@ -95,6 +101,10 @@ class Subscription {
   void rewind(int id, Offset offset);
   /// Ends an assignment but keeps the partition, which starts again at the group's offset.
   void reassign(int id);
+  /// While this is set, revoked partitions are still read.
+  void delay_revoking(bool delays);
+  /// At a record below ConsumedPartition::overridden.
+  void report_return(ConsumedPartition& partition);
 
   /// Looks for the topics, and for partitions that they have gained.
   [[nodiscard]] Result<void> discover() { return finder_.discover(); }
@@ -145,7 +155,10 @@ class Subscription {
   void unassign(ConsumedPartition& partition);
   [[nodiscard]] Result<void> open(ConsumedPartition& partition, Offset from);
   [[nodiscard]] Result<void> try_start_assigned();
-  void report_own_offsets(const PartitionOffsets& own, const PartitionOffsets& committed);
+  [[nodiscard]] Result<void> report_own_offset(ConsumedPartition& partition,
+                                               const PartitionOffsets& own,
+                                               const PartitionOffsets& committed);
+  void apply_revoking();
   void note_waiting();
 
   Consumer& consumer_;
@@ -157,8 +170,10 @@ class Subscription {
   std::list<ConsumedPartition> partitions_;  ///< in the order of reading
   std::map<TopicPartition, ConsumedPartition*> index_;
   PartitionOffsets delivered_before_;
-  bool draining_ = false;  ///< after stop_following()
-  bool urgent_ = false;    ///< as in the last rebalance
+  bool draining_ = false;              ///< after stop_following()
+  bool urgent_ = false;                ///< as in the last rebalance
+  std::set<TopicPartition> revoking_;  ///< by that, and still owned
+  bool delays_revoking_ = false;
   std::int64_t revoking_progress_ms_ = 0;
   std::int64_t revoking_left_ = 0;
   std::int64_t next_start_ms_ = 0;

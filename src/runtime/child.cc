@@ -56,20 +56,25 @@ bool for_each_descriptor(const auto& visit) {
     if (given >= 0) ::dup2(given, fd);
     ++fd;
   }
-  constexpr int kExtraFd = STDERR_FILENO + 1;
-  if (options.extra >= 0) ::fcntl(::dup2(options.extra, kExtraFd), F_SETFD, 0);
+  if (options.extra >= 0) ::fcntl(::dup2(options.extra, options.extra_as), F_SETFD, 0);
+  const auto close_but_extra = [&](unsigned first, unsigned last) {
+    const auto extra = static_cast<unsigned>(options.extra_as);
+    if (options.extra < 0 || extra < first || extra > last) return close_descriptors(first, last);
+    if (extra > first) close_descriptors(first, extra - 1);
+    if (extra < last) close_descriptors(extra + 1, last);
+  };
+  unsigned from = STDERR_FILENO + 1;
   if (options.detached) {
     ::setsid();
-    close_descriptors(options.extra >= 0 ? kExtraFd + 1 : kExtraFd);
+    close_but_extra(from, ~0U);
   } else if (inherited_descriptors) {
-    unsigned from = options.extra >= 0 ? kExtraFd + 1 : 0;
     for (const int fd : *inherited_descriptors) {
       const auto kept = static_cast<unsigned>(fd);
       if (kept < from) continue;
-      if (kept > from) close_descriptors(from, kept - 1);
+      if (kept > from) close_but_extra(from, kept - 1);
       from = kept + 1;
     }
-    close_descriptors(from);
+    close_but_extra(from, ~0U);
   }
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
@@ -112,6 +117,13 @@ void raise_file_limit() {
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= limit.rlim_max) return;
   original_file_limit = std::exchange(limit.rlim_cur, limit.rlim_max);
   (void)::setrlimit(RLIMIT_NOFILE, &limit);  // if it fails, a later open reports the limit
+}
+
+int spare_descriptor() {
+  int fd = 19;
+  while (inherited_descriptors && inherited_descriptors->contains(fd))
+    ++fd;
+  return fd;
 }
 
 std::optional<std::set<int>> open_descriptors() {

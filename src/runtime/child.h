@@ -20,6 +20,8 @@ namespace spool {
 void raise_file_limit();
 /// To be called at start-up. Children inherit these descriptors, and none that a library opens.
 void note_inherited_descriptors();
+/// For SpawnOptions::extra_as: one that children do not inherit, and that scripts do not name.
+[[nodiscard]] int spare_descriptor();
 /// Nullopt without /proc.
 [[nodiscard]] std::optional<std::set<int>> open_descriptors();
 void close_descriptors(unsigned first, unsigned last = ~0U);
@@ -48,10 +50,11 @@ struct SpawnOptions {
   std::array<int, 3> standard{-1, -1, -1};  ///< its input, output and error output; -1: ours
   bool new_group = false;                   ///< it leads a new process group
   char* const* environment = nullptr;       ///< null: ours
-  int extra = -1;                           ///< becomes its descriptor 3
+  int extra = -1;                           ///< becomes its descriptor `extra_as`
   const char* path = nullptr;               ///< of the program, if that is not its first word
   /// It outlives us: in a session of its own, without what we inherited or ignore.
   bool detached = false;
+  int extra_as = 3;
 };
 /// Starts a program, looked for along $PATH, with no descriptor that spool has opened. It gets the
 /// signals as a program usually has them, whatever we do with ours. Returns the process id.

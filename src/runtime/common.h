@@ -39,6 +39,7 @@ struct Common {
   client::Transport* transport = nullptr;
   std::function<std::unique_ptr<Process>()> make_process = {};  ///< and for --exec
   std::optional<std::string> scratch_dir = {};  ///< a real one, for what the program reads
+  std::size_t part_bytes = SIZE_MAX;  ///< so that small output of --pipe is stored in parts too
 };
 
 }  // namespace spool

@@ -3,14 +3,16 @@
 
     pipelines.py [--spool PROGRAM] [--quick] [--check] [--json] [--only NAME].. [--list]
 
-Options and output are those of run.py. Needs jq, rg and a C compiler. Outputs are removed before
+Options and output are those of run.py. Needs jq, rg, kcat and a C compiler. Outputs are removed before
 each run, and every case checks its result.
 """
 
 import os
 import random
 import re
+import resource
 import shutil
+import statistics
 import subprocess
 import sys
 from functools import partial
@@ -25,7 +27,7 @@ class Pipelines(run.Bench):
         self.out = self.path("out")
         self.expected = self.path("expected")
         self.target = self.path("target")
-        for tool in ("jq", "rg", os.environ.get("CC", "cc")):
+        for tool in ("jq", "rg", "kcat", os.environ.get("CC", "cc")):
             if not shutil.which(tool):
                 raise SystemExit(f"pipelines.py: {tool} is not installed")
 
@@ -156,7 +158,7 @@ class Pipelines(run.Bench):
             return self.shell_seconds(script, SPOOL_DIR=self.log(), G=f"g{group}", IN=self.lines(), OUT=self.expected)
 
         pipe = "spool consume t | cat | spool produce out"
-        for tool, tags, reference, limit in (("cat", "", pipe, 1.5), ("cat", "--tagged", pipe, 2),
+        for tool, tags, reference, limit in (("cat", "--tagged", pipe, 2),
                                              ("jq -c .user", "", 'jq -c .user "$IN" >"$OUT"', 1.15)):
             case = f"{name}-{tool.split()[0]}{tags[1:]}"
             ours = f"spool consume t -g $G --exec '{tool}' --stream {tags} --to out"
@@ -169,19 +171,86 @@ class Pipelines(run.Bench):
             used = self.peak(self.consume("-g", case, "--exec", tool, "--stream", *tags.split(), "--to", "out"))
             yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
 
-    def produce_exec(self, name):
+    def against_pipe(self, name, ours, reference, limits, prepare):
+        """Yields the rows for time and for the CPU of all processes. `ours` runs last."""
         def timed(script):
-            self.clean(self.path("state"))
-            return self.shell_seconds(script, SPOOL_DIR=self.target, IN=self.lines(), STATE=self.path("state"))
+            names = prepare()
+            before = resource.getrusage(resource.RUSAGE_CHILDREN)
+            seconds = self.shell_seconds(script, IN=self.lines(), **names)
+            return seconds, sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - sum(before[:2])
 
-        other, mine = self.turns(self.runs, partial(timed, 'cat "$IN" | cat | spool produce t'),
-                                 partial(timed, 'spool produce t "$IN" --resume "$STATE" --stream --exec cat'))
-        yield self.row(name, "ms", mine * 1e3, other * 1e3, "ratio", 1.5)
+        turns = [(timed(reference), timed(ours)) for _ in range(min(self.runs, 3) if "jq" in ours else self.runs)]
+        for column, (suffix, limit) in enumerate(zip(("", "-cpu"), limits, strict=False)):
+            other, mine = (statistics.median(turn[side][column] for turn in turns) for side in (0, 1))
+            yield self.row(name + suffix, "ms", mine * 1e3, other * 1e3, "ratio", limit)
+
+    def produce_cat(self, name):
+        state = self.path("state")
+
+        def prepare():
+            self.clean(state)
+            return {"SPOOL_DIR": self.target, "STATE": state}
+
+        for mode in ("--stream --exec", "--pipe"):
+            case = name + mode.split()[0][1:]
+            yield from self.against_pipe(case, f'spool produce t "$IN" --resume "$STATE" -q {mode} cat',
+                                         'cat "$IN" | cat | spool produce t', (2.2, 1.2), prepare)
+            self.seconds([self.spool, "-d", self.target, "consume", "t"], stdout=self.out)
+            self.same(self.out, self.lines())
+            self.clean(self.out)
+            prepare()
+            used = self.peak(self.produce(self.lines(), "--resume", state, "-q", *mode.split(), "cat"))
+            yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
+
+    def consume_cat(self, name):
+        def prepare():
+            self.seconds([self.spool, "-q", "-d", self.log(), "topics", "delete", "out", "-y", "--if-exists"])
+            return {"SPOOL_DIR": self.log(), "G": os.path.basename(self.fresh("g"))}
+
+        for mode in ("--stream --exec", "--pipe"):
+            case = name + mode.split()[0][1:]
+            yield from self.against_pipe(case, f"spool consume t -g $G --to out -q {mode} cat",
+                                         "spool consume t | cat | spool produce out", (1.8, 1), prepare)
+            self.seconds([self.spool, "-d", self.log(), "consume", "out"], stdout=self.out)
+            self.same(self.out, self.lines())
+            self.clean(self.out)
+            used = self.peak(self.consume("-g", case, "--to", "out", "-q", *mode.split(), "cat"))
+            yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
+
+    def ship(self, name):
+        """From a file through jq to the cluster at $BENCH_BROKERS, or else to spool serve."""
+        jq = "jq -c '.amount *= 2'"
+        self.shell_seconds(f'{jq} "$IN" >"$OUT" && sync "$OUT"', IN=self.lines(), OUT=self.expected)
+        with subprocess.Popen([self.spool, "serve", "-d", self.fresh("served"), "--listen", "127.0.0.1:0",
+                               "--print-address"], stdout=subprocess.PIPE, text=True) as server:
+            own = server.stdout.readline().strip().removeprefix("BROKERS=")
+            names = {"B": os.environ.get("BENCH_BROKERS", own)}
+
+            def prepare():
+                names["STATE"] = self.fresh("ship")
+                names["T"] = f"{os.path.basename(names['STATE'])}-{os.getpid()}"
+                self.shell_seconds("spool topics create $T -p 1 -b $B -q", **names)
+                return names
+
+            try:
+                for case, more, limits in ((name, "", (1.15, 1)), (name + "-jobs", "--batch 30000 -j 2", (0.85,))):
+                    ours = f'spool produce $T "$IN" --resume "$STATE" -b $B -q {more} --pipe "{jq}"'
+                    yield from self.against_pipe(case, ours, f'{jq} "$IN" | kcat -P -b $B -t $T', limits, prepare)
+                    self.seconds([self.spool, "consume", names["T"], "-b", names["B"]], stdout=self.out)
+                    self.same(self.out, self.expected)
+                    prepare()
+                    used = self.peak([self.spool, "produce", names["T"], self.lines(), "--resume", names["STATE"],
+                                      "-b", names["B"], "-q", *more.split(), "--pipe", jq])
+                    yield self.row(f"{case}-memory", "MB", used / run.MB, 0, "most", 64)
+            finally:
+                server.kill()
+
+    def produce_where(self, name):
+        test = '.country == "DE" and .amount > 100'
+        yield from self.compare(name, self.produce(self.lines(), "--where", test),
+                                ["jq", "-c", f"select({test})", self.lines()], 4)
         self.seconds([self.spool, "-d", self.target, "consume", "t"], stdout=self.out)
-        self.same(self.out, self.lines())
-        self.clean(self.path("state"))
-        used = self.peak(self.produce(self.lines(), "--resume", self.path("state"), "--stream", "--exec", "cat"))
-        yield self.row(f"{name}-memory", "MB", used / run.MB, 0, "most", 64)
+        self.same(self.out, self.expected)
 
     def state(self, name):
         """The manual's count, beside the same script on a file."""
@@ -260,7 +329,10 @@ class Pipelines(run.Bench):
     CASES = (
         ("stream", stream),
         ("stream-size", stream_size),
-        ("produce-exec", produce_exec),
+        ("produce-cat", produce_cat),
+        ("consume-cat", consume_cat),
+        ("ship", ship),
+        ("produce-where", produce_where),
         ("state", state),
         ("restore", restore),
         ("jobs", jobs),

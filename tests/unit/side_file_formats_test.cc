@@ -37,6 +37,27 @@ TEST(SideFileFormats, ReadsVersion1OfSealedResults) {
   EXPECT_EQ(found, std::vector<std::string>{"7 1 2 3 1700000000000 null=ok h=null"});
 }
 
+TEST(SideFileFormats, ReadsVersion2OfSealedResults) {
+  std::string bytes = "spool results 2\n";
+  ASSERT_TRUE(
+      decode_hex("2e000000000000000400000073241f94"
+                 "07000000000000000068e5cf8b010000010000000200000003000000"
+                 "feffffff0600000000000000",  // a block of lines
+                 bytes));
+  const TempDir dir;
+  const std::string path = join_path(dir.path(), "state.results");
+  spew(path, bytes + "ab\ncd\nnote");
+
+  HeldResults held(posix_fs(), path, "", [] { return Result<void>(); });
+  EXPECT_EQ(must(held.load()), "note");
+  std::string lines;
+  must(held.each([&](const QueuedHead& head, ProducerRecord& r) {
+    if (head.key_bytes == QueuedHead::kLines) lines += *r.value;
+    return Result<void>();
+  }));
+  EXPECT_EQ(lines, "ab\ncd\n");
+}
+
 class DirectoryStamp : public LogTest {};
 
 TEST_F(DirectoryStamp, Version1OfAnotherFileShowsACopy) {

@@ -26,13 +26,13 @@ class DirectoryTopicProducer final : public TopicProducer {
     if (batcher_.take_batch_done()) rotate();
     return added;
   }
-  std::optional<BatchBuilder::Taken> write_delimited(std::optional<TimestampMs> timestamp,
+  std::optional<BatchBuilder::Taken> write_delimited(PartitionId partition,
+                                                     std::optional<TimestampMs> timestamp,
                                                      std::string_view text, char delimiter,
                                                      std::size_t value_max,
                                                      const RecordOrigin& /*first*/) override {
-    const auto taken =
-        batcher_.add_delimited(batches_, partition_for(std::nullopt),
-                               timestamp.value_or(SystemClock().now()), text, delimiter, value_max);
+    const auto taken = batcher_.add_delimited(
+        batches_, partition, timestamp.value_or(SystemClock().now()), text, delimiter, value_max);
     if (batcher_.take_batch_done()) rotate();
     return taken;
   }

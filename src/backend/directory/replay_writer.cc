@@ -79,7 +79,8 @@ class ReplayWriter::Topic final : public TopicProducer {
     return owner_.grown(*this, partition, *slot, before);
   }
 
-  std::optional<BatchBuilder::Taken> write_delimited(std::optional<TimestampMs> timestamp,
+  std::optional<BatchBuilder::Taken> write_delimited(PartitionId partition,
+                                                     std::optional<TimestampMs> timestamp,
                                                      std::string_view text, char delimiter,
                                                      std::size_t value_max,
                                                      const RecordOrigin& first) override {
@@ -89,7 +90,6 @@ class ReplayWriter::Topic final : public TopicProducer {
     if (batch_bytes < 4 * kRecordOverhead || text.find(delimiter) > value_max ||
         (owner_.tail_ && owner_.tail_->is_ahead(first)))
       return BatchBuilder::Taken{};
-    const PartitionId partition = partition_for(std::nullopt);
     BatchBuilder::Taken taken;
     const auto add_all = [&]() -> Result<void> {
       TRY_ASSIGN(Slot* const slot, owner_.slot_for(*this, partition, first, 0));

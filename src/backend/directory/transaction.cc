@@ -154,7 +154,10 @@ Result<void> Transaction::each_stamped(
   // By lane: where the limit of open files is small, each partition is opened once.
   return held_.each(HeldBatches::Order::kByLane, [&](std::size_t number, MutableBytes batch) {
     Lane& lane = lanes_[number];
-    set_producer(batch, producer_.id, producer_.epoch, lane.sequence);
+    // Not set_producer(), which would compute the CRC a second time.
+    store_be<std::int64_t>(batch.data() + batch_field::kProducerId, producer_.id);
+    store_be<std::int16_t>(batch.data() + batch_field::kProducerEpoch, producer_.epoch);
+    store_be<std::int32_t>(batch.data() + batch_field::kBaseSequence, lane.sequence);
     set_transactional(batch);
     lane.sequence =
         Producers::sequence_after(lane.sequence, BatchHeader::decode(batch.data()).count);

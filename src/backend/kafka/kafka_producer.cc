@@ -115,7 +115,8 @@ class KafkaProducer::Topic final : public TopicProducer {
     return added;
   }
 
-  std::optional<BatchBuilder::Taken> write_delimited(std::optional<TimestampMs> timestamp,
+  std::optional<BatchBuilder::Taken> write_delimited(PartitionId partition,
+                                                     std::optional<TimestampMs> timestamp,
                                                      std::string_view text, char delimiter,
                                                      std::size_t value_max,
                                                      const RecordOrigin& first) override {
@@ -123,7 +124,6 @@ class KafkaProducer::Topic final : public TopicProducer {
     // librdkafka's batch call takes no timestamps.
     if (options_.transactional || (!owner_.native_only_ && (timestamp || owner_.resume_)))
       return BatchBuilder::Taken{};
-    const PartitionId partition = partition_for(std::nullopt);
     const auto taken =
         native_ != nullptr
             ? owner_.native_->add_delimited(*native_, partition,

@@ -35,4 +35,7 @@ struct CsvOptions {
 [[nodiscard]] std::unique_ptr<RecordReader> read_csv_objects(CsvOptions options, InputMark from,
                                                              std::string_view dialect);
 
+/// The start of a text that has only rows, so that its header is taken from the dialect.
+inline constexpr InputMark kAfterCsvHeader{0, 2};
+
 }  // namespace spool

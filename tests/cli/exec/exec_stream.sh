@@ -50,7 +50,7 @@ check() {
 		name=miscount$(echo "$command" | cksum | cut -d ' ' -f 1)
 		stream "$name" "$command" in --to "$name"
 		expect_status 1
-		expect_err_has 'than it was given records' --batch
+		expect_err_has 'than it was given records' --pipe
 		spool consume "$name" -K: >got
 		head -n "$(wc -l <got)" input | cmp - got
 		uncommitted "$name" $((20000 - $(wc -l <got)))
@@ -101,7 +101,7 @@ check
 	echo a:1
 	seq -f 'e:%01000g' 3000
 } | spool produce skewed -K:
-stream skewed 'sed s/x/y/' skewed -j 2
+stream skewed 'sed s/x/y/' skewed -j 2 -q
 expect_ok
 spool consume skewed | cmp - out
 

@@ -73,7 +73,10 @@ Plan Plan::draw(World& world) {
   out.follow_percent = 50 * world.pick(0, 2);
   out.resends = world.chance(50);
   if (out.job != Job::kConsume && world.chance(30))
-    out.program = world.chance(60) ? Program::kStream : Program::kBatches;
+    out.program = world.chance(40)   ? Program::kStream
+                  : world.chance(35) ? Program::kBatches
+                                     : Program::kPipe;
+  if (out.job == Job::kConsume && world.chance(40)) out.program = Program::kPipe;
   // Without the count, the target is the evidence.
   out.short_timeout = out.cluster && world.chance(25) &&
                       !out.faults.any(Fault::kWriteOnly, Fault::kTrimTarget, Fault::kCompactTarget);
@@ -95,7 +98,7 @@ std::vector<std::string> Plan::options(World& world, bool follow) const {
       add("-t", kTargetTopic, "--resume", kStateFile);
       add(cluster ? "-b" : "-d", cluster ? bootstrap : target_dir);
       if (keyed) add("-K", ":");
-      if (paced) add("--rate", "10");
+      if (paced && program != Program::kPipe) add("--rate", "10");
       if (world.chance(30)) add("--batch-bytes", "1024");
       break;
     case Job::kReplay:
@@ -112,7 +115,11 @@ std::vector<std::string> Plan::options(World& world, bool follow) const {
   if (program == Program::kStream) add("--stream");
   if (program == Program::kBatches) add("--batch", world.chance(50) ? "1" : "5");
   if (program == Program::kBatches && job == Job::kReplay && keyed) add("-J");
-  if (program != Program::kNone && world.chance(30)) add("-j", "3");
+  if (program == Program::kPipe && job != Job::kProduce) add("-J");
+  if (program != Program::kNone && world.chance(30)) {
+    add("-j", "3");
+    if (program == Program::kPipe) add("--batch", "7");
+  }
   if (short_timeout) add("-X", "transaction.timeout.ms=20000");
   if (filtered) add("--grep", kSelected);
   if (follow) add("-f");

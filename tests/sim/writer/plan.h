@@ -63,7 +63,7 @@ struct Plan {
   std::string target_dir = kSourceDir;
   int streams = 1;  ///< files, or partitions of the source
   int target_partitions = 1;
-  enum class Program : std::uint8_t { kNone, kStream, kBatches };
+  enum class Program : std::uint8_t { kNone, kStream, kBatches, kPipe };
   Program program = Program::kNone;  ///< it appends kNonce and a random number to each value
   bool keyed = false;
   bool filtered = false;

@@ -124,6 +124,9 @@ void Schedule::watch_follower(std::int64_t patience_ms) {
 }
 
 int Schedule::execute(std::vector<std::string> words) {
+  habits_.piped = plan_.program == Plan::Program::kPipe;
+  if (habits_.piped)
+    habits_.slowest_ms = std::min(habits_.slowest_ms, 200);  // a run has all records
   if (plan_.program != Plan::Program::kNone)
     std::ranges::copy(habits_.options(false), std::back_inserter(words));
   const auto add_nonce = [this](std::string line) -> std::optional<std::string> {
@@ -135,6 +138,7 @@ int Schedule::execute(std::vector<std::string> words) {
   };
   return run_spool(world_, plan_.job_name(), words, [&](Common& common) {
     account_ = common.account;
+    if (habits_.piped && world_.chance(70)) common.part_bytes = world_.pick<std::size_t>(100, 1000);
     common.transport = network_ ? &*network_ : nullptr;
     common.make_process = [&] {
       return make_worker(world_, habits_,
@@ -287,7 +291,10 @@ Outcome run_schedule(std::uint64_t seed, bool trace, const std::string& folder) 
   World world(seed, trace);
   const Plan plan = Plan::draw(world);
   Outcome out;
-  out.job = plan.job_name() + (plan.program != Plan::Program::kNone ? " --exec" : "") +
+  out.job = plan.job_name() +
+            (plan.program == Plan::Program::kPipe   ? " --pipe"
+             : plan.program != Plan::Program::kNone ? " --exec"
+                                                    : "") +
             (plan.cluster ? " into a cluster" : " into a directory");
   world.trace("{}, with:{}", out.job, plan.faults.text());
   try {

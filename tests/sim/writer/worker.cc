@@ -82,6 +82,7 @@ class Worker final : public Process {
     world_.trace("a worker exits with {} after {} records", status, done_);
   }
   void answer(const std::string& line) {
+    if (habits_.piped) world_.note_progress();
     const std::size_t tag = habits_.tagged ? line.find('\t') + 1 : 0;
     if (++done_ == accident_at_) {
       hangs_ = world_.chance(30);
@@ -157,6 +158,11 @@ std::vector<std::string> Habits::options(bool dead_letters) const {
   std::vector<std::string> out{
       "--exec",    "simulated", "--exec-timeout", "10m",
       "--retries", "100",       "--retry-on",     std::to_string(kOutageStatus)};
+  if (piped) {
+    out[0] = "--pipe";
+    // Without retries, the input is not kept first.
+    if (accident_percent == 0 && outage_until_ms == 0) out.resize(4);
+  }
   if (dead_letters)
     out.insert(out.end(), {"--dead-letter", kDeadTopic, "--reject-on", std::to_string(kBadStatus)});
   if (tagged) out.emplace_back("--tagged");

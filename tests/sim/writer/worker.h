@@ -16,6 +16,7 @@ namespace spool::sim {
 inline const std::string kDeadTopic = "dead";
 
 struct Habits {
+  bool piped = false;
   bool tagged = false;
   bool reorders = false;  ///< works on all that it has read at once
   bool greets = false;
@@ -28,7 +29,7 @@ struct Habits {
   [[nodiscard]] static Habits draw(World& world);
   /// Without those that only --stream allows, or only its tags.
   [[nodiscard]] Habits fit_for(bool stream, bool tags) const;
-  /// --exec, and what lets spool outlast these habits.
+  /// --exec or --pipe, and what lets spool outlast these habits.
   [[nodiscard]] std::vector<std::string> options(bool dead_letters) const;
 };
 

@@ -16,6 +16,7 @@ class Queue {
       grow();
       const World::Exit exit =
           world_.run({kills > 0 ? world_.pick(1, 300) : 0, 0}, [this] { return consume(); });
+      was_killed_ = was_killed_ || exit.killed;
       judge(!exit.killed && !misleads);
       if (exit.killed) continue;
       if (exit.status != status::kOk &&
@@ -44,10 +45,15 @@ class Queue {
     std::vector<std::string> words = habits_.options(true);
     for (const std::string& word : {std::string("-d"), kSourceDir, kSourceTopic})
       words.push_back(word);
-    words.insert(words.end(),
-                 {"-g", "g", "--to", kTargetTopic, "--stream", "-j", std::to_string(jobs_)});
+    words.insert(words.end(), {"--stream", "-j", std::to_string(jobs_)});
+    if (replays_) {
+      words.insert(words.end(),
+                   {"--to-topic", kTargetTopic, "--resume", kStateFile, "--speed", "max"});
+    } else {
+      words.insert(words.end(), {"-g", "g", "--to", kTargetTopic});
+    }
     if (limits_failures_) words.insert(words.end(), {"--max-failures", "50"});
-    return run_spool(world_, "consume", words, [this](Common& common) {
+    return run_spool(world_, replays_ ? "replay" : "consume", words, [this](Common& common) {
       common.make_process = [this] {
         return make_worker(world_, habits_, [](const JobVariables& /*variables*/) {
           return Logic{[](const std::string& line) -> std::optional<std::string> {
@@ -69,8 +75,11 @@ class Queue {
         throw Broken{r.key + " is repeated or out of order"};
       seen.insert(r.key);
     }
+    // Those of replay stay at the source, and so are not in the results' commit.
+    const bool may_repeat = replays_ && was_killed_;
     for (const Record& r : dead_.history(0))
-      if (r.value != values_.at(r.key) || r.value == r.key || !seen.insert(r.key).second)
+      if (r.value != values_.at(r.key) || r.value == r.key ||
+          (!seen.insert(r.key).second && !may_repeat))
         throw Broken{r.key + " is a wrong or repeated dead letter"};
     for (const auto& [key, value] : values_)
       if (complete && !seen.contains(key)) throw Broken{key + " is lost"};
@@ -82,6 +91,8 @@ class Queue {
   const int jobs_ = world_.chance(70) ? 1 : 3;
   const int bad_percent_ = world_.chance(50) ? 0 : 8;
   const bool limits_failures_ = world_.chance(50);
+  const bool replays_ = world_.chance(35);
+  bool was_killed_ = false;
   DirectoryTopic in_{world_, kSourceDir, kSourceTopic, partitions_, false};
   DirectoryTopic out_{world_, kSourceDir, kTargetTopic, 1, false};
   DirectoryTopic dead_{world_, kSourceDir, kDeadTopic, 1, false};

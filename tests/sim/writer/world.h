@@ -90,6 +90,8 @@ class World final : public SimulatedTime {
 
   test::MemDisk disk;
   Faults injected;
+  /// A program has done some work, so the command that waits for it does not oversleep.
+  void note_progress() { idle_waits_ = 0; }
 
  private:
   enum class Process : std::uint8_t { kNone, kAlive, kDead };

@@ -13,13 +13,13 @@
 #include "pipeline/command.h"
 #include "pipeline/crash_count.h"
 #include "pipeline/job_log.h"
+#include "pipeline/program_state.h"
 #include "pipeline/results.h"
+#include "pipeline/runner.h"
 #include "pipeline/stream_answers.h"
 #include "pipeline/stream_run.h"
 #include "pipeline/stream_steering.h"
 #include "pipeline/stream_trials.h"
-#include "reading/record_output.h"
-#include "reading/sink.h"
 
 namespace spool {
 namespace {
@@ -32,27 +32,31 @@ constexpr std::size_t kLetterBytesMax = std::size_t{4} << 20;
 constexpr std::int64_t kProbeMs = 500;
 constexpr std::int64_t kProbeEndMs = 10'000;
 
-class StreamSink final : public Sink {
+class StreamRunner final : public Runner {
  public:
-  StreamSink(SinkContext& context, Backend& backend);
+  explicit StreamRunner(RunnerContext& context);
 
-  bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
-  bool reject(ConsumedPartition& p, const Error& why) override {
-    return take_unsent(p, {why.message()});
+  bool take(const InputRecord& record) override;
+  void reject(const InputRecord& record, const Failure& why) override;
+  std::int64_t lines_wanted() const override {
+    const bool singly =
+        options_.tagged || options_.jobs > 1 || options_.dead_letter || options_.joblog;
+    if (singly) return 0;
+    // A block must not overfill the transaction of a slow link.
+    return results_.bytes_max() < kWidePipesBytes ? 0 : allowed_ - sent_;
   }
-  bool accepts(const ConsumedPartition& p) const override {
-    return sent_ < allowed_ && may_send(p.id) && has_room();
-  }
+  void take_lines(const InputLines& lines) override;
+  bool accepts(int id) const override { return sent_ < allowed_ && may_send(id) && has_room(); }
   bool busy(int id) const override {
     return (lanes_.contains(id) && !answers_.blocked()) || results_.has(id);
   }
   bool idle() const override {
     return results_.empty() && lanes_.empty() && phase_ != Phase::kProbing &&
-           !((run_ || results_.holds_back()) && context_.input_ended());
+           !((run_ || results_.holds_back()) && context_.input.ended());
   }
   bool working() const override {
     return !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing ||
-           (sent_ > 0 && (context_.has_input() || run_->closing()));
+           (sent_ > 0 && (context_.input.has_records() || run_->closing()));
   }
   Result<void> settle() override;
   Result<void> poll() override;
@@ -77,7 +81,7 @@ class StreamSink final : public Sink {
   struct Letter {
     std::int64_t after = 0;  ///< so many sent records of the window precede it
     bool was_sent = false;
-    Results::DeadLetter letter;
+    Results::Failed letter;
   };
   /// A record that has failed alone. It holds up its partition until `due_ms`.
   struct Retry {
@@ -99,7 +103,7 @@ class StreamSink final : public Sink {
     return letter_bytes_ < kLetterBytesMax && !results_.fills_link() && (!run_ || run_->has_room());
   }
   bool has_input() const;
-  bool reads() const { return !context_.output.congested(); }
+  bool reads() const { return context_.printed == nullptr || !context_.printed->congested(); }
   std::int64_t attempt() const;
   Lane& lane_of(int id) {
     return last_lane_.first == id ? *last_lane_.second
@@ -110,8 +114,9 @@ class StreamSink final : public Sink {
     run_.reset();
     phase_ = Phase::kIdle;
   }
-  void take(ConsumedPartition& p);
-  bool take_unsent(ConsumedPartition& p, Failure failure);
+  void add_to_window(int id, const TopicPartition& at, Offset first, std::int64_t count);
+  void prepare_send(int id, const TopicPartition& at, Offset first, std::int64_t count);
+  Result<LineSpan> take_answers(const StreamRun::Sent& sent, std::string_view text);
   Result<void> take_answer(const StreamRun::Sent& sent, std::string_view answer);
   Result<void> stage_letters();
   Result<void> commit();
@@ -130,9 +135,9 @@ class StreamSink final : public Sink {
   Error miscounted(const std::string& what) const;
   std::string uncommitted() const;
 
-  SinkContext& context_;
+  RunnerContext& context_;
   const GroupOptions& options_;
-  CommandRunner runner_;
+  CommandLauncher launcher_;
   Results results_;
   CrashCount crashes_;
   JobLog log_;
@@ -161,119 +166,139 @@ class StreamSink final : public Sink {
   std::int64_t probed_lines_ = 0;  ///< that the command had printed for its input; 0 before a probe
   bool restart_ = false;
   bool told_restarts_ = false;
+  bool has_ended_once_ = false;  ///< a command has answered all its records, and has exited
+  bool told_forgetting_ = false;
   bool finishing_ = false;
   Result<void> refusal_;
 };
 
-StreamSink::StreamSink(SinkContext& context, Backend& backend)
+StreamRunner::StreamRunner(RunnerContext& context)
     : context_(context),
-      options_(context.options.group),
-      runner_(options_, context.common, backend.scratch_dir()),
-      results_(context, backend),
+      options_(context.rules.options),
+      launcher_(options_, context.common, context.scratch_dir),
+      results_(context),
       crashes_(context),
       log_(context.account(), context.common.say),
       answers_(context, results_),
-      trials_(options_.tagged),
-      steering_({options_.jobs.value_or(1), options_.tagged, context.options.follow,
+      trials_(options_.tagged, context.rules.follows),
+      steering_({options_.jobs.value_or(1), options_.tagged, context.rules.is_live,
                  options_.exec_timeout_ms, [&context](const std::string& text, bool warning) {
                    if (warning || !context.common.quiet) context.common.say(text);
                  }}) {
   reopen();
 }
 
-Result<void> StreamSink::settle() {
+Result<void> StreamRunner::settle() {
   TRY(log_.open(options_.joblog));
   TRY(results_.settle());
   return answers_.open();
 }
 
-bool StreamSink::has_input() const {
-  return !context_.counted() &&
-         std::ranges::any_of(context_.subscription.partitions(), [&](const ConsumedPartition& p) {
-           return p.has_records() && may_send(p.id);
-         });
+bool StreamRunner::has_input() const {
+  return context_.input.has_records([this](int id) { return may_send(id); });
 }
 
-std::int64_t StreamSink::attempt() const {
+std::int64_t StreamRunner::attempt() const {
   const auto retry = retries_.find(only_lane_.value_or(-1));
   return retry == retries_.end() ? 1 : retry->second.attempts.failures + 1;
 }
 
-void StreamSink::begin_run() {
+void StreamRunner::begin_run() {
   CHECK(phase_ == Phase::kIdle && !run_ && sent_ == 0);
-  run_.emplace(StreamRun::Options{
-      std::bind_front(&CommandRunner::make, &runner_),
-      static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)), answers_.delimiter,
-      options_.tagged, options_.dead_letter && options_.to, attempt()});
+  run_.emplace(
+      StreamRun::Options{std::bind_front(&CommandLauncher::make, &launcher_),
+                         static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)),
+                         answers_.delimiter, options_.tagged, options_.dead_letter && options_.to,
+                         attempt(), std::bind_front(&StreamRunner::take_answers, this)});
   phase_ = options_.dead_letter ? Phase::kAdmitting : Phase::kRunning;
   steering_.begin_run(run_ms_ = steady_ms());
   first_line_ms_.reset();
   sent_before_ = 0;
 }
 
-/// Adds the partition's current record to the window.
-void StreamSink::take(ConsumedPartition& p) {
-  if (taken_++ == 0) steering_.begin_window(steady_ms());
-  if (last_lane_.first != p.id) {
-    const auto [lane, added] = lanes_.try_emplace(p.id, Lane{p.at(), p.record().offset});
-    last_lane_ = {p.id, &lane->second};
+void StreamRunner::add_to_window(int id, const TopicPartition& at, Offset first,
+                                 std::int64_t count) {
+  if (taken_ == 0) steering_.begin_window(steady_ms());
+  if (last_lane_.first != id) {
+    const auto [lane, added] = lanes_.try_emplace(id, Lane{at, first});
+    last_lane_ = {id, &lane->second};
     if (added && options_.dead_letter && phase_ == Phase::kRunning) phase_ = Phase::kAdmitting;
   }
-  ++last_lane_.second->taken;
-  ++context_.records;
-  p.delivered = p.record().offset + 1;
+  taken_ += count;
+  last_lane_.second->taken += count;
 }
 
-bool StreamSink::take_unsent(ConsumedPartition& p, Failure failure) {
-  take(p);
-  letters_.push_back({sent_, false, {p.id, p.at(), {p.record(), true}, std::move(failure)}});
+void StreamRunner::reject(const InputRecord& record, const Failure& why) {
+  add_to_window(record.id, record.at, record.stored.offset, 1);
+  letters_.push_back({sent_, false, {record.id, record.at, {record.stored, true}, why}});
   letter_bytes_ += sizeof(Letter) + letters_.back().letter.record.bytes();
-  return true;
 }
 
-bool StreamSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) {
+/// Before records are added to the run.
+void StreamRunner::prepare_send(int id, const TopicPartition& at, Offset first,
+                                std::int64_t count) {
+  if (!run_) {
+    if (has_ended_once_ && !options_.state && !std::exchange(told_forgetting_, true))
+      context_.notice(
+          fmt::format("--stream: the command is started again at {}, and forgets the earlier "
+                      "records; if it keeps a header or a total, use --pipe{}",
+                      context_.place(at, first), context_.rules.follows ? " without -f" : ""));
+    begin_run();
+  }
+  if (sent_ == answered_) steering_.begin_round(steady_ms());
+  add_to_window(id, at, first, count);
+  if (sent_ == 0 && crashes_.suspects(id)) only_lane_ = id;
+  sent_ += count;
+}
+
+bool StreamRunner::take(const InputRecord& record) {
+  const Offset offset = record.stored.offset;
+  const auto set_aside = [&](const Failure& why) {
+    reject(record, why);
+    return true;
+  };
   if (only_lane_) {
-    const auto retry = retries_.find(p.id);
-    if (retry != retries_.end() && retry->second.condemned &&
-        retry->second.offset == record.offset) {
+    const auto retry = retries_.find(record.id);
+    if (retry != retries_.end() && retry->second.condemned && retry->second.offset == offset) {
       allowed_ = 0;  // it is committed first
-      return take_unsent(p, *retry->second.condemned);
+      return set_aside(*retry->second.condemned);
     }
   }
   if (options_.dead_letter)
-    if (const auto refusal = results_.refusal(p)) return reject(p, *refusal);
-  if (!run_) begin_run();
-  std::string& input = run_->input_for(p.record());
-  const std::size_t before = input.size();
-  if (context_.printer.plain() && record.value) {
-    input.append(*record.value) += answers_.delimiter.front();
-  } else {
-    context_.printer.print(record_context(p, record, context_.records + 1), input);
-  }
-  if (const auto fits = answers_.check(record, std::string_view(input).substr(before)); !fits) {
-    // Without a delimiter at all, the format is wrong and not the record.
-    const bool is_records = input.find(answers_.delimiter, before) != std::string::npos;
-    run_->take_back();
-    if (sent_before_ + sent_ == 0) drop_run();
-    if (options_.dead_letter && is_records)
-      return take_unsent(p, {"--stream: " + fits.error().context});
-    refusal_ =
-        fail(Errc::kInvalid, fmt::format("--stream: {}: {}", context_.place(p.at(), record.offset),
-                                         fits.error().context));
+    if (const auto refusal = results_.refusal(record)) return set_aside(*refusal);
+  if (const auto fits = answers_.check(record); !fits) {
+    if (options_.dead_letter && is_bad_record(fits.error()))
+      return set_aside({"--stream: " + fits.error().context});
+    refusal_ = fail(
+        Errc::kInvalid,
+        fmt::format("--stream: {}: {}", context_.place(record.at, offset), fits.error().context));
     return false;
   }
-  if (record.key) results_.warn_if_split(p.at(), record);
-  if (sent_ == answered_) steering_.begin_round(steady_ms());
-  take(p);
-  if (sent_++ == 0) {
-    first_.emplace(First{p.id, {p.record(), false}, steady_ms()});
-    if (crashes_.suspects(p.id)) only_lane_ = p.id;
-  }
-  run_->add(p.id, p.at().partition, p.record());
+  if (record.shown_key) results_.records.warn_if_split(record, false);
+  if (sent_ == 0) first_.emplace(First{record.id, {record.stored, false}, steady_ms()});
+  prepare_send(record.id, record.at, offset, 1);
+  run_->add(record);
   return true;
 }
 
-Result<void> StreamSink::take_answer(const StreamRun::Sent& sent, std::string_view answer) {
+void StreamRunner::take_lines(const InputLines& lines) {
+  if (sent_ == 0) first_.emplace(First{lines.id, {lines.first, lines.timestamp}, steady_ms()});
+  prepare_send(lines.id, lines.at, lines.first, lines.count);
+  run_->add(lines);
+}
+
+Result<LineSpan> StreamRunner::take_answers(const StreamRun::Sent& sent, std::string_view text) {
+  auto lines = answers_.take_lines(sent, text);
+  if (!lines) lines.error().context += "; " + uncommitted();
+  if (!lines || lines->count == 0) return lines;
+  Lane& lane = lane_of(sent.lane);
+  lane.next = sent.record.offset + lines->count;
+  lane.done += lines->count;
+  answered_ += lines->count;
+  return lines;
+}
+
+Result<void> StreamRunner::take_answer(const StreamRun::Sent& sent, std::string_view answer) {
   Lane& lane = lane_of(sent.lane);
   if (log_.logs())
     log_.add({attempt(), &lane.at, sent.record.offset, {}, sent.record.key}, 1, 0, sent.sent_ms);
@@ -284,8 +309,7 @@ Result<void> StreamSink::take_answer(const StreamRun::Sent& sent, std::string_vi
   } else if (options_.dead_letter && options_.to && is_bad_record(taken.error())) {
     const Failure failure{"--stream: the answer: " + taken.error().message(), {}, attempt()};
     // The program remembers an update that will not be stored, so it must start again.
-    restart_ = options_.state &&
-               results_.refuse(lane.at, sent.record.offset, {Errc::kInvalid, 0, failure.text});
+    restart_ = options_.state && results_.refuse(lane.at, sent.record.offset, failure.text);
     if (restart_) return taken;
     letters_.push_back({answered_, true, {sent.lane, lane.at, sent.record, failure}});
     letter_bytes_ += sizeof(Letter) + sent.record.bytes();
@@ -301,7 +325,7 @@ Result<void> StreamSink::take_answer(const StreamRun::Sent& sent, std::string_vi
 }
 
 /// "t-0 is not committed from offset 5", for a message.
-std::string StreamSink::uncommitted() const {
+std::string StreamRunner::uncommitted() const {
   if (phase_ == Phase::kProbing) return "none of its answers is committed";
   if (lanes_.empty()) return "all records are committed";
   const Lane& lane = lanes_.begin()->second;
@@ -309,24 +333,23 @@ std::string StreamSink::uncommitted() const {
          (lanes_.size() > 1 ? ", nor are other partitions" : "");
 }
 
-Error StreamSink::miscounted(const std::string& what) const {
-  return {
-      Errc::kCancelled, 0,
-      fmt::format("--stream: {}; {}. {}", what, uncommitted(),
-                  options_.tagged
-                      ? "Answer each record with its number and a tab, then the result if any"
-                      : "Print one line for each record, an empty one for no result, or use "
-                        "--batch for a filter such as grep, or --tagged. jq prints nothing for "
-                        "a blank line, and to stop at a filter error it needs -n 'inputs | ...'")};
+Error StreamRunner::miscounted(const std::string& what) const {
+  return {Errc::kCancelled, 0,
+          fmt::format("--stream: {}; {}. {}", what, uncommitted(),
+                      options_.tagged
+                          ? "Answer each record with its number and a tab, then the result if any"
+                          : "Print one line for each record, and an empty one for no result. For a "
+                            "filter such as grep, jq's select() or a CSV reader, use --pipe CMD in "
+                            "place of --stream --exec CMD")};
 }
 
 /// Forgets the run and the window, whose records are read again.
-void StreamSink::start_over() {
+void StreamRunner::start_over() {
   drop_run();
   if (results_.accepts()) results_.discard();
   for (const auto& [id, lane] : std::exchange(lanes_, {})) {
-    context_.give_back(lane.taken);
-    context_.subscription.rewind(id, lane.first);
+    context_.input.give_back(lane.taken);
+    context_.input.rewind(id, lane.first);
   }
   last_lane_ = {-1, nullptr};
   taken_ = sent_ = answered_ = 0;
@@ -335,7 +358,7 @@ void StreamSink::start_over() {
 }
 
 /// Hands over the dead letters that no unanswered record precedes, in their order among the rest.
-Result<void> StreamSink::stage_letters() {
+Result<void> StreamRunner::stage_letters() {
   std::ranges::stable_sort(letters_, {},
                            [](const Letter& l) { return std::pair(l.after, l.was_sent); });
   std::int64_t passed = 0;
@@ -357,11 +380,11 @@ Result<void> StreamSink::stage_letters() {
 }
 
 /// The answered part of the window, which without tags is all of it.
-Result<void> StreamSink::commit() {
+Result<void> StreamRunner::commit() {
   CHECK(options_.tagged || answered_ == sent_);
   if (const auto staged = stage_letters(); !staged) return results_.spoil(staged.error());
   for (auto& [id, lane] : lanes_) {
-    if (lane.done > 0) results_.complete(id, lane.next, lane.done);
+    if (lane.done > 0) results_.complete(id, lane.at, lane.next, lane.done);
     lane.first = std::max(lane.first, lane.next);
     lane.taken -= lane.done;
     taken_ -= std::exchange(lane.done, 0);
@@ -379,7 +402,7 @@ Result<void> StreamSink::commit() {
   return results_.commit();
 }
 
-Result<void> StreamSink::on_failure(const CommandEnd& end) {
+Result<void> StreamRunner::on_failure(const CommandEnd& end) {
   const Outcome outcome = outcome_of(end, options_, context_.stopping() || finishing_);
   const bool alone = sent_ == 1;
   Retry retry{alone ? first_->record.offset : Offset()};
@@ -417,7 +440,7 @@ Result<void> StreamSink::on_failure(const CommandEnd& end) {
   return {};
 }
 
-Result<void> StreamSink::on_end() {
+Result<void> StreamRunner::on_end() {
   if (only_lane_) crashes_.survived(*only_lane_, sent_);
   const CommandEnd end = run_->failure().value_or(CommandEnd());
   const bool failed = end.status != 0 || end.interrupted;
@@ -427,11 +450,14 @@ Result<void> StreamSink::on_end() {
   Result<void> done;
   if (failed) {
     done = on_failure(end);
+  } else if (!trials_.verified() && run_->has_spare_output()) {
+    return fail(miscounted("the command printed more lines than it was given records"));
   } else if (!trials_.verified() && answered_ > 0 && probed_lines_ == 0 && !finishing_ &&
-             (answered_ < sent_ || !run_->has_read_all())) {
+             (answered_ < sent_ || !run_->has_read_all() || run_->failure())) {
     begin_probe();  // a greeting would make up for the first record that it left
   } else if (answered_ == sent_) {
     trials_.passed(sent_ + sent_before_);
+    has_ended_once_ = true;
     drop_run();
     done = commit();
   } else {
@@ -450,9 +476,9 @@ Result<void> StreamSink::on_end() {
 }
 
 /// Commits the marks of the CrashCount before the command sees the records.
-Result<void> StreamSink::admit() {
+Result<void> StreamRunner::admit() {
   for (const auto& [id, lane] : lanes_) {
-    TRY_ASSIGN(const bool entered, crashes_.enter(*context_.subscription.find(id)));
+    TRY_ASSIGN(const bool entered, crashes_.enter(id));
     if (!entered) return {};
   }
   const auto suspect =
@@ -466,8 +492,7 @@ Result<void> StreamSink::admit() {
       return {};
     }
     TRY_ASSIGN(const auto verdict,
-               crashes_.begin(*context_.subscription.find(id), suspect->second.first, sent_,
-                              results_.holds_back()));
+               crashes_.begin(id, suspect->second.first, sent_, results_.holds_back()));
     if (verdict == CrashCount::Verdict::kDeadLetter) {
       retries_.insert_or_assign(id, Retry{first_->record.offset, {}, 0, CrashCount::crash()});
       start_over();
@@ -481,7 +506,7 @@ Result<void> StreamSink::admit() {
   return {};
 }
 
-StreamSteering::Sight StreamSink::sight(bool delivered) {
+StreamSteering::Sight StreamRunner::sight(bool delivered) {
   StreamSteering::Sight s{taken_,     sent_,      answered_, reads(), run_->has_read_all(),
                           has_room(), has_input()};
   const auto trial = trials_.trial();
@@ -492,27 +517,26 @@ StreamSteering::Sight StreamSink::sight(bool delivered) {
   s.is_trial = trial.has_value();
   s.verified = trials_.verified();
   s.stays_open = trials_.stays_open() && !finishing_;
-  s.must_end = finishing_ || context_.input_ended() || retry_due ||
+  s.must_end = finishing_ || context_.input.ended() || retry_due ||
                sent_before_ + sent_ >= trial.value_or(trials_.lifetime()) ||
                ((trial || only_lane_) && (!s.has_input || !s.has_room));
-  s.revoked = std::ranges::any_of(lanes_, [&](const auto& lane) {
-    return context_.subscription.find(lane.first)->state == ConsumedPartition::State::kRevoking;
-  });
-  s.pressed = (context_.pressed && !s.has_input) || results_.fills_link();
+  s.revoked = std::ranges::any_of(
+      lanes_, [&](const auto& lane) { return context_.input.find(lane.first)->revoking; });
+  s.pressed = (context_.input.pressed() && !s.has_input) || results_.fills_link();
   s.delivered = delivered;
   s.commit_due = results_.due();
   s.reads_ahead = [this] { return run_->reads_ahead(); };
   return s;
 }
 
-Result<void> StreamSink::steer(bool delivered) {
+Result<void> StreamRunner::steer(bool delivered) {
   using Step = StreamSteering::Step;
   if ((steering_.is_fast() || run_->answers() > kFastAnswers) &&
       results_.bytes_max() >= kWidePipesBytes)
     run_->widen_pipes();
   const StreamSteering::Sight seen = sight(delivered);
   const Step step = steering_.steer(seen, steady_ms());
-  if (step == Step::kClose && seen.pressed && !seen.must_end &&
+  if (step == Step::kClose && seen.pressed && seen.verified && !seen.must_end &&
       !std::exchange(told_restarts_, true))
     context_.notice(
         "--stream: the command holds back or omits answers, so it is restarted for each commit; "
@@ -529,13 +553,14 @@ Result<void> StreamSink::steer(bool delivered) {
   if (step == Step::kCommit || step == Step::kYield) TRY(commit());
   if (step == Step::kYield && results_.empty()) {
     trials_.passed(sent_before_);
+    has_ended_once_ = true;
     start_over();
     only_lane_.reset();
   }
   return {};
 }
 
-void StreamSink::begin_probe() {
+void StreamRunner::begin_probe() {
   probed_lines_ = answered_;
   const std::int64_t wait_ms = kProbeMs + 2 * first_line_ms_.value_or(0);
   start_over();
@@ -545,7 +570,7 @@ void StreamSink::begin_probe() {
   phase_ = Phase::kProbing;
 }
 
-Result<void> StreamSink::probe() {
+Result<void> StreamRunner::probe() {
   TRY(run_->pump([](const auto& /*sent*/, std::string_view /*answer*/) { return Result<void>(); }));
   // A greeting may be buffered until the end. But a loop that ignores the end of its input prints
   // all its lines then.
@@ -563,12 +588,13 @@ Result<void> StreamSink::probe() {
   return {};
 }
 
-Result<void> StreamSink::pump() {
+Result<void> StreamRunner::pump() {
   const std::int64_t before = run_->answers();
-  const StreamRun::OnAnswer on_answer = std::bind_front(&StreamSink::take_answer, this);
+  const StreamRun::OnAnswer on_answer = std::bind_front(&StreamRunner::take_answer, this);
   const auto pumped = run_->pump(reads() ? on_answer : nullptr);
   if (run_->answers() != before) {
-    steering_.heard(context_.activity_ms = steady_ms());
+    steering_.heard(steady_ms());
+    context_.input.note_activity();
     if (!first_line_ms_) first_line_ms_ = steady_ms() - run_ms_;
   }
   if (std::exchange(restart_, false)) {
@@ -589,10 +615,10 @@ Result<void> StreamSink::pump() {
 }
 
 /// Between runs: a retry that is due gets a trial of its own.
-void StreamSink::choose_lane() {
+void StreamRunner::choose_lane() {
   const auto has_records = [&](int id) {
-    const ConsumedPartition* const p = context_.subscription.find(id);
-    return p != nullptr && p->has_records();
+    const auto p = context_.input.find(id);
+    return p && p->has_records;
   };
   std::erase_if(retries_, [&](const auto& retry) { return !has_records(retry.first); });
   if (only_lane_ && !(has_records(*only_lane_) && crashes_.suspects(*only_lane_)))
@@ -607,14 +633,13 @@ void StreamSink::choose_lane() {
   }
 }
 
-Result<void> StreamSink::step() {
-  runner_.relay_daemons();
+Result<void> StreamRunner::step() {
+  launcher_.relay_daemons();
   if (!results_.accepts()) TRY(results_.commit());
-  if (std::ranges::any_of(lanes_,
-                          [&](const auto& l) { return !context_.subscription.find(l.first); }))
+  if (std::ranges::any_of(lanes_, [&](const auto& l) { return !context_.input.find(l.first); }))
     start_over();
   if (results_.narrowed() && run_ && !trials_.trial()) start_over();
-  if (auto& state = results_.state; state && run_) {
+  if (ProgramState* const state = context_.output.program_state(); state != nullptr && run_) {
     if (run_->has_state() && !state->is_current()) {
       start_over();
     } else if (!run_->has_state()) {
@@ -631,7 +656,7 @@ Result<void> StreamSink::step() {
   if (!results_.accepts()) return {};
   if (phase_ == Phase::kIdle && taken_ > 0 && pending_signal() == 0) TRY(commit());
   if (taken_ > 0 && phase_ != Phase::kIdle) return {};
-  if (results_.holds_back() && results_.accepts() && context_.input_stands() &&
+  if (results_.holds_back() && results_.accepts() && context_.input.stands() &&
       pending_signal() == 0) {
     TRY(results_.end_failures());
     TRY(results_.commit());
@@ -643,7 +668,7 @@ Result<void> StreamSink::step() {
 }
 
 /// Decides how many records the window may have until the next poll.
-void StreamSink::reopen() {
+void StreamRunner::reopen() {
   CHECK(run_.has_value() == (phase_ != Phase::kIdle));
   const bool open =
       results_.accepts() && (phase_ == Phase::kIdle ||
@@ -655,7 +680,7 @@ void StreamSink::reopen() {
                                : std::min(flowing, trials_.lifetime() - before);
 }
 
-Result<void> StreamSink::poll() {
+Result<void> StreamRunner::poll() {
   auto done = step();
   if (auto logged = log_.flush(); done) done = logged;
   if (!done) {
@@ -676,13 +701,13 @@ Result<void> StreamSink::poll() {
   return done;
 }
 
-void StreamSink::prepare_wait(WaitSet& wait) {
-  runner_.prepare_wait(wait);
+void StreamRunner::prepare_wait(WaitSet& wait) {
+  launcher_.prepare_wait(wait);
   const bool pumps = results_.accepts() && (phase_ == Phase::kRunning || phase_ == Phase::kProbing);
   const bool restores = run_ && options_.state && !run_->has_state();
   if (pumps && !restores) run_->prepare_wait(wait, reads());
   if (restores) return wait.at_most(Committer::kTickMs);
-  context_.output.prepare_wait(wait.fds);
+  if (context_.printed != nullptr) context_.printed->prepare_wait(wait.fds);
   const std::int64_t now = steady_ms();
   for (const auto& [id, retry] : retries_)
     if (retry.due_ms > now || phase_ == Phase::kIdle)
@@ -694,7 +719,7 @@ void StreamSink::prepare_wait(WaitSet& wait) {
   }
 }
 
-Result<void> StreamSink::finish(bool /*clean*/) {
+Result<void> StreamRunner::finish(bool /*clean*/) {
   finishing_ = true;
   Result<void> result;
   for (std::int64_t pumped_ms = steady_ms(); result;) {
@@ -706,23 +731,23 @@ Result<void> StreamSink::finish(bool /*clean*/) {
     WaitSet wait;
     prepare_wait(wait);
     wait.wait();
-    if (result) result = context_.subscription.poll_group();
+    if (result) result = context_.input.keep_alive();
   }
   run_.reset();
   for (const auto& [id, lane] : lanes_)
-    context_.give_back(lane.taken);
+    context_.input.give_back(lane.taken);
   if (auto finished = results_.finish(); result) result = finished;
   if (!results_.in_doubt()) crashes_.finish();
-  if (!options_.to && !context_.output.finish())
+  if (!options_.to && !context_.printed->finish())
     context_.account().process(
-        0, context_.output.written_records() - context_.account().totals().written);
+        0, context_.printed->written_records() - context_.account().totals().written);
   return result ? refusal_ : result;
 }
 
 }  // namespace
 
-std::unique_ptr<Sink> make_stream_sink(SinkContext& context, Backend& backend) {
-  return std::make_unique<StreamSink>(context, backend);
+std::unique_ptr<Runner> make_stream_runner(RunnerContext& context) {
+  return std::make_unique<StreamRunner>(context);
 }
 
 }  // namespace spool

@@ -1,22 +1,21 @@
-/// --exec without --stream: collects records into jobs, runs a command for each, and completes the
-/// jobs of a partition in offset order. Nothing here blocks on a command or a delay, so the loop
-/// keeps polling the group.
+/// --exec without --stream, and --pipe with --batch: collects records into jobs, runs a command for
+/// each, and completes the jobs of a partition in offset order. Nothing here blocks on a command or
+/// a delay, so the loop keeps polling the group.
 
 #include <algorithm>
 #include <map>
-#include <unistd.h>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "pipeline/command_output.h"
 #include "pipeline/crash_count.h"
 #include "pipeline/job_lane.h"
 #include "pipeline/job_log.h"
 #include "pipeline/own_offsets.h"
+#include "pipeline/program_state.h"
 #include "pipeline/results.h"
-#include "reading/record_output.h"
-#include "reading/sink.h"
-#include "runtime/write_all.h"
+#include "pipeline/runner.h"
 
 namespace spool {
 namespace {
@@ -29,33 +28,33 @@ constexpr std::size_t kOpenJobsPerCommand = 2;
 constexpr std::size_t kJobsAheadBytes = std::size_t{32} << 20;
 /// The user is told of a job that keeps finished ones from being committed for so long.
 constexpr std::int64_t kHoldsUpMs = 10'000;
+constexpr std::size_t kNarrowPipeBytes = std::size_t{64} << 10;
 constexpr std::int64_t kNsPerMs = 1'000'000;
 
-class ExecSink final : public Sink {
+class ExecRunner final : public Runner {
  public:
-  ExecSink(SinkContext& context, Backend& backend)
+  explicit ExecRunner(RunnerContext& context)
       : context_(context),
-        options_(context.options.group),
-        runner_(options_, context.common, backend.scratch_dir()),
-        results_(context, backend),
+        options_(context.rules.options),
+        launcher_(options_, context.common, context.scratch_dir),
+        results_(context),
         crashes_(context),
-        log_(context.account(), context.common.say) {
-    if (options_.offsets_from)
-      context.subscription.own_offsets = std::bind_front(
-          &OwnOffsets::ask, &own_offsets_.emplace(options_, context.common, backend.scratch_dir()));
-  }
+        log_(context.account(), context.common.say) {}
 
-  bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
-  bool reject(ConsumedPartition& p, const Error& why) override;
-  bool accepts(const ConsumedPartition& p) const override;
+  bool take(const InputRecord& record) override;
+  void reject(const InputRecord& record, const Failure& why) override;
+  void end_run() override {
+    for (auto& [id, lane] : lanes_)
+      lane.jobs.back().close();
+  }
+  bool accepts(int id) const override;
   bool busy(int id) const override;
   bool idle() const override {
-    return lanes_.empty() && results_.empty() && !(results_.holds_back() && context_.input_ended());
+    return lanes_.empty() && results_.empty() && !(results_.holds_back() && context_.input.ended());
   }
-  bool working() const override { return !idle(); }
 
   Result<void> poll() override {
-    if (working()) context_.activity_ms = steady_ms();
+    if (working()) context_.input.note_activity();
     TRY(collect());
     return start_jobs();
   }
@@ -69,12 +68,13 @@ class ExecSink final : public Sink {
  private:
   using Job = LaneJob;
   using Stage = LaneJob::Stage;
+  using Pass = ResultRecords::Pass;
 
   static bool fills(const JobLane& lane) {
     return !lane.jobs.empty() && lane.jobs.back().stage == Stage::kNew && !lane.jobs.back().full();
   }
   std::int64_t commands_max() const { return options_.jobs.value_or(kParallelPartitions); }
-  void find_runnable(ConsumedPartition& p, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
+  void find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
   Result<void> start_jobs();
   Result<void> start(JobLane& lane, Job& job);
   Result<void> collect();
@@ -86,52 +86,59 @@ class ExecSink final : public Sink {
   Result<void> settle_doubt(int id, JobLane& lane);
   bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
   bool awaits_commit(int id) const;
-  Result<void> add_output(int id, Job& job, bool send);
-  Result<void> print_output(Job& job);
+  Result<void> validate_output(int id, JobLane& lane, Job& job);
+  Result<void> add_output(int id, Job& job, Pass pass);
+  Result<void> print_output(Job& job) {
+    return print_kept_output(*job.command, context_.rules.raw);
+  }
 
-  SinkContext& context_;
+  RunnerContext& context_;
   const GroupOptions& options_;
-  CommandRunner runner_;
+  CommandLauncher launcher_;
   Results results_;
   CrashCount crashes_;
   JobLog log_;
-  std::optional<OwnOffsets> own_offsets_;
+  OwnOffsets* const own_offsets_ = context_.own_offsets;
+  ProgramState* const state_ = context_.output.program_state();
   std::map<int, JobLane> lanes_;  ///< by assignment; none is empty
   std::int64_t serial_ = 0;
   std::int64_t running_ = 0;
   std::int64_t next_start_ns_ = 0;  ///< for --rate
   bool finishing_ = false;
   bool told_unread_ = false;
+  bool told_short_batch_ = false;
   Buffer output_;
 };
 
-bool ExecSink::deliver(ConsumedPartition& p, const RecordView& record, bool /*bulk*/) {
-  if (const auto refusal = results_.refusal(p)) return reject(p, *refusal);
-  results_.warn_if_split(p.at(), record);
-  JobLane& lane = lanes_[p.id];
-  Job& job = fills(lane) ? lane.jobs.back() : lane.add(options_, p.at(), ++serial_);
-  context_.printer.print(record_context(p, record, ++context_.records),
-                         job.add(p.record(), record));
-  if (record.key && !in_order()) lane.add_key(*record.key);
+bool ExecRunner::take(const InputRecord& record) {
+  if (const auto refusal = results_.refusal(record)) {
+    reject(record, *refusal);
+    return true;
+  }
+  results_.records.warn_if_split(record, options_.batch > 1);
+  JobLane& lane = lanes_[record.id];
+  Job& job = fills(lane) ? lane.jobs.back() : lane.add(options_, record.at, ++serial_);
+  job.add(record, record.shown_key && results_.records.needs_keys(record.id));
+  if (record.shown_key && !in_order()) lane.add_key(*record.shown_key);
   lane.recount(job);
-  p.delivered = p.record().offset + 1;
+  if (options_.pipe && job.fills_memory() && job.count() < options_.batch &&
+      !std::exchange(told_short_batch_, true))
+    context_.notice(fmt::format("--batch {}: a run ends after {} records, to bound its memory",
+                                options_.batch, job.count()));
   return true;
 }
 
-bool ExecSink::reject(ConsumedPartition& p, const Error& why) {
-  JobLane& lane = lanes_[p.id];
-  Job& job = lane.add(options_, p.at(), ++serial_);
-  (void)job.add(p.record(), p.record());
-  job.failure = Failure{why.message()};
+void ExecRunner::reject(const InputRecord& record, const Failure& why) {
+  JobLane& lane = lanes_[record.id];
+  Job& job = lane.add(options_, record.at, ++serial_);
+  job.add(record, false);
+  job.failure = why;
   job.stage = Stage::kDone;
   lane.recount(job);
-  ++context_.records;
-  p.delivered = p.record().offset + 1;
-  return true;
 }
 
-bool ExecSink::accepts(const ConsumedPartition& p) const {
-  const auto found = lanes_.find(p.id);
+bool ExecRunner::accepts(int id) const {
+  const auto found = lanes_.find(id);
   if (found == lanes_.end() || fills(found->second)) return true;
   const JobLane& lane = found->second;
   if (in_order()) return false;
@@ -142,7 +149,7 @@ bool ExecSink::accepts(const ConsumedPartition& p) const {
 }
 
 /// Work that has begun is completed, unless that takes long. The rest is left to the next owner.
-bool ExecSink::busy(int id) const {
+bool ExecRunner::busy(int id) const {
   const auto found = lanes_.find(id);
   if (results_.has(id) || found == lanes_.end()) return results_.has(id);
   const JobLane& lane = found->second;
@@ -155,18 +162,21 @@ bool ExecSink::busy(int id) const {
          (!lane.revoked_ms || std::max(starts, steady_ms()) <= *lane.revoked_ms + kRevokedJobMs);
 }
 
-bool ExecSink::awaits_commit(int id) const {
+bool ExecRunner::awaits_commit(int id) const {
   return options_.commits_each &&
          (options_.state ? !results_.empty()
-                         : results_.has(id) || !context_.committer.up_to_date(id, Extent::kTaken));
+                         : results_.has(id) || context_.output.has_uncommitted_release(id));
 }
 
 /// A new job is ready when it is full, or its partition has no more records and --linger is over.
-void ExecSink::find_runnable(ConsumedPartition& p, JobLane& lane,
-                             std::vector<std::pair<Job*, int>>& out) {
+void ExecRunner::find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*, int>>& out) {
   const std::int64_t now = steady_ms();
-  const bool revoked = !finishing_ && p.state == ConsumedPartition::State::kRevoking;
-  const bool ended = finishing_ || p.finished || context_.counted();
+  const ProgramInput::Status p = *context_.input.find(id);
+  const bool revoked = !finishing_ && p.revoking;
+  const bool ended = finishing_ || p.finished;
+  // What --pipe prints must not depend on when its input pauses.
+  const bool pauses = p.caught_up && (!options_.pipe || context_.rules.follows ||
+                                      (context_.input.pressed() && lane.jobs.size() == 1));
   lane.revoked_ms = revoked ? std::optional(lane.revoked_ms.value_or(now)) : std::nullopt;
   if (revoked && now > *lane.revoked_ms + kRevokedJobMs) return;
   for (const auto& [serial, job] : lane.open) {
@@ -175,20 +185,22 @@ void ExecSink::find_runnable(ConsumedPartition& p, JobLane& lane,
     bool ready = job->stage == Stage::kWaiting && job->due_ms <= now;
     if (job->stage == Stage::kNew)
       ready = job->full() || ended || job != &lane.jobs.back() ||
-              (p.caught_up && now >= job->due_ms + options_.linger_ms);
-    if (ready && !job->doubtful && !awaits_commit(p.id)) out.emplace_back(job, p.id);
+              (pauses && now >= job->due_ms + options_.linger_ms);
+    if (ready && !job->doubtful && !awaits_commit(id)) out.emplace_back(job, id);
     if (in_order()) break;
   }
 }
 
-Result<void> ExecSink::start(JobLane& lane, Job& job) {
+Result<void> ExecRunner::start(JobLane& lane, Job& job) {
   const bool captured = options_.to || options_.jobs > 1;
-  job.command = runner_.make();
+  job.command = launcher_.make();
   const bool whole = options_.commits_each || own_offsets_;
   if (whole) TRY(job.command->give_whole(job.input()));
   JobVariables variables = job.variables();
-  if (results_.state) variables.state = results_.state->path();
+  if (state_) variables.state = state_->path();
+  if (context_.rules.on_start) context_.rules.on_start(job.first());
   TRY(job.command->start(captured ? Command::Output::kKept : Command::Output::kOurs, variables));
+  if (options_.pipe && job.input().size() > kNarrowPipeBytes) job.command->widen_pipes();
   ++running_;
   if (options_.rate) {
     // A wait is in whole milliseconds, so so much lateness is made up for.
@@ -203,29 +215,29 @@ Result<void> ExecSink::start(JobLane& lane, Job& job) {
   return {};
 }
 
-Result<void> ExecSink::start_jobs() {
+Result<void> ExecRunner::start_jobs() {
   if (pending_signal() != 0) return {};
   std::vector<std::pair<Job*, int>> runnable;
   for (auto& [id, lane] : lanes_) {
-    ConsumedPartition* const p = context_.subscription.find(id);
-    if (p == nullptr) return {};  // its commands must end first, since it may be assigned again
-    TRY_ASSIGN(const bool entered, crashes_.enter(*p));
-    if (entered) find_runnable(*p, lane, runnable);
+    if (!context_.input.find(id))
+      return {};  // its commands must end first, since it may be assigned again
+    TRY_ASSIGN(const bool entered, crashes_.enter(id));
+    if (entered) find_runnable(id, lane, runnable);
   }
   std::ranges::sort(runnable, {}, [](const auto& one) { return one.first->serial; });
   const bool cautious = crashes_.cautious();
   if (cautious && running_ == 0) TRY(results_.commit());
   for (const auto& [job, id] : runnable) {
     if (running_ >= (cautious ? 1 : commands_max()) || steady_ns() < next_start_ns_) break;
-    ConsumedPartition* const p = context_.subscription.find(id);
     JobLane& lane = lanes_.at(id);
-    if (p == nullptr || (cautious && (!results_.empty() || job != &lane.jobs.front()))) continue;
-    TRY_ASSIGN(const bool ready, results_.state ? results_.state->prepare() : true);
+    if (!context_.input.find(id) || (cautious && (!results_.empty() || job != &lane.jobs.front())))
+      continue;
+    TRY_ASSIGN(const bool ready, state_ ? state_->prepare() : true);
     if (!ready) break;
     if (const auto records = results_.narrowed()) job->limit(*records);
     if (crashes_.suspects(id)) job->limit(crashes_.limit(id));
     TRY_ASSIGN(const auto verdict,
-               crashes_.begin(*p, job->first(), job->count(), results_.holds_back()));
+               crashes_.begin(id, job->first(), job->count(), results_.holds_back()));
     if (verdict == CrashCount::Verdict::kRun) TRY(start(lane, *job));
     if (verdict != CrashCount::Verdict::kDeadLetter) continue;
     job->failure = CrashCount::crash();
@@ -235,14 +247,14 @@ Result<void> ExecSink::start_jobs() {
 }
 
 /// A command need not read its input. But `read` in place of `while read` must not lose a batch.
-void ExecSink::check_input_was_read(Job& job) {
+void ExecRunner::check_input_was_read(Job& job) {
   const std::int64_t count = job.count();
   const auto [read, exactly] = job.records_within(job.written - job.command->unread());
   if (read == count) return;
-  const bool again = read > 0 && exactly;
-  if (!again && context_.reads_files())
-    context_.upstream->on_unread(job.first() + read, job.next());
-  if (count == 1 || (read + 1 == count && !exactly)) return;
+  const bool again = read > 0 && exactly && !options_.pipe;
+  if (!again && context_.rules.on_gap)
+    context_.rules.on_gap(ProgramRules::Gap::kUnread, job.first() + read, job.next());
+  if (!options_.pipe && (count == 1 || (read + 1 == count && !exactly))) return;
   if (again) job.limit(read);
   if (again && std::exchange(told_unread_, true)) return;
   context_.common.say(
@@ -252,8 +264,8 @@ void ExecSink::check_input_was_read(Job& job) {
 }
 
 /// `why` is empty if the command's status says it.
-Result<void> ExecSink::on_failure(Job& job, Outcome outcome, const CommandEnd& end,
-                                  std::string why) {
+Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd& end,
+                                    std::string why) {
   using Action = ExecJob::Action;
   const Action action = job.on_failure(outcome);
   job.doubtful = own_offsets_ && action != Action::kStop;
@@ -282,11 +294,11 @@ Result<void> ExecSink::on_failure(Job& job, Outcome outcome, const CommandEnd& e
       break;
   }
   job.schedule(Stage::kFailed);
-  return fail(Errc::kCancelled,
-              fmt::format("--exec: {}; {}", why, context_.uncommitted(job.at, job.first())));
+  return fail(Errc::kCancelled, fmt::format("{}: {}; {}{}", options_.flag(), why,
+                                            context_.uncommitted(job.at, job.first()), end.advice));
 }
 
-Result<void> ExecSink::poll_command(int id, JobLane& lane, Job& job) {
+Result<void> ExecRunner::poll_command(int id, JobLane& lane, Job& job) {
   Process& command = *job.command;
   const std::string_view input = job.input();
   job.written += command.write(input.substr(job.written));
@@ -302,7 +314,7 @@ Result<void> ExecSink::poll_command(int id, JobLane& lane, Job& job) {
   log_.ended(job.serial);
   log_.add(job.variables(), job.count(), end->status, job.due_ms);
   job.schedule(Stage::kDone);
-  if (context_.subscription.find(id) == nullptr) return {};  // its next owner runs it again
+  if (!context_.input.find(id)) return {};  // its next owner runs it again
   if (auto kept = command.kept_whole(); !kept) {
     job.stage = Stage::kFailed;
     return kept;
@@ -315,52 +327,44 @@ Result<void> ExecSink::poll_command(int id, JobLane& lane, Job& job) {
     TRY(on_failure(job, outcome, *end, {}));
     return printed;
   }
-  // Validated first, because the transaction also has the results of earlier jobs.
-  auto valid = options_.to ? add_output(id, job, false) : Result<void>();
+  return options_.to ? validate_output(id, lane, job) : Result<void>();
+}
+
+/// Before it is added, because the transaction also has the results of earlier jobs.
+Result<void> ExecRunner::validate_output(int id, JobLane& lane, Job& job) {
+  const bool waits = context_.rules.dialect && &job != &lane.jobs.front();
+  job.stage = waits ? Stage::kUnparsed : Stage::kDone;
+  if (waits) return {};
+  auto valid = add_output(id, job, Pass::kValidate);
   if (valid) return {};
   if (options_.dead_letter && is_bad_record(valid.error()))
-    return on_failure(job, Outcome::kRejected, *end, valid.error().message());
+    return on_failure(job, Outcome::kRejected, *job.command->poll(), valid.error().message());
   job.stage = Stage::kFailed;
   valid.error().context += "; " + context_.uncommitted(job.at, job.first());
   return valid;
 }
 
-Result<void> ExecSink::print_output(Job& job) {
-  for (;;) {
-    output_.clear();
-    TRY_ASSIGN(const std::size_t got, job.command->read(output_));
-    if (got == 0) return {};
-    if (!(context_.options.raw ? write_all(STDOUT_FILENO, output_.text())
-                               : write_shown(output_.text())))
-      return fail(system_error(errno, "cannot write to stdout"));
-  }
-}
-
-Result<void> ExecSink::add_output(int id, Job& job, bool send) {
-  TRY_ASSIGN(Framer framer, results_.framer());
-  framer.begin_file("--exec");
-  Results::Origin origin{job.at.partition, options_.keep_metadata ? &job.original() : nullptr, id,
-                         job.first()};
+Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
+  ResultRecords& records = results_.records;
+  const ResultOrigin origin = job.origin(id);
+  CommandOutput output(context_.rules, records, origin, pass);
+  const std::int64_t before = records.added.results;
   job.command->rewind();
   output_.clear();
-  for (bool first = true, end = false; !end; first = false) {
+  for (bool end = false; !end;) {
     TRY_ASSIGN(const std::size_t got, job.command->read(output_));
     end = got == 0;
-    if (end && first) break;  // it has printed nothing, which is no empty record
-    std::size_t used = 0;
-    for (ParsedRecord record;;) {
-      TRY_ASSIGN(const Framer::Step step, framer.next(output_.text().substr(used), end, record));
-      origin.same_key = !record.partition || !record.key_given || job.has_key(record.key);
-      if (step.got == Framer::Got::kRecord) TRY(results_.add(record, framer, origin, send));
-      used += step.consumed;
-      if (step.got == Framer::Got::kNeedMore || step.got == Framer::Got::kEnd) break;
-    }
-    output_.consume_front(used);
+    TRY(output.take(output_, end));
   }
+  // A command may well make one line of a record that has several.
+  const std::string& delimiter = context_.rules.delimiter;
+  if (job.count() == 1 && records.added.results > before + 1 && !delimiter.empty() &&
+      job.input().find(delimiter) < job.input().rfind(delimiter))
+    records.warn_of_split(job.at, job.first());
   return {};
 }
 
-Result<void> ExecSink::complete_front(int id, JobLane& lane) {
+Result<void> ExecRunner::complete_front(int id, JobLane& lane) {
   Job& job = lane.jobs.front();
   job.stage = Stage::kFailed;  // unless all of this succeeds
   if (job.failure) {
@@ -370,9 +374,9 @@ Result<void> ExecSink::complete_front(int id, JobLane& lane) {
     TRY(results_.end_failures());
     if (!options_.to) TRY(print_output(job));
     if (options_.to)
-      if (const auto added = add_output(id, job, true); !added)
+      if (const auto added = add_output(id, job, Pass::kAdd); !added)
         return results_.spoil(added.error());
-    results_.complete(id, job.next(), job.count());
+    results_.complete(id, job.at, job.next(), job.count());
   }
   job.advance();
   job.schedule(Stage::kWaiting);
@@ -381,7 +385,7 @@ Result<void> ExecSink::complete_front(int id, JobLane& lane) {
 }
 
 /// Before a failed batch runs again or is set aside: skips what its store has all the same.
-Result<void> ExecSink::settle_doubt(int id, JobLane& lane) {
+Result<void> ExecRunner::settle_doubt(int id, JobLane& lane) {
   Job& job = lane.jobs.front();
   if (!job.doubtful || job.stage == Stage::kSignalled || pending_signal() != 0 ||
       (job.stage == Stage::kWaiting && job.due_ms > steady_ms()))
@@ -391,19 +395,20 @@ Result<void> ExecSink::settle_doubt(int id, JobLane& lane) {
   if (!own) job.stage = Stage::kFailed;
   TRY(own);
   if (!*own || !(*own)->contains(job.at) || (*own)->at(job.at) <= job.first()) return {};
-  const Offset next = (*own)->at(job.at);
+  const TopicPartition at = job.at;
+  const Offset next = (*own)->at(at);
   context_.notice(
       fmt::format("{}: --offsets-from has the records below offset {}; continuing there",
                   job.name(), next.value()));
   TRY(results_.end_failures());
   for (; !lane.jobs.empty(); lane.drop_front())
-    context_.give_back(lane.jobs.front().remaining());
-  context_.subscription.rewind(id, next);
-  results_.complete(id, next, 0);
+    context_.input.give_back(lane.jobs.front().remaining());
+  context_.input.rewind(id, next);
+  results_.complete(id, at, next, 0);
   return {};
 }
 
-void ExecSink::tell_of_front(JobLane& lane) {
+void ExecRunner::tell_of_front(JobLane& lane) {
   if (lane.jobs.empty() || lane.told_of_front || steady_ms() - lane.front_ms < kHoldsUpMs) return;
   const Job& front = lane.jobs.front();
   if (lane.last_begun <= front.serial || front.stage == Stage::kDone) return;
@@ -416,24 +421,25 @@ void ExecSink::tell_of_front(JobLane& lane) {
                     done, done == 1 ? "" : "s"));
 }
 
-Result<void> ExecSink::collect() {
+Result<void> ExecRunner::collect() {
   Result<void> result;
   const auto note = [&](const Result<void>& done) {
     if (result) result = done;
   };
-  runner_.relay_daemons();
+  launcher_.relay_daemons();
   for (auto& [id, lane] : lanes_) {
     for (auto next = lane.open.begin(); next != lane.open.end();) {
       Job& job = *next++->second;
       if (job.running()) note(poll_command(id, lane, job));
+      if (job.stage == Stage::kUnparsed) note(validate_output(id, lane, job));
       if (job.stage == Stage::kSignalled && job.due_ms <= steady_ms() && pending_signal() == 0)
         job.stage = Stage::kDone;
       if (job.stage == Stage::kFailed) lane.failed = std::min(lane.failed, job.serial);
       if (job.stage == Stage::kDone && job.is_last()) lane.finish(job);
     }
-    const bool lost = context_.subscription.find(id) == nullptr;
+    const bool lost = !context_.input.find(id);
     while (lost && !lane.jobs.empty() && !lane.jobs.front().running()) {
-      context_.give_back(lane.jobs.front().remaining());
+      context_.input.give_back(lane.jobs.front().remaining());
       lane.drop_front();
     }
     if (!lost && !lane.jobs.empty() && results_.accepts()) note(settle_doubt(id, lane));
@@ -446,22 +452,23 @@ Result<void> ExecSink::collect() {
   note(log_.flush());
   std::erase_if(lanes_, [](const auto& lane) { return lane.second.jobs.empty(); });
   if (result && lanes_.empty() && results_.holds_back() && results_.accepts() &&
-      context_.input_stands() && pending_signal() == 0)
+      context_.input.stands() && pending_signal() == 0)
     note(results_.end_failures());
-  const bool pauses = lanes_.empty() && !context_.has_input();
+  const bool pauses = lanes_.empty() && !context_.input.has_records();
   if (results_.due() || results_.full() || !results_.accepts() || pauses || options_.commits_each)
     note(results_.commit());
-  if (options_.commits_each) note(context_.committer.commit_now());
+  if (options_.commits_each) note(context_.output.commit_released());
   return result;
 }
 
-void ExecSink::prepare_wait(WaitSet& wait) {
-  runner_.prepare_wait(wait);
+void ExecRunner::prepare_wait(WaitSet& wait) {
+  launcher_.prepare_wait(wait);
   if (!idle()) wait.at_most(results_.empty() ? kJobPollMs : Committer::kPipeTickMs);
   if (const std::int64_t ns = next_start_ns_ - steady_ns(); ns > 0) wait.at_most(ns / kNsPerMs + 1);
   const std::int64_t now = steady_ms();
   for (const auto& [id, lane] : lanes_) {
     const Job& front = lane.jobs.front();
+    if (front.stage == Stage::kUnparsed) wait.at_most(0);
     if (front.stage == Stage::kDone && !front.doubtful && results_.accepts()) wait.at_most(0);
     for (const auto& [serial, job] : lane.open) {
       if (job->running()) job->command->prepare_wait(wait, true, false);
@@ -471,7 +478,7 @@ void ExecSink::prepare_wait(WaitSet& wait) {
   }
 }
 
-Result<void> ExecSink::finish(bool clean) {
+Result<void> ExecRunner::finish(bool clean) {
   finishing_ = true;
   Result<void> result;
   // After a failure, only the partition that has it goes on, up to the failed job.
@@ -494,7 +501,7 @@ Result<void> ExecSink::finish(bool clean) {
     wait.wait();
     if (auto collected = collect(); result) result = collected;
     if (!in_group) continue;
-    const auto polled = context_.subscription.poll_group();
+    const auto polled = context_.input.keep_alive();
     in_group = polled.has_value();
     if (result) result = polled;
   }
@@ -503,14 +510,14 @@ Result<void> ExecSink::finish(bool clean) {
   if (clean && result && pending_signal() == 0)
     for (const auto& [id, lane] : lanes_)
       for (const Job& job : lane.jobs)
-        context_.give_back(job.remaining());
+        context_.input.give_back(job.remaining());
   return result;
 }
 
 }  // namespace
 
-std::unique_ptr<Sink> make_exec_sink(SinkContext& context, Backend& backend) {
-  return std::make_unique<ExecSink>(context, backend);
+std::unique_ptr<Runner> make_exec_runner(RunnerContext& context) {
+  return std::make_unique<ExecRunner>(context);
 }
 
 }  // namespace spool

@@ -1,0 +1,74 @@
+#include "pipeline/command_output.h"
+
+#include <cerrno>
+#include <unistd.h>
+
+#include "runtime/write_all.h"
+
+namespace spool {
+
+Result<void> CommandOutput::begin() {
+  TRY_ASSIGN(framer_, records_.framer());
+  if (rules_.on_skip && pass_ == ResultRecords::Pass::kAdd)
+    framer_->on_skip = std::bind_front(rules_.on_skip, origin_.offset);
+  const auto dialect = rules_.dialect ? rules_.dialect(origin_.offset) : ProgramRules::Dialect();
+  if (!dialect.continued) framer_->csv().inherited = dialect.text;
+  framer_->begin_file(std::string(rules_.options.flag()));
+  if (!dialect.continued || dialect.text.empty()) return {};
+  framer_->resume(kAfterCsvHeader, dialect.text);
+  header_ = dialect.text.substr(dialect.text.find('\n') + 1);
+  return {};
+}
+
+void CommandOutput::note_gap(ProgramRules::Gap gap) const {
+  if (rules_.on_gap && rules_.options.pipe && pass_ == ResultRecords::Pass::kAdd)
+    rules_.on_gap(gap, origin_.offset, origin_.offset + 1);
+}
+
+Result<void> CommandOutput::take(Buffer& text, bool eof) {
+  if (!framer_ && text.empty()) return {};  // no output is not an empty record
+  if (!framer_) TRY(begin());
+  std::string_view rest = text.text();
+  // A command may print its own header in every run.
+  if (!header_.empty()) {
+    if (rest.size() <= header_.size() && !eof) return {};
+    if (rest == header_ || rest.starts_with(header_ + '\n') || rest.starts_with(header_ + '\r'))
+      framer_->resume({}, {});
+    header_.clear();
+  }
+  // A broker's refusal of a block could not be traced to the one record of a command.
+  const bool in_blocks = rules_.options.pipe || rules_.options.batch > 1;
+  for (ParsedRecord record;;) {
+    if (in_blocks && !mid_record_ && framer_->at_record()) {
+      TRY_ASSIGN(const LineSpan lines, records_.add_lines(rest, INT64_MAX, origin_, pass_));
+      if (lines.count > 0) framer_->count_lines(lines.count);
+      rest.remove_prefix(lines.bytes);
+    }
+    TRY_ASSIGN(const Framer::Step step, framer_->next(rest, eof, record));
+    if (step.got == Framer::Got::kRecord) {
+      TRY(records_.add(record, *framer_, origin_, pass_));
+      if (framer_->json() != nullptr && framer_->json()->drops_field())
+        note_gap(ProgramRules::Gap::kDroppedField);
+    }
+    rest.remove_prefix(step.consumed);
+    mid_record_ = step.got == Framer::Got::kNeedMore;
+    if (mid_record_ || step.got == Framer::Got::kEnd) break;
+  }
+  text.consume_front(text.size() - rest.size());
+  if (!eof) return {};
+  if (framer_->take_risky_guess()) note_gap(ProgramRules::Gap::kGuessedForm);
+  if (rules_.keep_dialect && pass_ == ResultRecords::Pass::kAdd)
+    rules_.keep_dialect(origin_.offset, framer_->dialect());
+  return {};
+}
+
+Result<void> print_kept_output(Process& command, bool raw) {
+  for (Buffer text;; text.clear()) {
+    TRY_ASSIGN(const std::size_t got, command.read(text));
+    if (got == 0) return {};
+    if (!(raw ? write_all(STDOUT_FILENO, text.text()) : write_shown(text.text())))
+      return fail(system_error(errno, "cannot write to stdout"));
+  }
+}
+
+}  // namespace spool

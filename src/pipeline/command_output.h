@@ -1,0 +1,38 @@
+#pragma once
+/// The whole output of one command of --exec or --pipe, on its way to records or standard output.
+
+#include <optional>
+#include <string>
+
+#include "pipeline/process.h"
+#include "pipeline/result_records.h"
+
+namespace spool {
+
+/// Borrows everything. Not thread-safe.
+class CommandOutput {
+ public:
+  CommandOutput(const ProgramRules& rules, ResultRecords& records, const ResultOrigin& origin,
+                ResultRecords::Pass pass)
+      : rules_(rules), records_(records), origin_(origin), pass_(pass) {}
+
+  /// Removes the whole records from the front of `text`, and with `eof` all of it.
+  [[nodiscard]] Result<void> take(Buffer& text, bool eof);
+
+ private:
+  [[nodiscard]] Result<void> begin();
+  void note_gap(ProgramRules::Gap gap) const;
+
+  const ProgramRules& rules_;
+  ResultRecords& records_;
+  const ResultOrigin& origin_;
+  const ResultRecords::Pass pass_;
+  std::optional<Framer> framer_;  ///< from the first byte on
+  std::string header_;            ///< of an earlier run's CSV, until the first line is seen
+  bool mid_record_ = false;       ///< the framer has searched the start of the text already
+};
+
+/// Prints what a command with Process::Output::kKept has written.
+[[nodiscard]] Result<void> print_kept_output(Process& command, bool raw);
+
+}  // namespace spool

@@ -1,0 +1,47 @@
+/// -g --to without a program: copies records in the transactions that commit them.
+
+#include "pipeline/results.h"
+#include "pipeline/runner.h"
+
+namespace spool {
+namespace {
+
+class CopyRunner final : public Runner {
+ public:
+  explicit CopyRunner(RunnerContext& context) : context_(context), results_(context) {}
+
+  bool take(const InputRecord& record) override {
+    status_ = results_.records.copy(record);
+    if (status_) results_.complete(record.id, record.at, record.stored.offset + 1, 1);
+    return status_.has_value();
+  }
+  bool accepts(int /*id*/) const override { return results_.accepts() && !results_.full(); }
+  bool busy(int id) const override { return results_.has(id); }
+  bool idle() const override { return results_.empty(); }
+  Result<void> settle() override { return results_.settle(); }
+
+  Result<void> poll() override {
+    const bool wanted = results_.due() || !results_.accepts() || !context_.input.has_records();
+    return wanted ? results_.commit() : Result<void>();
+  }
+  void prepare_wait(WaitSet& wait) override {
+    if (!idle()) wait.at_most(Committer::kPipeTickMs);
+  }
+  Result<void> finish(bool /*clean*/) override {
+    const auto finished = results_.finish();
+    return status_ ? finished : status_;
+  }
+
+ private:
+  RunnerContext& context_;
+  Results results_;
+  Result<void> status_;
+};
+
+}  // namespace
+
+std::unique_ptr<Runner> make_copy_runner(RunnerContext& context) {
+  return std::make_unique<CopyRunner>(context);
+}
+
+}  // namespace spool

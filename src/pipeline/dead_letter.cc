@@ -1,0 +1,60 @@
+#include "pipeline/dead_letter.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+
+namespace spool {
+namespace {
+
+constexpr std::string_view kDeadLetterPrefix = "spool.dlq.";
+constexpr std::size_t kDeadLetterErrorBytes = 2048;
+
+/// Retention counts from the timestamp, so an old one could expire the dead letter on arrival.
+/// Brokers also reject timestamps far from their clock; half of each limit leaves room for skew.
+TimestampMs dead_letter_timestamp(TimestampMs original, const TopicConfig& config) {
+  const TimestampMs now = SystemClock().now();
+  const bool expires_soon = config.deletes() && config.retention_ms() >= 0 &&
+                            original.value() < now.value() - config.retention_ms() / 2;
+  const std::int64_t age = now.value() - std::max<std::int64_t>(original.value(), 0);
+  const bool rejected = age > config.message_timestamp_before_max_ms() / 2 ||
+                        -age > config.message_timestamp_after_max_ms() / 2;
+  return expires_soon || rejected || original == kNoTimestamp ? now : original;
+}
+
+}  // namespace
+
+DeadLetter::DeadLetter(const ProducerRecord& original, const Facts& facts,
+                       const TopicProducer& topic) {
+  const InputPlace& place = facts.place;
+  const Failure& failure = facts.failure;
+  if (place.file) {
+    if (!place.file->empty()) added_.emplace_back("spool.dlq.file", *place.file);
+    added_.emplace_back("spool.dlq.line", std::to_string(place.line));
+  } else {
+    added_ = {{"spool.dlq.topic", place.at.topic},
+              {"spool.dlq.partition", std::to_string(place.at.partition.value())},
+              {"spool.dlq.offset", std::to_string(place.offset.value())},
+              {"spool.dlq.timestamp", std::to_string(original.timestamp.value())}};
+  }
+  if (facts.group) added_.emplace_back("spool.dlq.group", *facts.group);
+  if (facts.has_program) {
+    added_.emplace_back("spool.dlq.exit-status", std::to_string(failure.end.status));
+    added_.emplace_back("spool.dlq.attempts", std::to_string(failure.attempts));
+  }
+  if (failure.end.status == 0)
+    added_.emplace_back("spool.dlq.error", failure.text.substr(0, kDeadLetterErrorBytes));
+  if (failure.truncated) added_.emplace_back("spool.dlq.truncated", "true");
+  if (!failure.end.errors.empty()) added_.emplace_back("spool.dlq.stderr", failure.end.errors);
+
+  for (const HeaderView& header : original.headers)
+    if (!header.name.starts_with(kDeadLetterPrefix)) headers_.push_back(header);
+  for (const auto& [name, value] : added_)
+    headers_.push_back({name, value});
+  record = {dead_letter_timestamp(original.timestamp, topic.config()), original.key, original.value,
+            headers_};
+  if (!failure.end.errors.empty() && record.bytes() > topic.record_bytes_max())
+    record.headers = record.headers.first(headers_.size() - 1);
+}
+
+}  // namespace spool

@@ -1,0 +1,200 @@
+#include "pipeline/group_transaction.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+
+namespace spool {
+namespace {
+
+/// The same for every run of a static member, and for no other one: the last slash separates.
+std::string transactional_name_of(const GroupOptions& group) {
+  if (!group.name || group.instance_id.value_or("").empty()) return {};
+  std::string out = *group.name + '/';
+  for (const char c : *group.instance_id)
+    out += c == '/' ? "%2F" : c == '%' ? "%25" : std::string(1, c);
+  return out;
+}
+
+}  // namespace
+
+GroupTransaction::GroupTransaction(SinkContext& context, Backend& backend)
+    : context_(context),
+      subscription_(context.subscription),
+      committer_(context.committer),
+      backend_(backend) {
+  if (context.options.group.state)
+    subscription_.check_without_offsets = std::bind_front(
+        &ProgramState::check_without_offsets, &program_state_.emplace(context, backend));
+}
+
+Result<void> GroupTransaction::open() {
+  const ConsumeOptions& options = context_.options;
+  const GroupOptions& group = options.group;
+  const bool keeps_partition = options.json || !group.exec;
+  ProducerOptions producing;
+  producing.transactional = producing.commits_offsets = true;  // opens no partition
+  producing.transactional_name = transactional_name_of(group);
+  producing.notice = [this](const std::string& text) { context_.notice(text); };
+  producing.on_created = context_.common.on_created;
+  TRY_ASSIGN(auto producer, backend_.producer(producing));
+  if (group.to_may_be_time)
+    if (const auto topic = producer->find_topic(*group.to);
+        !topic && topic.error().code == Errc::kNotFound)
+      return fail(Errc::kUsage, fmt::format("{}; for a topic named '{}', create it first",
+                                            kUntilAdvice, *group.to));
+  TRY_ASSIGN(const auto sources, subscription_.topics_with_configs());
+  const auto open_like = [&](const std::string& name, TopicSpec spec) -> Result<TopicProducer*> {
+    TRY_ASSIGN(const TopicInfo topic, producer->find_or_create(name, std::move(spec)));
+    return producer->open_topic(topic);
+  };
+  if (group.dead_letter) {
+    TRY_ASSIGN(TopicSpec spec, topic_like(sources, {}));
+    TRY(spec.config.set("retention.ms", "-1"));
+    TRY_ASSIGN(dead_letters_, open_like(*group.dead_letter, std::move(spec)));
+  }
+  if (group.to) {
+    const Likeness likeness{.partitions = keeps_partition,
+                            .timestamps = keeps_partition || group.stream || group.keep_metadata};
+    TRY_ASSIGN(TopicSpec spec, topic_like(sources, likeness));
+    if (backend_.store() != nullptr) spec.config.erase("retention.ms");  // it keeps all by default
+    TRY_ASSIGN(topic_, open_like(*group.to, spec));
+    record_bytes_max_ = topic_->record_bytes_max();
+    for (const std::string& name : group.other_outputs) {
+      TRY_ASSIGN(other_outputs_[name], open_like(name, spec));
+      record_bytes_max_ = std::max(record_bytes_max_, other_outputs_[name]->record_bytes_max());
+    }
+  }
+  if (program_state_) TRY(program_state_->open(*producer, sources));
+  // Until the transaction of a killed run has ended, the group's offsets cannot be fetched.
+  if (!producing.transactional_name.empty()) TRY(producer->abort_transaction());
+  producer_ = std::move(producer);
+  state_ = State::kReady;
+  return {};
+}
+
+Result<bool> GroupTransaction::settle() {
+  const GroupOptions& group = context_.options.group;
+  if ((!producer_ || state_ == State::kBroken) && (group.to || group.dead_letter)) TRY(open());
+  if (state_ == State::kReady) return false;
+  TRY_ASSIGN(const bool took_effect, producer_->settle());
+  state_ = State::kReady;
+  if (took_effect) producer_->discard();
+  return took_effect;
+}
+
+ResultRoute GroupTransaction::route_of(TopicProducer& topic, int id) {
+  const ConsumedPartition* const p = subscription_.find(id);
+  const bool alike = p != nullptr && p->topic_partitions == topic.partition_count();
+  return {&topic, alike ? ResultRoute::Copies::kKeepPartition : ResultRoute::Copies::kAreHashed};
+}
+
+std::optional<ResultRoute> GroupTransaction::route_to(std::string_view topic, int id) {
+  const auto other = other_outputs_.find(topic);
+  if (other == other_outputs_.end()) return std::nullopt;
+  return route_of(*other->second, id);
+}
+
+Result<void> GroupTransaction::note_sent(bool sent) {
+  holds_records_ = true;
+  if (sent) return {};
+  TRY(producer_->finish());
+  return fail(Errc::kCancelled, "cancelled");
+}
+
+void GroupTransaction::discard() {
+  if (program_state_) program_state_->discard();
+  if (std::exchange(holds_records_, false)) producer_->discard();
+}
+
+/// As after a crash: the group's offsets decide what is processed again.
+void GroupTransaction::start_over(const InputPositions& positions, State next) {
+  for (const auto& [id, offset] : positions)
+    subscription_.reassign(id);
+  discard();
+  state_ = next;
+}
+
+Result<ProgramOutput::Commit> GroupTransaction::commit(const InputPositions& positions) {
+  CHECK(state_ == State::kReady);
+  if (std::ranges::any_of(positions, [&](const auto& p) { return !subscription_.find(p.first); })) {
+    start_over(positions, State::kReady);
+    TRY(producer_->abort_transaction());
+    return Commit::kAbandoned;
+  }
+  if (program_state_) TRY(note_sent(program_state_->send()));
+  // An older offset that was committed after a transaction in doubt would rewind the group, and the
+  // transaction's records could be written twice. So older offsets go first.
+  const auto has_older = [&](const auto& p) { return has_uncommitted_release(p.first); };
+  if (std::ranges::any_of(positions, has_older)) TRY(commit_released());
+  if (std::ranges::any_of(positions, has_older)) return Commit::kLater;
+  std::vector<LaneCommit> commits;
+  for (const auto& [id, next] : positions)
+    commits.push_back({id, next});
+  const auto done = committer_.commit_by(
+      commits, [&](const auto& all) { return subscription_.commit(all, producer_.get()); });
+  if (done) return Commit::kDone;
+  state_ = State::kInDoubt;
+  if (done.error().code == Errc::kRebalancing) return Commit::kLater;
+  if (!subscription_.outlasts(done.error(), true)) return fail(done.error());
+  context_.notice(done.error().message() + "; continuing from the committed offsets");
+  start_over(positions, State::kBroken);
+  return Commit::kAbandoned;
+}
+
+bool GroupTransaction::outlasts(const Error& error) {
+  // The loop drops the partitions of a deleted topic, and the next commit finds them lost.
+  return subscription_.outlasts(error) ||
+         (error.code == Errc::kDeleted && subscription_.has_deleted());
+}
+
+bool GroupTransaction::abandon(const InputPositions& positions) {
+  if (context_.counted()) return false;
+  (void)producer_->abort_transaction();  // else its timeout does
+  start_over(positions, State::kBroken);
+  return true;
+}
+
+void GroupTransaction::release(const InputPositions& positions) {
+  for (const auto& [id, next] : positions) {
+    ConsumedPartition* const p = subscription_.find(id);
+    if (p == nullptr) continue;
+    p->processed = next;
+    committer_.done(id, next);
+    subscription_.consume_skipped(*p);
+  }
+  holds_records_ = false;
+  if (program_state_) program_state_->committed();
+  if (topic_ != nullptr) topic_->rotate();
+  for (const auto& [name, other] : other_outputs_)
+    other->rotate();
+}
+
+Offset GroupTransaction::position(int id) {
+  // Skipped records may have been committed too.
+  return std::max(subscription_.find(id)->processed, committer_.ready(id));
+}
+
+Result<bool> GroupTransaction::set_mark(int id, Offset position, const std::string& text) {
+  const auto done = committer_.commit_by(
+      {{id, position}}, [&](const auto& all) { return subscription_.commit(all, nullptr, text); });
+  if (!done && done.error().code == Errc::kRebalancing) return false;
+  TRY(done);
+  return true;
+}
+
+Result<std::optional<std::string>> GroupTransaction::mark(int id) {
+  const auto text = subscription_.committed_metadata(*subscription_.find(id));
+  if (!text && subscription_.outlasts(text.error())) return std::nullopt;
+  TRY(text);
+  return std::optional(*text);
+}
+
+void GroupTransaction::close() {
+  if (producer_) (void)producer_->close();  // all that counts is committed
+}
+
+}  // namespace spool

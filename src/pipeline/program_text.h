@@ -1,0 +1,40 @@
+#pragma once
+/// The text that a program gets for a record of a topic.
+
+#include <string>
+
+#include "pipeline/program_input.h"
+#include "reading/record_output.h"
+
+namespace spool {
+
+class ProgramText {
+ public:
+  ProgramText(const Printer& printer, const ConsumeOptions& options)
+      : printer_(printer),
+        delimiter_(options.delimiter),
+        is_value_(printer.value_as_it_stands() && !options.key_delimiter) {}
+
+  /// Sets the text of the reader's `number`th record, which is `shown` after decoding. It is valid
+  /// until the next call.
+  void format(const PartitionReader& reader, const RecordView& shown, std::int64_t number,
+              InputRecord& out) {
+    out.shown_key = shown.key;
+    if (is_value_) {
+      out.text = shown.value.value_or(printer_.null_marker());
+      out.ending = delimiter_;
+      return;
+    }
+    text_.clear();
+    printer_.print(record_context(reader, shown, number), text_);
+    out.text = text_;
+  }
+
+ private:
+  const Printer& printer_;
+  const std::string delimiter_;
+  const bool is_value_;
+  std::string text_;
+};
+
+}  // namespace spool

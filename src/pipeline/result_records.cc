@@ -1,0 +1,252 @@
+#include "pipeline/result_records.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "format/escapes.h"
+#include "pipeline/program_state.h"
+
+namespace spool {
+namespace {
+
+/// About what a batch adds to each record.
+constexpr std::size_t kRecordFraming = 8;
+/// A shorter line may be no result, a tombstone, or the start of indented JSON.
+constexpr std::size_t kPlainValueMin = 2;
+
+ResultKinship kinship_of(const std::optional<std::string_view>& key,
+                         std::optional<PartitionId> named, const ResultOrigin& origin) {
+  const bool is_kept = origin.kept != nullptr && (!key || key == origin.kept->key);
+  if (!is_kept && origin.keys != nullptr) return origin.keys->kinship(key, named);
+  return {
+      .named = named, .input = origin.partition, .has_key = key.has_value(), .same_key = is_kept};
+}
+
+}  // namespace
+
+Result<void> ResultRecords::open() {
+  route_.first = -1;
+  if (!rules_.options.to) return {};
+  framing_ = rules_.framing;
+  if (output_.record_bytes_max() < framing_.record_bytes_max) {
+    framing_.record_bytes_max = output_.record_bytes_max();
+    framing_.limit_name = "max.message.bytes";
+  }
+  if (framing_.record_bytes_max == SIZE_MAX)
+    framing_.record_bytes_max = FramingOptions().record_bytes_max;
+  is_plain_ = framing_.mode == FramingOptions::Mode::kDelimiter && !framing_.key_delimiter &&
+              !framing_.null_marker && !framing_.record_start && !rules_.options.encoder &&
+              !rules_.shape;
+  TRY(framer());
+  return {};
+}
+
+Result<void> ResultRecords::send(TopicProducer& topic, PartitionId partition,
+                                 const ProducerRecord& record) {
+  added.bytes += record.bytes() + kRecordFraming;
+  return output_.add(topic, partition, record);
+}
+
+ResultRoute ResultRecords::route_for(const ParsedRecord& parsed, int id) {
+  const ResultRoute& usual = route_of(id);
+  if (!parsed.topic || *parsed.topic == checked_topic_) return usual;
+  if (const auto named = output_.route_to(*parsed.topic, id)) return *named;
+  checked_topic_ = *parsed.topic;
+  if (checked_topic_ != usual.topic->name() && !context_.input.has_topic(checked_topic_) &&
+      is_first(Warning::kTopic))
+    context_.notice(
+        fmt::format("warning: a result names the topic {}, but goes to '{}'; consume -g writes "
+                    "to both if it has --to for each, or --state for a state topic",
+                    in_quotes(checked_topic_), usual.topic->name()));
+  return usual;
+}
+
+Result<void> ResultRecords::update_state(const ParsedRecord& parsed, Framer& framer,
+                                         const ResultOrigin& origin, Pass pass) {
+  ProgramState& state = *output_.program_state();
+  ProducerRecord record{kNoTimestamp, parsed.key, parsed.value, {}};
+  if (!parsed.key_given && origin.kept != nullptr) record.key = origin.kept->key;
+  if (const auto valid = state.check(*origin.partition, record); !valid)
+    return framer.bad(valid.error().code, valid.error().context);
+  if (pass == Pass::kValidate) return {};
+  if (parsed.key_is_json && is_first(Warning::kStateKey))
+    context_.common.say(
+        fmt::format("warning: the state key {} is not a JSON string, but will be one in "
+                    "SPOOL_STATE; convert keys to strings in the program, so that it finds them",
+                    in_quotes(*record.key)));
+  state.update(*origin.partition, record);
+  ++added.results;
+  return {};
+}
+
+void ResultRecords::warn_of_lost_key() {
+  if (!is_first(Warning::kLostKey)) return;
+  const GroupOptions& options = rules_.options;
+  const bool single = options.batch == 1 && !options.pipe;
+  context_.notice(fmt::format(
+      "warning: the input has keys, but results are stored without them; {}",
+      single        ? "--keep-metadata keeps them"
+      : rules_.json ? "to keep them, print the field \"key\" too"
+                    : "with -J the command reads and prints whole records as JSON, keys included"));
+}
+
+void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer) {
+  const JsonRecordParser* const json = framer.json();
+  if (rules_.decodes_keys && parsed.key && is_first(Warning::kKeySchema))
+    context_.notice(
+        "warning: the key of a result is stored as text, without --key-schema; to keep the "
+        "original key, leave it out of the result and use --stream or --keep-metadata");
+  if (json == nullptr && (parsed.value == "{" || parsed.value == "[") &&
+      is_first(Warning::kFragments))
+    context_.notice(
+        "warning: the command seems to print indented JSON, and each line of it becomes a record; "
+        "make it print one line for each value, as with jq -c");
+  if (json != nullptr && !json->warning().empty())
+    context_.common.say("warning: " + framer.place() + ": " + json->warning());
+}
+
+Result<void> ResultRecords::add(const ParsedRecord& parsed, Framer& framer,
+                                const ResultOrigin& origin, Pass pass) {
+  const GroupOptions& options = rules_.options;
+  // Another error, such as that of a registry, is not for --on-bad to skip.
+  const auto bad = [&](const Error& error) -> Result<void> {
+    return is_bad_record(error) ? framer.bad(error.code, error.context) : fail(error);
+  };
+  if (!parsed.value_given && !framing_.tombstones)
+    return framer.bad(Errc::kInvalid, framer.json() != nullptr
+                                          ? framer.json()->missing_value()
+                                          : "the record has no value; add %v to the format");
+  if (options.state && parsed.topic == *options.state)
+    return update_state(parsed, framer, origin, pass);
+  const ResultRoute route = route_for(parsed, origin.id);
+  TopicProducer& topic = *route.topic;
+  ProducerRecord record{parsed.timestamp.value_or(kNoTimestamp),
+                        parsed.key,
+                        parsed.value,
+                        parsed.headers,
+                        {origin.id, origin.offset}};
+  if (const RecordCopy* const kept = origin.kept) {
+    if (!parsed.timestamp) record.timestamp = kept->timestamp;
+    if (!parsed.key_given) record.key = kept->key;
+    if (!parsed.headers_given) record.headers = kept->view(headers_).headers;
+  }
+  if (record.timestamp == kNoTimestamp) record.timestamp = SystemClock().now();
+  if (rules_.shape) {
+    const auto wanted = rules_.shape(origin.offset, record);
+    if (!wanted) return bad(wanted.error());
+    if (!*wanted) return {};
+  }
+  if (options.encoder) {
+    std::string_view text;
+    if (const auto done = options.encoder->encode_value(topic.name(), record.value, text); !done)
+      return bad(done.error());
+    options.encoder->drop_schema_ids(record.headers);
+  }
+  const ResultKinship kinship = kinship_of(record.key, parsed.partition, origin);
+  const auto partition = topic.assign(record, result_partition(route, kinship), {});
+  if (!partition) return bad(partition.error());
+  if (pass == Pass::kValidate) return {};
+
+  warn_about(parsed, framer);
+  if (origin.had_keys && !record.key && !parsed.key_given) warn_of_lost_key();
+  // Among several partitions, a changed partition looks like a change to another record's key.
+  if (kinship.same_key && kinship.named && kinship.named != kinship.input &&
+      origin.keys != nullptr && origin.keys->has_several_partitions() &&
+      is_first(Warning::kSpreadKey))
+    context_.notice(
+        fmt::format("warning: a result goes to partition {}, which it names, although its key was "
+                    "in partition {}; if the command changes keys, remove the field, as with jq's "
+                    "del(.partition)",
+                    kinship.named->value(), kinship.input->value()));
+  ++added.results;
+  return send(topic, *partition, record);
+}
+
+Result<bool> ResultRecords::add_value(std::string_view value, const ResultOrigin& origin) {
+  const RecordCopy& kept = *origin.kept;
+  const ProducerRecord record{kept.timestamp, kept.key, value, {}, {origin.id, origin.offset}};
+  const ResultRoute& route = route_of(origin.id);
+  TopicProducer& topic = *route.topic;
+  if (!is_plain_ || !kept.headers.empty() || kept.timestamp == kNoTimestamp ||
+      value.size() < kPlainValueMin || (!kept.key && topic.needs_key()) ||
+      record.bytes() > std::min(framing_.record_bytes_max, topic.record_bytes_max()))
+    return false;
+  ++added.results;
+  const auto partition = result_partition(route, {.named = std::nullopt,
+                                                  .input = origin.partition,
+                                                  .has_key = kept.key.has_value(),
+                                                  .same_key = true});
+  TRY(send(topic, partition ? *partition : topic.partition_for(record.key), record));
+  return true;
+}
+
+Result<LineSpan> ResultRecords::add_lines(std::string_view text, std::int64_t most,
+                                          const ResultOrigin& origin, Pass pass) {
+  if (!is_plain_ || framing_.delimiter.size() != 1 || rules_.chooses_singly) return LineSpan();
+  const ResultRoute& route = route_of(origin.id);
+  TopicProducer& topic = *route.topic;
+  if (topic.needs_key()) return LineSpan();
+  CHECK(origin.kept == nullptr || (!origin.kept->key && origin.kept->headers.empty()));
+  const LineSpan lines = first_lines(text, framing_.delimiter.front(), most, kPlainValueMin,
+                                     std::min(framing_.record_bytes_max, topic.record_bytes_max()));
+  if (lines.count == 0 || pass == Pass::kValidate) return lines;
+  if (origin.had_keys) warn_of_lost_key();
+  const bool keeps_time = origin.kept != nullptr && origin.kept->timestamp != kNoTimestamp;
+  const auto partition = result_partition(route, kinship_of(std::nullopt, std::nullopt, origin));
+  added.results += lines.count;
+  added.bytes += lines.bytes + static_cast<std::size_t>(lines.count) * (kRecordFraming - 1);
+  TRY(output_.add_lines(topic, partition ? *partition : topic.partition_for(std::nullopt),
+                        {text.substr(0, lines.bytes),
+                         keeps_time ? origin.kept->timestamp : SystemClock().now(),
+                         {origin.id, origin.offset}}));
+  return lines;
+}
+
+Result<void> ResultRecords::copy(const InputRecord& input) {
+  const RecordView& r = input.stored;
+  const ProducerRecord record{r.timestamp == kNoTimestamp ? SystemClock().now() : r.timestamp,
+                              r.key, r.value, *r.headers};
+  const ResultRoute& route = route_of(input.id);
+  const ResultKinship same{.named = std::nullopt,
+                           .input = input.partition,
+                           .has_key = r.key.has_value(),
+                           .same_key = true};
+  const auto partition = route.topic->assign(record, result_partition(route, same), {});
+  if (partition) return send(*route.topic, *partition, record);
+  return fail(partition.error().code,
+              fmt::format("--to: cannot copy {}: {}", context_.place(input.at, r.offset),
+                          partition.error().context));
+}
+
+bool ResultRecords::needs_keys(int id) {
+  return rules_.options.to &&
+         (framing_.mode == FramingOptions::Mode::kJson || framing_.key_delimiter) &&
+         (!rules_.options.pipes_all() || !rules_.options.other_outputs.empty() ||
+          route_of(id).topic->partition_count() > 1);
+}
+
+void ResultRecords::warn_of_split(const TopicPartition& at, Offset offset) {
+  if (is_first(Warning::kSplit))
+    context_.notice(fmt::format(
+        "warning: {}: the value contains its delimiter, so results may be split there; {}",
+        context_.place(at, offset), rules_.framing_advice));
+}
+
+void ResultRecords::warn_if_split(const InputRecord& record, bool among_others) {
+  if (!rules_.options.to || rules_.json) return;
+  if (rules_.key_delimiter && !rules_.key_delimiter->empty() && record.shown_key &&
+      record.shown_key->find(*rules_.key_delimiter) != std::string_view::npos &&
+      is_first(Warning::kSplit))
+    context_.notice(fmt::format(
+        "warning: {}: the key contains its delimiter, so results may be split there; use -J",
+        context_.place(record.at, record.stored.offset)));
+  if (!among_others || rules_.delimiter.empty()) return;
+  const std::size_t end = record.text.find(rules_.delimiter);
+  if (end != std::string_view::npos &&
+      end + rules_.delimiter.size() < record.text.size() + record.ending.size())
+    warn_of_split(record.at, record.stored.offset);
+}
+
+}  // namespace spool

@@ -1,0 +1,142 @@
+#pragma once
+/// Runs a program between a ProgramInput and a ProgramOutput, for produce, consume and replay.
+///
+/// The caller hands over records, in blocks where it can, and polls. The runner commits results
+/// together with the positions of their input, so a record is either committed with all its
+/// results or comes again. There is one implementation for each protocol with the program.
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "backend/signals.h"
+#include "base/check.h"
+#include "format/framing.h"
+#include "pipeline/outcome.h"
+#include "pipeline/program_input.h"
+#include "pipeline/program_output.h"
+#include "reading/commit_rule.h"
+#include "reading/consume_options.h"
+#include "runtime/common.h"
+
+namespace spool {
+
+class OwnOffsets;
+
+/// What a command's options say about the program, its text and its results.
+struct ProgramRules {
+  GroupOptions options;
+  bool follows = false;      ///< -f
+  bool is_live = false;      ///< the input may pause for long: -f, or standard input
+  bool cuts_runs = follows;  ///< a run of --pipe ends once it has caught up, or has grown large
+
+  // The text that the program reads.
+  std::string delimiter = "\n";  ///< ends a record, and an answer of --stream
+  std::optional<std::string> key_delimiter = {};
+  bool json = false;
+  bool decodes_keys = false;
+  /// Whether --stream must refuse the record, because its text could not come back as an answer.
+  std::function<bool(const InputRecord&)> is_blank = {};
+  /// For a record that contains the delimiter.
+  std::string_view framing_advice = "use -J, or -0 if no record contains a NUL byte";
+
+  // Its results. The offsets are those of their input, and each function may be empty.
+  FramingOptions framing = {};
+  bool raw = false;             ///< printed ones are not escaped on a terminal
+  bool chooses_singly = false;  ///< the partitioner must be asked for each result
+  /// Applies the command's options to a result. False if a filter drops it.
+  std::function<Result<bool>(Offset, ProducerRecord&)> shape = {};
+  /// For FramingOptions::OnBad::kSkip.
+  std::function<Result<void>(Offset, Error)> on_skip = {};
+  /// The Framer::dialect() of CSV output, if an earlier run or file has shown it.
+  struct Dialect {
+    std::string text = {};
+    bool continued = false;  ///< this run goes on with the same file
+  };
+  std::function<Dialect(Offset)> dialect = {};
+  std::function<void(Offset, const std::string&)> keep_dialect = {};
+
+  /// A command is started on the records from this one on.
+  std::function<void(Offset)> on_start = {};
+  enum class Gap : std::uint8_t { kUnread, kGuessedForm, kDroppedField };
+  /// The results of the records [from, to) may not have all that those say.
+  std::function<void(Gap, Offset from, Offset to)> on_gap = {};
+};
+
+/// For a program that reads the records of a topic.
+[[nodiscard]] ProgramRules rules_for_topics(const ConsumeOptions& options);
+
+/// Borrows everything.
+struct RunnerContext {
+  const ProgramRules& rules;
+  const Common& common;
+  ProgramInput& input;
+  ProgramOutput& output;
+  std::string scratch_dir;
+  // Set if results are printed.
+  Output* printed = nullptr;
+  const Delivery* delivery = nullptr;
+  OwnOffsets* own_offsets = nullptr;  ///< with --offsets-from
+
+  [[nodiscard]] Account& account() const { return *common.account; }
+  void notice(const std::string& text) const {
+    if (!common.quiet) common.say(text);
+  }
+  [[nodiscard]] std::string place(const TopicPartition& at, Offset offset) const {
+    return input.place(at, offset).text();
+  }
+  [[nodiscard]] std::string uncommitted(const TopicPartition& at, Offset offset) const {
+    return input.place(at, offset).uncommitted();
+  }
+  /// Whether the reader of what commands print has gone.
+  [[nodiscard]] bool stdout_closed() const {
+    return delivery != nullptr && delivery->reader_gone();
+  }
+  /// Whether commands may now fail whatever their records are.
+  [[nodiscard]] bool stopping() const { return pending_signal() != 0 || stdout_closed(); }
+};
+
+/// For one thread. Only finish() and commits block.
+class Runner {
+ public:
+  virtual ~Runner() = default;
+
+  /// Before the first record, and before committed offsets are read.
+  [[nodiscard]] virtual Result<void> settle() = 0;
+
+  /// Whether it takes a record of that partition now.
+  [[nodiscard]] virtual bool accepts(int id) const = 0;
+  /// False if it has refused the record and takes no more; finish() says why.
+  [[nodiscard]] virtual bool take(const InputRecord& record) = 0;
+  /// With --dead-letter: takes a record that is not for the program, and is set aside in its turn.
+  virtual void reject(const InputRecord& /*record*/, const Failure& /*why*/) { CHECK(false); }
+  /// If it accepts(): how many records it takes without being asked again, singly or as
+  /// InputLines. 0 if it needs each record by itself.
+  [[nodiscard]] virtual std::int64_t lines_wanted() const { return 0; }
+  virtual void take_lines(const InputLines& /*lines*/) { CHECK(false); }
+  /// With --pipe: the next record is not for the same command as the last.
+  virtual void end_run() {}
+  /// Whether the command has succeeded before the end of its input, so that the rest is dropped.
+  [[nodiscard]] virtual bool drops_input() const { return false; }
+
+  /// Whether work is under way that keeps this partition from being released.
+  [[nodiscard]] virtual bool busy(int id) const = 0;
+  /// Whether all that it has taken is committed.
+  [[nodiscard]] virtual bool idle() const = 0;
+  /// Whether a command is running or about to be retried, which is not idle time for --timeout.
+  [[nodiscard]] virtual bool working() const { return !idle(); }
+
+  [[nodiscard]] virtual Result<void> poll() = 0;
+  virtual void prepare_wait(WaitSet& wait) = 0;
+  /// Completes what it can. `clean`: the caller has met no error.
+  [[nodiscard]] virtual Result<void> finish(bool clean) = 0;
+};
+
+/// The one that the options ask for.
+[[nodiscard]] std::unique_ptr<Runner> make_runner(RunnerContext& context);
+[[nodiscard]] std::unique_ptr<Runner> make_copy_runner(RunnerContext& context);
+[[nodiscard]] std::unique_ptr<Runner> make_exec_runner(RunnerContext& context);
+[[nodiscard]] std::unique_ptr<Runner> make_pipe_runner(RunnerContext& context);
+[[nodiscard]] std::unique_ptr<Runner> make_stream_runner(RunnerContext& context);
+
+}  // namespace spool

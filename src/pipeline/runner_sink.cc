@@ -1,0 +1,136 @@
+#include "pipeline/runner_sink.h"
+
+#include <fmt/format.h>
+
+#include "pipeline/group_transaction.h"
+#include "pipeline/own_offsets.h"
+#include "pipeline/program_text.h"
+#include "pipeline/runner.h"
+#include "pipeline/subscribed_input.h"
+
+namespace spool {
+namespace {
+
+/// Small enough for a block to stay in the processor's cache.
+constexpr std::size_t kGatheredBytesMax = std::size_t{128} << 10;
+
+class RunnerSink final : public Sink {
+ public:
+  RunnerSink(SinkContext& context, Backend& backend);
+
+  bool deliver(ConsumedPartition& p, const RecordView& record, bool bulk) override;
+  bool reject(ConsumedPartition& p, const Error& why) override {
+    runner_->reject({p.id, p.at(), p.record()}, {why.message()});
+    note_delivered(p, p.record().offset, 1);
+    return true;
+  }
+  bool accepts(const ConsumedPartition& p) const override { return runner_->accepts(p.id); }
+  bool busy(int id) const override { return runner_->busy(id); }
+  bool idle() const override { return runner_->idle(); }
+  bool working() const override { return runner_->working(); }
+  Result<void> settle() override { return runner_->settle(); }
+  Result<void> poll() override { return runner_->poll(); }
+  void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }
+  Result<void> finish(bool clean) override;
+
+ private:
+  void note_delivered(ConsumedPartition& p, Offset first, std::int64_t count) {
+    context_.records += count;
+    p.delivered = first + count;
+  }
+  /// Whether it can be one of InputLines.
+  [[nodiscard]] bool is_line(const RecordView& record) const {
+    return !record.key && record.headers->empty() && record.value && !record.value->empty() &&
+           record.value->size() < kGatheredBytesMax &&
+           record.value->find(rules_.delimiter.front()) == std::string_view::npos;
+  }
+  [[nodiscard]] bool deliver_one(ConsumedPartition& p, const RecordView& shown);
+  [[nodiscard]] bool deliver_lines(ConsumedPartition& p, std::int64_t wanted);
+
+  SinkContext& context_;
+  const ProgramRules rules_;
+  SubscribedInput input_;
+  GroupTransaction output_;
+  std::optional<OwnOffsets> own_offsets_;
+  RunnerContext wiring_;
+  std::unique_ptr<Runner> runner_;
+  ProgramText text_;
+  Buffer gathered_;
+  Result<void> read_status_;
+};
+
+RunnerSink::RunnerSink(SinkContext& context, Backend& backend)
+    : context_(context),
+      rules_(rules_for_topics(context.options)),
+      input_(context),
+      output_(context, backend),
+      wiring_{rules_, context.common, input_, output_, backend.scratch_dir()},
+      text_(context.printer, context.options) {
+  if (!rules_.options.to) {
+    wiring_.printed = &context.output;
+    wiring_.delivery = &context.delivery;
+  }
+  if (rules_.options.offsets_from) {
+    wiring_.own_offsets =
+        &own_offsets_.emplace(rules_.options, context.common, wiring_.scratch_dir);
+    context.subscription.own_offsets = std::bind_front(&OwnOffsets::ask, wiring_.own_offsets);
+  }
+  runner_ = make_runner(wiring_);
+}
+
+bool RunnerSink::deliver_one(ConsumedPartition& p, const RecordView& shown) {
+  InputRecord record{p.id, p.at(), p.record()};
+  if (rules_.options.exec) text_.format(p, shown, context_.records + 1, record);
+  if (!runner_->take(record)) return false;
+  note_delivered(p, shown.offset, 1);
+  return true;
+}
+
+/// The current record, and as many of the following ones in its batch as fit into a block.
+[[gnu::flatten]] bool RunnerSink::deliver_lines(ConsumedPartition& p, std::int64_t wanted) {
+  InputLines lines{p.id, p.at(), p.record().offset, 0, p.record().timestamp, {}};
+  const auto delimiter = static_cast<std::byte>(rules_.delimiter.front());
+  bool has_other = false;
+  for (gathered_.clear(); !has_other;) {
+    gathered_.append(as_bytes(*p.record().value));
+    gathered_.append({&delimiter, 1});
+    if (++lines.count == wanted || gathered_.size() >= kGatheredBytesMax || p.between_batches())
+      break;
+    const auto more = p.next();
+    if (!more) read_status_ = fail(more.error());
+    if (!more || !*more) break;
+    const RecordView& next = p.record();
+    has_other = next.offset != lines.first + lines.count || next.timestamp != lines.timestamp ||
+                !is_line(next);
+  }
+  context_.account().take(has_other ? lines.count : lines.count - 1);
+  lines.text = gathered_.text();
+  runner_->take_lines(lines);
+  note_delivered(p, lines.first, lines.count);
+  return has_other ? deliver_one(p, p.record()) : read_status_.has_value();
+}
+
+bool RunnerSink::deliver(ConsumedPartition& p, const RecordView& record, bool bulk) {
+  if (record.offset < p.overridden) context_.subscription.report_return(p);
+  if (bulk && !record.key && context_.printer.plain())
+    if (const std::int64_t wanted = runner_->lines_wanted(); wanted > 1 && is_line(record))
+      return deliver_lines(p, wanted);
+  return deliver_one(p, record);
+}
+
+Result<void> RunnerSink::finish(bool clean) {
+  const auto finished = runner_->finish(clean && read_status_);
+  output_.close();
+  if (const std::int64_t n = context_.account().totals().dead_lettered; n > 0)
+    context_.notice(fmt::format("{} record{} dead-lettered to '{}'", n, n == 1 ? "" : "s",
+                                *rules_.options.dead_letter));
+  return read_status_ ? finished : read_status_;
+}
+
+}  // namespace
+
+std::unique_ptr<Sink> make_runner_sink(SinkContext& context, Backend& backend) {
+  return std::make_unique<RunnerSink>(context, backend);
+}
+
+}  // namespace spool

@@ -1,0 +1,282 @@
+#include "pipeline/shell_pipeline.h"
+
+#include <algorithm>
+#include <csignal>
+#include <optional>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "runtime/status.h"
+
+namespace spool {
+namespace {
+
+constexpr int kBrokenPipeStatus = status::kSignal + SIGPIPE;
+constexpr std::size_t kShownStageBytes = 120;
+constexpr int kShellNestingMax = 100;
+
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
+  return std::ranges::find(words, word) != words.end();
+}
+
+/// Splits a command into words and operators, as far as finding its stages needs that.
+class ShellLexer {
+ public:
+  struct Token {
+    enum class Kind : std::uint8_t { kWord, kOperator, kRedirection };
+    Kind kind = Kind::kWord;
+    std::string_view text;  ///< a redirection includes its target
+    bool opens_file = false;
+  };
+  explicit ShellLexer(std::string_view text) : text_(text) {}
+
+  std::optional<Token> next() {
+    while (skip(" ") || skip("\t") || skip("\\\n")) {
+    }
+    if (rest().starts_with('#')) at_ = std::min(text_.find('\n', at_), text_.size());
+    if (rest().empty()) return std::nullopt;
+    const std::size_t begin = at_;
+    if (const auto token = redirection()) return token;
+    for (const std::string_view op : {"||", "|&", "&&", "|", "&", ";", "(", ")", "\n"}) {
+      if (rest().starts_with("((") || !skip(op)) continue;
+      if (op == "\n") skip_documents();
+      return Token{Token::Kind::kOperator, text_.substr(begin, op.size())};
+    }
+    return Token{Token::Kind::kWord, word()};
+  }
+  /// At the end: whether a further line would be a command of its own.
+  [[nodiscard]] bool is_closed() const { return !cut_off_ && documents_.empty(); }
+
+ private:
+  [[nodiscard]] std::string_view rest() const { return text_.substr(at_); }
+  bool skip(std::string_view what) {
+    const bool found = rest().starts_with(what);
+    if (found) at_ += what.size();
+    return found;
+  }
+
+  std::optional<Token> redirection() {
+    const std::size_t begin = at_;
+    at_ = std::min(text_.find_first_not_of("0123456789", at_), text_.size());
+    for (const std::string_view op :
+         {"<<<", "<<-", "<<", "&>>", "&>", ">>", ">&", "<&", ">|", "<>", "<", ">"}) {
+      if (rest().starts_with("<(") || rest().starts_with(">(") || !skip(op)) continue;
+      while (skip(" ") || skip("\t")) {
+      }
+      std::string target(word());
+      const bool opens_file = !op.starts_with("<<") && !op.ends_with('&') && target != "/dev/null";
+      std::erase_if(target, [](char c) { return c == '\'' || c == '"' || c == '\\'; });
+      if (op == "<<" || op == "<<-") documents_.emplace_back(target, op == "<<-");
+      return Token{Token::Kind::kRedirection, text_.substr(begin, at_ - begin), opens_file};
+    }
+    at_ = begin;
+    return std::nullopt;
+  }
+
+  void skip_documents() {
+    while (!documents_.empty() && !rest().empty()) {
+      std::string_view line = rest().substr(0, rest().find('\n'));
+      at_ = std::min(at_ + line.size() + 1, text_.size());
+      const auto& [end, strips_tabs] = documents_.front();
+      if (strips_tabs) line.remove_prefix(std::min(line.find_first_not_of('\t'), line.size()));
+      if (line == end) documents_.erase(documents_.begin());
+    }
+  }
+
+  std::string_view word() {
+    const std::size_t begin = at_;
+    if (rest().starts_with("((") && skip("(")) skip_until(')', 0);
+    while (!rest().empty()) {
+      if (skip("<(") || skip(">(") || skip("=(")) {
+        skip_until(')', 0);
+      } else if (std::string_view(" \t\n|&;()<>").find(text_[at_]) != std::string_view::npos) {
+        break;
+      } else {
+        skip_part('\0', 0);
+      }
+    }
+    return text_.substr(begin, at_ - begin);
+  }
+
+  /// A character, or a whole quotation or substitution, within one that `closer` ends.
+  void skip_part(char closer, int depth) {
+    const bool nests = closer != '\'' && closer != '`';
+    const bool quotes = nests && closer != '"';
+    if (skip("\\")) {
+      cut_off_ = cut_off_ || rest().empty();
+      at_ = std::min(at_ + 1, text_.size());
+    } else if (quotes && skip("'")) {
+      at_ = std::min(text_.find('\'', at_), text_.size() - 1) + 1;
+    } else if ((quotes && (skip("$'") || skip("\""))) || (nests && skip("`"))) {
+      skip_until(text_[at_ - 1], depth + 1);
+    } else if ((nests && skip("$(")) || (closer == ')' && skip("("))) {
+      skip_until(')', depth + 1);
+    } else if (nests && skip("${")) {
+      skip_until('}', depth + 1);
+    } else {
+      ++at_;
+    }
+  }
+
+  void skip_until(char closer, int depth) {
+    while (!rest().empty() && text_[at_] != closer && depth < kShellNestingMax)
+      skip_part(closer, depth);
+    if (!skip({&closer, 1})) cut_off_ = true;
+  }
+
+  const std::string_view text_;
+  std::size_t at_ = 0;
+  bool cut_off_ = false;
+  /// The last lines of the here-documents that follow this line, and whether tabs may precede them.
+  std::vector<std::pair<std::string, bool>> documents_;
+};
+
+/// Follows the nesting of compound commands.
+class ShellNesting {
+ public:
+  [[nodiscard]] bool is_top() const { return closers_.empty(); }
+  [[nodiscard]] bool is_sound() const { return sound_ && is_top(); }
+  [[nodiscard]] bool at_command() const { return at_command_; }
+  /// Whether `|` separates alternatives here.
+  [[nodiscard]] bool in_pattern() const { return is_in("]]") || (is_in("esac") && in_pattern_); }
+
+  void take_operator(std::string_view op) {
+    if (is_in("]]")) return;
+    if (is_in("esac") && in_pattern_) {
+      in_pattern_ = op != ")";
+    } else if (op == "(") {
+      closers_.emplace_back(")");
+    } else if (op == ")") {
+      close(op);
+    } else if (after_semicolon_ && (op == ";" || op == "&")) {
+      in_pattern_ = true;
+    }
+    after_semicolon_ = op == ";";
+    at_command_ = true;
+  }
+
+  void take_word(std::string_view word) {
+    after_semicolon_ = false;
+    if (in_pattern()) {
+      if (word == closers_.back()) close(word);
+      return;
+    }
+    if (!std::exchange(at_command_, false)) return;
+    if (is_one_of(word, {"}", "fi", "done", "esac"})) return close(word);
+    if (word == "{") closers_.emplace_back("}");
+    if (word == "[[") closers_.emplace_back("]]");
+    if (word == "if") closers_.emplace_back("fi");
+    if (word == "case") closers_.emplace_back("esac");
+    if (is_one_of(word, {"for", "select", "while", "until"})) closers_.emplace_back("done");
+    in_pattern_ = word == "case";
+    at_command_ =
+        is_one_of(word, {"{", "if", "then", "elif", "else", "while", "until", "do", "!", "time"});
+  }
+
+ private:
+  [[nodiscard]] bool is_in(std::string_view closer) const {
+    return !closers_.empty() && closers_.back() == closer;
+  }
+  void close(std::string_view closer) {
+    sound_ = sound_ && is_in(closer);
+    if (is_in(closer)) closers_.pop_back();
+    in_pattern_ = false;
+    at_command_ = true;
+  }
+
+  std::vector<std::string_view> closers_;
+  bool at_command_ = true;
+  bool in_pattern_ = false;
+  bool after_semicolon_ = false;
+  bool sound_ = true;
+};
+
+/// Whether the word comes before the name of a stage's program, and leaves its status alone.
+bool precedes_program(std::string_view word) {
+  return word.find('=') != std::string_view::npos || word.starts_with('-') ||
+         word.find_first_of("0123456789") == 0 ||
+         is_one_of(word, {"command", "env", "exec", "nice", "stdbuf", "time", "timeout"});
+}
+
+ShellPipeline::Stage stage_of(std::span<const ShellLexer::Token> tokens) {
+  using Token = ShellLexer::Token;
+  ShellPipeline::Stage out{std::string(tokens.front().text.begin(), tokens.back().text.end())};
+  out.redirects = std::ranges::any_of(tokens, &Token::opens_file);
+  for (const Token& token : tokens) {
+    if (token.kind == Token::Kind::kRedirection || precedes_program(token.text)) continue;
+    std::string name(token.text.substr(token.text.rfind('/') + 1));
+    std::erase_if(name, [](char c) { return c == '\'' || c == '"' || c == '\\'; });
+    out.searches = is_one_of(name, {"grep", "egrep", "fgrep", "zgrep", "rg"});
+    break;
+  }
+  return out;
+}
+
+}  // namespace
+
+ShellPipeline ShellPipeline::parse(std::string_view command) {
+  using Kind = ShellLexer::Token::Kind;
+  ShellPipeline out;
+  ShellLexer lexer(command);
+  ShellNesting nesting;
+  std::vector<ShellLexer::Token> stage;
+  bool is_one = true;
+  bool has_ended = false;
+  while (const auto token = lexer.next()) {
+    const std::string_view op = token->kind == Kind::kOperator ? token->text : "";
+    const bool is_pipe = is_one_of(op, {"|", "|&"}) && !nesting.in_pattern();
+    out.has_pipe = out.has_pipe || is_pipe;
+    if (nesting.is_top() && (is_pipe || is_one_of(op, {";", "\n"}))) {
+      if (!stage.empty()) {
+        out.stages.push_back(stage_of(std::exchange(stage, {})));
+        has_ended = !is_pipe;
+      }
+    } else {
+      const bool changes_status = is_one_of(op, {"&&", "||", "&"}) ||
+                                  (nesting.at_command() && is_one_of(token->text, {"!", "coproc"}));
+      if (has_ended || (nesting.is_top() && changes_status)) is_one = false;
+      stage.push_back(*token);
+    }
+    if (token->kind == Kind::kOperator) nesting.take_operator(op);
+    if (token->kind == Kind::kWord) nesting.take_word(token->text);
+  }
+  if (!stage.empty()) out.stages.push_back(stage_of(stage));
+  if (!lexer.is_closed()) out.has_pipe = command.find('|') != std::string_view::npos;
+  if (!is_one || !lexer.is_closed() || !nesting.is_sound()) out.stages.clear();
+  return out;
+}
+
+void ShellPipeline::judge(std::span<const int> statuses, bool left_input,
+                          const std::set<int>& preferred, CommandEnd& end) const {
+  CHECK(statuses.size() == stages.size());
+  std::vector<std::size_t> failed;
+  for (std::size_t i = 0; i < stages.size(); ++i) {
+    const bool may_not_have_run =
+        stages[i].redirects && (i == 0 ? left_input : statuses[i - 1] == kBrokenPipeStatus);
+    const bool excused = statuses[i] == 0 ||
+                         (statuses[i] == kBrokenPipeStatus && i + 1 < stages.size()) ||
+                         (statuses[i] == 1 && stages[i].searches && !may_not_have_run);
+    if (!excused) failed.push_back(i);
+  }
+  end.status = 0;
+  if (failed.empty()) return;
+  const auto found =
+      std::ranges::find_if(failed, [&](std::size_t i) { return preferred.contains(statuses[i]); });
+  const std::size_t at = found != failed.end() ? *found : failed.front();
+  const std::string& text = stages[at].text;
+  const bool shown = text.size() <= kShownStageBytes && text.find('\n') == std::string::npos;
+  end.status = statuses[at];
+  if (stages.size() > 1)
+    end.stage = fmt::format("stage {} of {}{}", at + 1, stages.size(),
+                            shown ? fmt::format(" ({})", text) : "");
+  if (end.status == 1 && failed.size() == 1 && !stages[at].searches)
+    end.advice = fmt::format(
+        "; if that status is no failure, write the stage as {{ {} || [ $? = 1 ]; }}, which hides a "
+        "crash too",
+        shown ? text : "STAGE");
+  for (const std::size_t i : failed)
+    if (i != at) end.advice += fmt::format("; stage {} exited with status {}", i + 1, statuses[i]);
+}
+
+}  // namespace spool
