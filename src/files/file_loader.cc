@@ -420,7 +420,7 @@ Result<bool> FileLoader::may_leave(TrackedFile& f) {
   if (const std::string_view why = FileDisposal::missing_proof(f); !why.empty()) return stays(why);
   if (tracker_.has_named_copy(f))
     return stays(
-        "its compressed or rotated copy would then be loaded as a new file; remove one of them");
+        "its compressed or rotated copy would then be loaded as a new file; remove the copy");
   TRY_ASSIGN(const auto open, open_file(f));
   if (const Finish finish = judge(f, *open); !finish.finished()) {
     await_finish(f, finish);

@@ -101,8 +101,8 @@ Result<void> Unpacker::drain(Buffer& out, std::size_t bytes) {
   while (bytes > 0 && !hungry()) {
     const auto done = step(input_.bytes().subspan(at_), {out.end(), bytes}, complete_);
     if (!done)
-      return fail(Errc::kInvalid, fmt::format("cannot unpack the {} file '{}': {}", format_, name_,
-                                              done.error().context));
+      return fail(Errc::kInvalid, fmt::format("cannot decompress the {} file '{}': {}", format_,
+                                              name_, done.error().context));
     at_ += done->read;
     out.resize(out.size() + done->written);
     bytes -= done->written;

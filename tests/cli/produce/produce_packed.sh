@@ -26,7 +26,7 @@ for pack in gzip zstd; do
 	{ cat packed && echo garbage; } >long
 	run spool produce $pack-long long
 	expect_status 5
-	expect_err_has "cannot unpack the $pack file 'long'"
+	expect_err_has "cannot decompress the $pack file 'long'"
 
 	run spool produce $pack-whole packed -w
 	expect_ok
