@@ -72,6 +72,7 @@ class IdentityDecision {
   void add_lost_file(const TrackedFile& file, const FoundFile* restored_home);
   [[nodiscard]] std::vector<const LostFile*> lost_relatives(const FoundFile& found) const;
   [[nodiscard]] Reason may_continue(const LostFile& lost, const FoundFile& found, Reason wanted);
+  [[nodiscard]] Result<bool> is_same_generation(const LostFile& lost, const FoundFile& found);
   [[nodiscard]] Result<bool> is_short_copy(const TrackedFile& file, const FoundFile& found);
   [[nodiscard]] Result<void> continue_lost_files(Reason reason);
   void continue_in(const TrackedFile& file, const FoundFile& found, Reason reason);
@@ -259,12 +260,35 @@ TrackedVerdict::Reason IdentityDecision::may_continue(const LostFile& lost, cons
                ? wanted
                : Reason::kNone;
   const Reason reason = kinship(lost, found);
-  if (reason == Reason::kPacked && lost.path == lost.file->path &&
-      !has_same_time(found.version, lost.file->version) && is_number_reused(lost, snapshot_))
-    return Reason::kNone;
   return reason == wanted || (reason == Reason::kPacked && wanted == Reason::kRotation)
              ? reason
              : Reason::kNone;
+}
+
+/// For a file under the last name of `lost`, compressed or not. Every rotation reuses a name like
+/// app.log.1, so that needs evidence: no later mtime, or a log that has not been rotated since.
+Result<bool> IdentityDecision::is_same_generation(const LostFile& lost, const FoundFile& found) {
+  const TrackedFile& file = *lost.file;
+  const bool numbered =
+      is_rotation_name(lost.path, lost.home) && rotation_number(lost.path, lost.home);
+  const bool job_moved = lost.path != file.path;
+  // After copytruncate, logrotate gives the compressed file an earlier mtime than the plain copy.
+  if (!numbered || job_moved || found.version.modified_ns <= file.version.modified_ns) return true;
+  const TrackedFile& active = files_[homes_.with(file.home).back()];
+  const FoundFile* const at_home = snapshot_.at(file.home);
+  if (file.gone() || active.rotated() || at_home == nullptr) return false;
+  const TrackedVerdict& verdict = verdict_of(active);
+  if (found.path != lost.path) {
+    // copytruncate leaves no trace in an empty log, but its rotations are younger than the log.
+    const FileId& id = active.version.id;
+    return verdict.at == at_home && (active.begun() || at_home->version == active.version ||
+                                     (id.has_birth() && id.birth >= file.version.id.birth));
+  }
+  // A restore replaces the active log too, and renames nothing, which would advance the ctime.
+  if (verdict.kind != Kind::kLost || verdict.loss != Loss::kVanished ||
+      found.version.changed_ns > found.version.modified_ns)
+    return false;
+  return holds_text(*at_home, active, false, evidence_);
 }
 
 /// Rule 2, for one kind of name.
@@ -283,6 +307,10 @@ Result<void> IdentityDecision::continue_lost_files(Reason wanted) {
       if (verdict_of(f).kind != Kind::kLost) continue;
       const Reason reason = may_continue(*lost, *found, wanted);
       if (reason == Reason::kNone) continue;
+      if (reason == Reason::kPacked) {
+        TRY_ASSIGN(const bool same, is_same_generation(*lost, *found));
+        if (!same) continue;
+      }
       TRY_ASSIGN(continues, reason == Reason::kShortCopy
                                 ? is_short_copy(f, *found)
                                 : holds_text(*found, f, rules_.whole, evidence_));

@@ -84,24 +84,9 @@ TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found) {
   const auto now = rotation_number('/' + std::string(base_name(found.path)), home_name);
   return rotation && before && now > before &&
                  (same_time ||
-                  (lost.succeeded_ns && found.version.modified_ns <= *lost.succeeded_ns))
+                  (lost.succeeded_ns && found.version.modified_ns < *lost.succeeded_ns))
              ? Reason::kRotation
              : Reason::kNone;
-}
-
-bool is_number_reused(const LostFile& lost, const FileSnapshot& snapshot) {
-  const auto number = rotation_number(lost.path, lost.home);
-  if (!number || !is_rotation_name(lost.path, lost.home)) return false;
-  const std::string prefix = std::string(stem_of(lost.home)) + '.';
-  for (auto at = snapshot.found.lower_bound(prefix);
-       at != snapshot.found.end() && at->first.starts_with(prefix); ++at) {
-    // A rename, or a packer that keeps the time, leaves the ctime later; a plain restore does not.
-    const FileVersion& v = at->second.version;
-    if (is_rotation_name(at->first, lost.home) && rotation_number(at->first, lost.home) > number &&
-        v.modified_ns > lost.file->version.modified_ns && v.changed_ns > v.modified_ns)
-      return true;
-  }
-  return false;
 }
 
 RestoredHomes::RestoredHomes(const std::vector<TrackedFile>& files, const FileSnapshot& snapshot) {

@@ -17,7 +17,7 @@ struct LostFile {
   // After a move of the job, these are in the new folder.
   std::string home;
   std::string path;
-  /// When the next file of its home was last written; its own rotation is no younger.
+  /// When the next file of its home was last written; its own rotation is older.
   std::optional<std::int64_t> succeeded_ns = {};
 
   /// Whether it was last seen at its home, packed or not, or as a backup of that.
@@ -26,9 +26,6 @@ struct LostFile {
 
 /// Reason::kNone if `found` cannot continue it. Never Reason::kShortCopy or Reason::kBackup.
 [[nodiscard]] TrackedVerdict::Reason kinship(const LostFile& lost, const FoundFile& found);
-/// Whether a later rotation has passed the numbered name under which the file was last seen, so
-/// that what is there now is another generation of the log.
-[[nodiscard]] bool is_number_reused(const LostFile& lost, const FileSnapshot& snapshot);
 /// Whether the name is that of a rotation of `home`, with the suffix or the extension last.
 [[nodiscard]] bool is_rotation_name(std::string_view path, std::string_view home);
 /// A packer may keep only the seconds of a file's time.

@@ -165,6 +165,45 @@ expect_err ''
 mv log log-20260131
 loaded 'a b c d' log
 
+# rotated_once NAME: a scene in which log.1 and log are stored.
+rotated_once() {
+	scene "$1"
+	echo a >log
+	touch -d '1 hour ago' log
+	loaded a log
+	mv log log.1
+	echo b >log
+	loaded 'a b' log
+}
+
+# A later generation takes the number of a purged one, and begins with the same text.
+for compress in true gzip; do
+	rotated_once "reused-$compress"
+	rm log.1
+	mv log purged
+	printf 'a\nc\n' >log
+	mv log log.1
+	$compress log.1
+	echo d >log
+	rm purged
+	loaded 'a b a c d' log
+	expect_err_has 'begins like'
+done
+
+# Without a rotation, the number identifies a copy that has a new mtime.
+rotated_once compressed-late
+gzip <log.1 >log.1.gz
+rm log.1
+echo c >>log
+loaded 'a b c' log
+
+rotated_once restored-in-place
+mkdir old
+mv log log.1 old
+cp old/* .
+rm -r old
+loaded 'a b' log
+
 scene writer
 printf 'a\nb' >log
 loaded a log
