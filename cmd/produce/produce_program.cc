@@ -92,6 +92,11 @@ ProgramRules ProduceLoop::program_rules() {
   rules.framing_advice = options_.framing.record_start
                              ? "with -0, a NUL byte ends each record and each result"
                              : "--pipe gives the command the file as it is";
+  // --pipe would give the command other text than it gets now.
+  if (options_.framing.mode != FramingOptions::Mode::kDelimiter || options_.framing.record_start)
+    rules.filter_advice =
+        "To drop records, use --grep or --where; --pipe takes any filter, but gives it the file as "
+        "it is, and applies --input and other framing to its output";
   rules.framing = framing_of_results(options_);
   rules.framing.csv.type_of =
       std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
@@ -102,9 +107,10 @@ ProgramRules ProduceLoop::program_rules() {
   rules.chooses_singly = options_.chooses_singly();
   rules.on_gap = [this](Gap gap, Offset from, Offset to) {
     for (Offset offset = from; offset < to; offset = offset + 1)
-      doubt_input(offset, gap == Gap::kUnread        ? Doubt::kUnreadByProgram
-                          : gap == Gap::kGuessedForm ? Doubt::kGuessedForm
-                                                     : Doubt::kDroppedField);
+      doubt_input(offset, gap == Gap::kUnread            ? Doubt::kUnreadByProgram
+                          : gap == Gap::kVanishedFailure ? Doubt::kVanishedFailure
+                          : gap == Gap::kGuessedForm     ? Doubt::kGuessedForm
+                                                         : Doubt::kDroppedField);
   };
   const bool filters = options_.piped && options_.filter;
   if (options_.sets_fields() || options_.timestamp || filters ||

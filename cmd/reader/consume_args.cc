@@ -112,8 +112,8 @@ Result<void> read_shape(const Args& args, ConsumeOptions& out) {
   out.json = args.has("json");
   out.embed_json = args.has("embed-json");
   if (out.embed_json && !out.json) return fail(Errc::kUsage, "--embed-json requires -J");
-  for (const std::string_view name :
-       {"format", "json", "delimiter", "null", "key-delimiter", "null-marker", "exec", "to"})
+  for (const std::string_view name : {"format", "json", "delimiter", "null", "key-delimiter",
+                                      "null-marker", "pipe", "exec", "to"})
     TRY(exclusive(args, {"pretty", "csv", name}));
   TRY(exclusive(args, {"pretty", "raw"}));
   out.pretty = args.has("pretty");

@@ -99,7 +99,8 @@ Result<void> read_pipe(const Args& args, GroupOptions& out) {
     if (args.has(name) && !out.batched)
       return fail(Errc::kUsage,
                   fmt::format("with --pipe, {} requires --batch N, because one command otherwise "
-                              "gets all the input; totals are then per batch",
+                              "gets all the input; totals are then per batch, and only the first "
+                              "has a file's header",
                               name == "jobs" ? "-j" : fmt::format("--{}", name)));
   return {};
 }

@@ -130,6 +130,8 @@ std::string_view FileDisposal::missing_proof(const TrackedFile& file) {
       return "--skip-doubtful may have left out records of it";
     case Doubt::kSplitRecord:
       return "a record of it was stored in two parts";
+    case Doubt::kVanishedFailure:
+      return "the command failed on a batch of it, but on none of that batch's parts";
     case Doubt::kOlderRelease:
       return "an older release of spool loaded it, and kept no proof that all of it is stored";
   }

@@ -159,7 +159,7 @@ std::optional<TrackedFile> TrackedFile::from_note(const std::string& note, bool 
   }
   if (!reader.good || !reader.ended() || out.source > kSourceIdBits || out.place > Place::kGone ||
       out.progress > Progress::kAbandoned || out.checked > Checked::kSamples ||
-      out.doubt > Doubt::kOlderRelease || out.accounted > out.stored.bytes ||
+      out.doubt > Doubt::kLast || out.accounted > out.stored.bytes ||
       out.tail.bytes > out.stored.bytes || (out.place == Place::kHome && out.path != out.home))
     return std::nullopt;
   return out;

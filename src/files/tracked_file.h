@@ -27,6 +27,8 @@ enum class Doubt : std::uint8_t {
   kSkippedDoubtful = 9,
   kSplitRecord = 10,
   kOlderRelease = 11,
+  kVanishedFailure = 12,
+  kLast = kVanishedFailure,
 };
 
 /// The numbers of its enums are saved.

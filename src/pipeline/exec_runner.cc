@@ -83,6 +83,7 @@ class ExecRunner final : public Runner {
   Result<void> on_failure(Job& job, Outcome outcome, const CommandEnd& end, std::string why);
   Result<void> complete_front(int id, JobLane& lane);
   void tell_of_front(JobLane& lane);
+  void warn_of_vanished_failure(const Job& job);
   Result<void> settle_doubt(int id, JobLane& lane);
   bool in_order() const { return !options_.jobs || options_.commits_each || own_offsets_; }
   bool awaits_commit(int id) const;
@@ -280,6 +281,7 @@ Result<void> ExecRunner::on_failure(Job& job, Outcome outcome, const CommandEnd&
       return {};
     }
     case Action::kRunFirstHalf:
+      job.failure_unexplained = job.failure_unexplained || (options_.pipe && !end.timed_out);
       if (end.timed_out)
         context_.notice(fmt::format("{}: {}; running its batch again in halves",
                                     context_.place(job.at, job.first()), why));
@@ -364,14 +366,26 @@ Result<void> ExecRunner::add_output(int id, Job& job, Pass pass) {
   return {};
 }
 
+void ExecRunner::warn_of_vanished_failure(const Job& job) {
+  context_.common.say(fmt::format(
+      "warning: --pipe: the batch that ends at {} failed as a whole, but its parts succeeded and "
+      "are "
+      "committed; if the command needs a header or earlier lines, their results are wrong",
+      context_.place(job.at, job.next() - 1)));
+  if (context_.rules.on_gap)
+    context_.rules.on_gap(ProgramRules::Gap::kVanishedFailure, job.next() - 1, job.next());
+}
+
 Result<void> ExecRunner::complete_front(int id, JobLane& lane) {
   Job& job = lane.jobs.front();
   job.stage = Stage::kFailed;  // unless all of this succeeds
   if (job.failure) {
+    job.failure_unexplained = false;
     TRY(results_.set_aside(
         {id, job.at, job.original(), *std::exchange(job.failure, std::nullopt)}));
   } else {
     TRY(results_.end_failures());
+    if (job.failure_unexplained && job.is_last()) warn_of_vanished_failure(job);
     if (!options_.to) TRY(print_output(job));
     if (options_.to)
       if (const auto added = add_output(id, job, Pass::kAdd); !added)

@@ -39,8 +39,9 @@ struct LaneJob : ExecJob {
   std::int64_t due_ms = steady_ms();  ///< while it runs: when it started
   std::unique_ptr<Process> command;   ///< of the latest run
   std::size_t written = 0;
-  bool doubtful = false;           ///< it has failed, but its own store may have its records
-  std::optional<Failure> failure;  ///< of a range that is set aside
+  bool doubtful = false;             ///< it has failed, but its own store may have its records
+  std::optional<Failure> failure;    ///< of a range that is set aside
+  bool failure_unexplained = false;  ///< it was bisected, and no record has been set aside since
 
   // The lane's.
   std::size_t counted_bytes = 0;

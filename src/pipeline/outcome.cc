@@ -75,8 +75,11 @@ Error with_batch_advice(Error error, std::string_view condition) {
   if (recovery_of(error.code) == Recovery::kStop && error.code != Errc::kConflict) return error;
   return {error.code, 0,
           fmt::format("{}; if the output of --pipe is too large for one transaction, --batch N{} "
-                      "stores it in parts, but totals are then per batch",
-                      error.message(), condition),
+                      "stores it in parts, but totals are then per batch{}",
+                      error.message(), condition,
+                      error.code == Errc::kNoSpace
+                          ? ""
+                          : "; on a cluster, -X transaction.timeout.ms=900000 gives it more time"),
           error.cause, error.subject};
 }
 

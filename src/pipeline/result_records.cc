@@ -87,9 +87,10 @@ void ResultRecords::warn_of_lost_key() {
   const bool single = options.batch == 1 && !options.pipe;
   context_.notice(fmt::format(
       "warning: the input has keys, but results are stored without them; {}",
-      single        ? "--keep-metadata keeps them"
-      : rules_.json ? "to keep them, print the field \"key\" too"
-                    : "with -J the command reads and prints whole records as JSON, keys included"));
+      single ? "--keep-metadata keeps them"
+      : rules_.json
+          ? "to keep them, print the field \"key\" too"
+          : "with -J the command reads and prints whole records as JSON, with the text in .value"));
 }
 
 void ResultRecords::warn_about(const ParsedRecord& parsed, const Framer& framer) {

@@ -39,6 +39,10 @@ struct ProgramRules {
   std::function<bool(const InputRecord&)> is_blank = {};
   /// For a record that contains the delimiter.
   std::string_view framing_advice = "use -J, or -0 if no record contains a NUL byte";
+  /// For a command of --stream that does not answer each record.
+  std::string_view filter_advice =
+      "For a filter such as grep, jq's select() or a CSV reader, use --pipe CMD in place of "
+      "--stream --exec CMD";
 
   // Its results. The offsets are those of their input, and each function may be empty.
   FramingOptions framing = {};
@@ -58,7 +62,7 @@ struct ProgramRules {
 
   /// A command is started on the records from this one on.
   std::function<void(Offset)> on_start = {};
-  enum class Gap : std::uint8_t { kUnread, kGuessedForm, kDroppedField };
+  enum class Gap : std::uint8_t { kUnread, kGuessedForm, kDroppedField, kVanishedFailure };
   /// The results of the records [from, to) may not have all that those say.
   std::function<void(Gap, Offset from, Offset to)> on_gap = {};
 };

@@ -94,6 +94,7 @@ Result<void> StageCommits::load_sealed() {
   }
   if (!pending) {
     held_.clear();
+    if (!note) held_.remove();  // it may have filled the disk
     return {};
   }
   parts_ = std::move(parts);
@@ -217,6 +218,12 @@ Result<void> StageCommits::add_lines(TopicProducer& topic, PartitionId partition
   QueuedHead head = head_for(topic, partition, lines.first, lines.text.size());
   head.timestamp = lines.timestamp.value();
   return held_.add_lines(head, lines.text);
+}
+
+void StageCommits::discard() {
+  held_.clear();
+  // They may have filled the disk. Results that were sealed before them are stored by now.
+  if (piped_ && status_ && note(target_.await_checkpoint())) held_.remove();
 }
 
 Result<void> StageCommits::seal() {

@@ -79,7 +79,7 @@ class StageCommits final : public ProgramOutput {
   }
   Result<void> add_lines(TopicProducer& topic, PartitionId partition,
                          const ResultLines& lines) override;
-  void discard() override { held_.clear(); }
+  void discard() override;
   Result<Commit> commit(const InputPositions& positions) override;
   Offset position(int id) override { return queue_[id].committed; }
   Result<bool> set_mark(int id, Offset position, const std::string& text) override;

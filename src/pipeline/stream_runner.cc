@@ -338,9 +338,8 @@ Error StreamRunner::miscounted(const std::string& what) const {
           fmt::format("--stream: {}; {}. {}", what, uncommitted(),
                       options_.tagged
                           ? "Answer each record with its number and a tab, then the result if any"
-                          : "Print one line for each record, and an empty one for no result. For a "
-                            "filter such as grep, jq's select() or a CSV reader, use --pipe CMD in "
-                            "place of --stream --exec CMD")};
+                          : "Print one line for each record, and an empty one for no result. " +
+                                std::string(context_.rules.filter_advice))};
 }
 
 /// Forgets the run and the window, whose records are read again.

@@ -10,6 +10,7 @@ stream() {
 	command=$2
 	shift 2
 	run spool consume -g "$group" --stream --exec "$command" "$@"
+	sed -i '/is started again at/d' err # depends on the pace; see exec_notices.sh
 }
 uncommitted() {
 	expect_eq "$2" "$(spool consume in -g "$1" --commit never | wc -l)" "uncommitted records of $1"
@@ -101,7 +102,7 @@ check
 	echo a:1
 	seq -f 'e:%01000g' 3000
 } | spool produce skewed -K:
-stream skewed 'sed s/x/y/' skewed -j 2 -q
+stream skewed 'sed s/x/y/' skewed -j 2
 expect_ok
 spool consume skewed | cmp - out
 

@@ -70,6 +70,7 @@ seq 300000 | gzip | head -c 400000 >cut.gz
 run spool produce cut cut.gz --resume cut.state --pipe 'wc -l'
 expect_status 5
 stored cut ''
+[ ! -e cut.state.results ] || fail 'the output of a failed run keeps its space'
 
 # Unread input is no proof for --after, and ends an endless pipe.
 seq 500000 >many
@@ -107,6 +108,10 @@ stored batches '2 1 2 1'
 spool produce good a.log --batch 9 --dead-letter dead --pipe 'awk "/2/ { exit 3 } 1" | cat' -q
 stored good '1 3'
 stored dead 2
+seq 2 >pair
+run spool produce parts pair --batch 9 --dead-letter dead --resume parts.state --settle 0s --after delete \
+	--pipe 'awk "NR > 1 { exit 3 } 1"'
+expect_err_has 'failed as a whole' stays
 
 # One run has all partitions, and each target topic has its own.
 seq 100 | spool produce wide --partitions 4 --partitioner rr

@@ -163,7 +163,7 @@ run spool topics alter one -p 2
 run spool produce one -J in
 expect_status 0
 spool topics create new
-run spool consume one -g g -J --exec cat --to new
+run spool consume one -g g -J --exec 'sed s/partition.:0/partition\":1/' --to new
 expect_status 5
 expect_err_has "topic 'new' has no partition 1; it has 1 ('spool topics alter new -p N' adds partitions)"
 
