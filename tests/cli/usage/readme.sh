@@ -3,10 +3,10 @@
 . "$(dirname "$0")/../common.sh"
 # shellcheck source=examples.sh
 . "$(dirname "$script")/examples.sh"
-need jq
 need_librdkafka
 
 readme=$(dirname "$script")/../../../README.md
+PATH=$T/bin:${readme%/*}/build/venv/bin:$PATH # has confluent_kafka
 examples=0
 run_examples "$readme"
 [ "$examples" -ge 15 ] || fail "only $examples examples were found"
