@@ -25,7 +25,8 @@ FILTERS = (
     "sed G", "sed -n '2~7p'", "sed '$!N; s/\\n/ /'", "tr -d '\\n' | head -c 999", "tr , '\\n'", "fold -w 7",
     "paste - - -", "base64", "gzip | gunzip", "sort -r | head -n 1", "awk -F'[:,]' '{ s += $2; print s }'",
     "awk '!seen[$3]++'", "awk 'END { print NR }'", "jq -c 'select(.n > 50)'", "jq .", "jq -s 'map(.n) | add'",
-    "jq -r .country | sort | uniq -c", "cat | grep -q country && echo found", "{ read -r first; echo \"$first\"; sort; } | uniq",
+    "jq -r .country | sort | uniq -c", "cat | grep -q country && echo found",
+    "{ read -r first; echo \"$first\"; sort; } | uniq",
     "tee >(sleep 0.1; wc -l) >/dev/null", "while read -r a _; do case $a in *n*|x) echo y;; esac; done | wc -l",
     "python3 -c 'import csv, sys; [print(len(row)) for row in csv.DictReader(sys.stdin)]'",
 )

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "pipeline/results.h"
-#include "pipeline/stream_run.h"
+#include "pipeline/stream/stream_run.h"
 
 namespace spool {
 

@@ -1,4 +1,4 @@
-#include "pipeline/stream_answers.h"
+#include "pipeline/stream/stream_answers.h"
 
 #include "base/json_splitter.h"
 

@@ -16,10 +16,10 @@
 #include "pipeline/program_state.h"
 #include "pipeline/results.h"
 #include "pipeline/runner.h"
-#include "pipeline/stream_answers.h"
-#include "pipeline/stream_run.h"
-#include "pipeline/stream_steering.h"
-#include "pipeline/stream_trials.h"
+#include "pipeline/stream/stream_answers.h"
+#include "pipeline/stream/stream_run.h"
+#include "pipeline/stream/stream_steering.h"
+#include "pipeline/stream/stream_trials.h"
 
 namespace spool {
 namespace {

@@ -1,4 +1,4 @@
-#include "pipeline/stream_run.h"
+#include "pipeline/stream/stream_run.h"
 
 #include <algorithm>
 #include <charconv>

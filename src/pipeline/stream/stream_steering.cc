@@ -1,4 +1,4 @@
-#include "pipeline/stream_steering.h"
+#include "pipeline/stream/stream_steering.h"
 
 #include <algorithm>
 #include <utility>

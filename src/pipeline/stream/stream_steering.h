@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "pipeline/stream_pace.h"
+#include "pipeline/stream/stream_pace.h"
 
 namespace spool {
 
