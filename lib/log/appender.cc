@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "log/check/leftovers.h"
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
 #include "log/cursor.h"
@@ -390,7 +391,13 @@ Result<void> Appender::open_log() {
     TRY(env_.fs.sync_dir(place_.dir));
   }
   many_segments_ = files.segments.size() > kListedSegmentsMax;
-  if (!state_ || !state_->same_life(env_.boot_id, folder)) return open_recovering(files, folder);
+  if (!state_ || !state_->same_life(env_.boot_id, folder)) {
+    if (!place_.dense && files.segments.size() > 1) {
+      TRY(set_leftovers_aside(env_, place_));  // recovery would truncate the log at an overlap
+      TRY_ASSIGN(files, list_partition(env_.fs, place_.dir));
+    }
+    return open_recovering(files, folder);
+  }
   if (state_->suspect) TRY(rewrite_suspects(files));
   return open_same_life(files.segments.back());
 }

@@ -7,6 +7,7 @@
 #include "log/appender.h"
 #include "log/find_batch.h"
 #include "log/index_file.h"
+#include "log/overlap.h"
 #include "log/segment_indexes.h"
 #include "log/segment_source.h"
 #include "log/state_file.h"
@@ -135,7 +136,13 @@ Result<bool> Cursor::open_segment() {
       gone_ += *segment - next_;
       next_ = *segment;
     }
-    auto opened = open_at(*segment, -1);
+    Offset base = *segment;
+    // A leftover has records that compaction has since removed. Other logs are checked at a gap.
+    if (place_.ours && !dense_ && base != bases->back()) {
+      TRY_ASSIGN(const auto outer, find_outer_segment(env_, place_, *bases, base, next_));
+      if (outer) base = outer->base;
+    }
+    auto opened = open_at(base, -1);
     if (opened) {
       // Only now: had it been before, the folder could have become another one in between.
       if (auto same = check_id(); !same) {
@@ -167,15 +174,16 @@ Result<bool> Cursor::still_named() {
   return fail(there.error());
 }
 
-/// The base of the next segment, if there is one.
+/// The base of the segment to read next, if there is one. After a leftover it is an earlier one.
 Result<std::optional<Offset>> Cursor::segment_behind(BatchReader::Item item) {
   if (remote_ != nullptr) return remote_until_;
-  if (next_ > base_ && env_.fs.stat(segment_path(place_.dir, next_, kLogSuffix)))
+  const bool at_file_end = item == BatchReader::Item::kEnd;
+  if ((dense_ || at_file_end) && next_ > base_ &&
+      env_.fs.stat(segment_path(place_.dir, next_, kLogSuffix)))
     return std::optional(next_);
   // Without gaps the next segment begins just there: a follower need not list the folder at each
   // wake. Once it is listed, for the segment that is due may be missing and later ones there.
-  if (dense_ && due_known_ && listed_behind_ && item == BatchReader::Item::kEnd)
-    return std::optional<Offset>();
+  if (dense_ && due_known_ && listed_behind_ && at_file_end) return std::optional<Offset>();
   listed_behind_ = true;
   auto files = list_partition(env_.fs, place_.dir);
   if (!files) {
@@ -184,7 +192,14 @@ Result<std::optional<Offset>> Cursor::segment_behind(BatchReader::Item item) {
   }
   const auto behind = std::upper_bound(files->segments.begin(), files->segments.end(), base_);
   if (behind == files->segments.end()) return std::optional<Offset>();
-  return std::optional(*behind);
+  if (dense_) return std::optional(*behind);  // where a gap is an error
+  TRY_ASSIGN(const auto outer, find_outer_segment(env_, place_, files->segments,
+                                                  at_file_end ? base_ : base_ + 1, next_));
+  if (!outer) return std::optional(*behind);
+  if (outer->base < base_) return std::optional(outer->base);
+  // This segment is damaged, and does not end where its leftovers begin.
+  const auto after = std::ranges::lower_bound(files->segments, outer->end);
+  return std::optional(after == files->segments.end() ? outer->end : *after);
 }
 
 /// Whether the batch just read, with this header, may stand where it does.
@@ -336,6 +351,11 @@ Result<std::optional<Cursor::Step>> Cursor::at_segment_end(Offset behind) {
   TRY_ASSIGN(const bool bytes, reread(whole));
   if (whole) return std::optional<Step>();
   const std::int64_t position = reader_->position();
+  if (behind < base_) {  // this segment is a leftover
+    if (auto opened = open_at(behind, -1); !opened && opened.error().code != Errc::kNotFound)
+      return fail(opened.error());
+    return std::optional<Step>();
+  }
   if (bytes) {
     const Sought sought{due_known_ ? next_ : passed_, dense_ && due_known_, behind};
     TRY_ASSIGN(const auto found, find_behind(reader_->file(), position, sought, true));

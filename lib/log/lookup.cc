@@ -5,6 +5,7 @@
 #include "log/checkpoint.h"
 #include "log/find_batch.h"
 #include "log/index_file.h"
+#include "log/overlap.h"
 #include "log/recover.h"
 #include "log/segment_indexes.h"
 #include "log/segment_source.h"
@@ -181,9 +182,20 @@ std::optional<TimestampMs> known_max(const PartitionView& view, Offset base) {
   return known == view.max_timestamps.end() ? std::nullopt : std::optional(known->second);
 }
 
-void load_times(const LogEnv& env, const PartitionPlace& place, const PartitionView& view) {
+/// The segments that a search by time visits. Loads their known timestamps.
+Result<std::vector<Offset>> segments_to_search(const LogEnv& env, const PartitionPlace& place,
+                                               const PartitionView& view) {
   if (view.max_timestamps.empty())
     view.max_timestamps = read_segment_times(env, place, view.files.segments);
+  std::vector<Offset> bases = view.all_segments();
+  if (place.dense) return bases;
+  TRY_ASSIGN(const auto overlaps, find_overlaps(env, place, view.files.segments, view.log_end));
+  for (const SegmentOverlap& outer : overlaps) {
+    std::erase_if(bases, [&](Offset base) { return outer.has_inner(base); });
+    // It now stands for its leftovers too, so it must not be skipped.
+    view.max_timestamps[outer.base] = TimestampMs(std::numeric_limits<std::int64_t>::max());
+  }
+  return bases;
 }
 
 /// Everything below the returned offset of this segment is older than `time`; the segment's base
@@ -217,8 +229,7 @@ Result<Offset> offset_for_time(const LogEnv& env, const PartitionPlace& place,
                                const PartitionView& view, TimestampMs time) {
   Decompressor decompressor;
   Buffer scratch;
-  load_times(env, place, view);
-  const std::vector<Offset> bases = view.all_segments();
+  TRY_ASSIGN(const auto bases, segments_to_search(env, place, view));
   for (std::size_t i = 0; i < bases.size(); ++i) {
     const Offset base = bases[i];
     const Offset segment_end = i + 1 < bases.size() ? bases[i + 1] : view.log_end;
@@ -357,8 +368,7 @@ bool may_have_wanted(const LogEnv& env, const PartitionPlace& place, const Parti
 Result<void> find_newest(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
                          Offset end, bool read_committed, RecordTimes& newest) {
   Offset segment_end = end;
-  load_times(env, place, view);
-  const std::vector<Offset> bases = view.all_segments();
+  TRY_ASSIGN(const auto bases, segments_to_search(env, place, view));
   for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
     if (*base >= end) continue;
     if (may_have_wanted(env, place, view, *base, newest))

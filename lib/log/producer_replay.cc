@@ -8,6 +8,7 @@
 #include "log/batch_reader.h"
 #include "log/cursor.h"
 #include "log/find_batch.h"
+#include "log/overlap.h"
 #include "log/producers.h"
 #include "log/transactions.h"
 
@@ -183,9 +184,19 @@ Result<ProducerReplay> replay_producers(const LogEnv& env, const PartitionPlace&
     break;
   }
   bool dense = place.dense;
+  // A leftover may have the start of a transaction without its marker.
+  std::vector<SegmentOverlap> overlaps;
+  if (!dense && from < upto && !files.segments.empty() && from < files.segments.back()) {
+    TRY_ASSIGN(overlaps, find_overlaps(env, place, files.segments, upto));
+  }
   for (std::size_t i = 0; i < files.segments.size() && files.segments[i] < upto; ++i) {
     const Offset base = files.segments[i];
-    if (i + 1 < files.segments.size() && files.segments[i + 1] <= from) continue;
+    bool is_outer = false;
+    for (const SegmentOverlap& outer : overlaps) {
+      is_outer = is_outer || outer.base == base;
+      if (outer.has_inner(base)) from = std::max(from, outer.end);
+    }
+    if (!is_outer && i + 1 < files.segments.size() && files.segments[i + 1] <= from) continue;
     TRY_ASSIGN(std::shared_ptr<File> file,
                env.fs.open(segment_path(place.dir, base, kLogSuffix), OpenMode::kRead, 0));
     const std::int64_t start =

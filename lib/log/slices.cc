@@ -12,6 +12,7 @@
 #include "log/index_file.h"
 #include "log/inventory.h"
 #include "log/old_format.h"
+#include "log/overlap.h"
 #include "log/walk.h"
 #include "record/batch.h"
 
@@ -213,6 +214,14 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
     return fail(Errc::kNotFound, fmt::format("{}: the segment with offset {} was deleted",
                                              place_.name(), offset.value()));
   if (at != bases_.begin()) --at;
+  std::optional<SegmentOverlap> outer;
+  if (!place_.dense && at != bases_.end() && *at < end.segment) {
+    TRY_ASSIGN(outer, find_outer_segment(env_, place_, bases_, *at + 1, offset));
+    if (outer) {
+      at = std::ranges::find(bases_, outer->base);
+      open_.erase(*at);  // that may be the file from before a compaction
+    }
+  }
   // The offset may be behind the last batch of its segment: then the next one begins with it.
   for (; at != bases_.end() && *at <= end.segment; ++at) {
     if (strict && *at > offset && at != bases_.begin() && place_.dense && !gaps_allowed_)
@@ -230,7 +239,7 @@ Result<Slice> Slices::search(Offset offset, std::int64_t bytes_max, bool whole_f
     TRY_ASSIGN(Open * open, segment(*at));
     const std::int64_t limit = *at == end.segment ? end.position : open->size;
     TRY_ASSIGN(std::int64_t position, hint(*at, *open, offset));
-    const bool unbounded = swapping_ || *at == end.segment || at + 1 == bases_.end();
+    const bool unbounded = swapping_ || outer || *at == end.segment || at + 1 == bases_.end();
     const SegmentLimits limits{limit, unbounded ? end.next_offset : at[1],
                                place_.dense && !gaps_allowed_};
     Headers headers(open->file, limits);

@@ -6,6 +6,7 @@
 
 #include "io/atomic_file.h"
 #include "log/appender.h"
+#include "log/check/leftovers.h"
 #include "log/inventory.h"
 #include "log/producer_replay.h"
 #include "log/remove_segments.h"
@@ -44,6 +45,7 @@ Result<void> PartitionRepair::run(bool apply) {
   if (apply_) TRY(unlink_if_there(env_.fs, path(kInventoryFile)));
   if (apply_) TRY(remove_search_hints(env_, place_));
   TRY(finish_swaps());
+  TRY(resolve_overlaps());
   TRY(repair_logs());
   return repair_small_files();
 }
@@ -72,6 +74,39 @@ RepairRules PartitionRepair::rules_for(const PartitionCheck& check, std::size_t 
   return rules;
 }
 
+/// Before repair_logs(), which truncates each segment where the next one begins.
+Result<void> PartitionRepair::resolve_overlaps() {
+  TRY_ASSIGN(const auto byte, append_lock());
+  std::vector<LeftoverSegment> leftovers;
+  for (bool changed = true; std::exchange(changed, false);) {
+    TRY_ASSIGN(leftovers, find_leftovers(env_, place_, kOffsetMax));
+    for (const LeftoverSegment& leftover : leftovers) {
+      if (!leftover.redundant) continue;
+      const bool reaches_beyond = leftover.end > leftover.outer.end;
+      step(segment_path(place_.dir, leftover.base, kLogSuffix), 0, Offset(-1), Offset(-1),
+           fmt::format("a leftover that overlaps the segment at offset {}: moved aside{}",
+                       leftover.outer.base.value(),
+                       reaches_beyond ? ", except for the batches beyond that segment" : ""));
+      if (!apply_) {
+        facts_.ignored.push_back(leftover.base);
+        continue;
+      }
+      TRY(set_leftover_aside(env_, place_, leftover));
+      changed = true;
+      if (reaches_beyond) break;  // there is a new segment
+    }
+  }
+  for (const LeftoverSegment& leftover : leftovers) {
+    if (leftover.redundant || leftover.end >= std::min(leftover.outer.end, leftover.next_base))
+      continue;
+    step(segment_path(place_.dir, leftover.outer.base, kLogSuffix), 0, Offset(-1), Offset(-1),
+         fmt::format("its batches from offset {} on, which no other segment has, become a segment",
+                     leftover.end.value()));
+    if (apply_) TRY(complete_leftover(env_, place_, leftover));
+  }
+  return {};
+}
+
 Result<void> PartitionRepair::repair_logs() {
   TRY_ASSIGN(const auto found, check());
   for (std::size_t i = 0; i < found->segments(); ++i) {
@@ -85,6 +120,16 @@ Result<void> PartitionRepair::repair_logs() {
           return f.damage() && f.file.starts_with(segment_path(place_.dir, report.base, "")) &&
                  f.file != report.log_path;
         });
+    // In a dry run, the batches that a leftover adds to this segment seem to be missing.
+    const auto is_inner = [&](Offset base) {
+      return base > report.base && base < report.next_offset;
+    };
+    const auto is_within = [&](const Finding& f) {
+      return f.damage() && f.file == report.log_path && f.first != report.next_offset;
+    };
+    if (std::ranges::any_of(facts_.ignored, is_inner) &&
+        std::ranges::none_of(found->findings(), is_within))
+      continue;
     if (found->damaged(report.log_path) || report.tail || indexes) TRY(repair_log(*found, i));
   }
   return {};
@@ -195,7 +240,7 @@ Result<void> PartitionRepair::put_aside(const std::string& name) {
   const auto text = read_file(env_.fs, path(name));
   if (!text && text.error().code == Errc::kNotFound) return {};
   if (!text) return fail(text.error());
-  TRY_ASSIGN(const std::string kept, free_name(name));
+  TRY_ASSIGN(const std::string kept, free_bad_path(env_, place_, name));
   return replace_file(env_.fs, kept, *text, env_.file_mode, Durability::kNamed);
 }
 

@@ -9,6 +9,7 @@
 /// - An interrupted compaction is finished as a broker would, but the segments that it replaces are
 ///   renamed to `.deleted`; a result of it that does not read is put aside, or mended where it is
 ///   all there is; see repair_swaps.cc.
+/// - A segment that begins within another one is moved aside; see leftovers.h.
 ///
 /// Every file is replaced by copy, sync and rename, so that readers go on and a crash leaves the
 /// old or the new one. Byte `compact T P` is held for the whole run, the append byte while a
@@ -43,7 +44,7 @@ class PartitionRepair {
  public:
   PartitionRepair(const LogEnv& env, PartitionPlace place, PartitionFacts facts,
                   std::function<void(int ms)> wait)
-      : env_(env), place_(std::move(place)), facts_(facts), wait_(std::move(wait)) {}
+      : env_(env), place_(std::move(place)), facts_(std::move(facts)), wait_(std::move(wait)) {}
 
   /// With `apply`: does it, durably on return; Errc::kConflict when a broker or a server has the
   /// directory. Without: reads only. steps() says what was done, also after a failure.
@@ -57,6 +58,7 @@ class PartitionRepair {
                                               const std::set<Offset>& logs, Offset begin,
                                               Offset behind);
   [[nodiscard]] Result<void> take_place(Offset base, Offset limit);
+  [[nodiscard]] Result<void> resolve_overlaps();
   [[nodiscard]] Result<void> repair_logs();
   [[nodiscard]] Result<void> repair_log(const PartitionCheck& check, std::size_t i);
   [[nodiscard]] Result<void> repair_small_files();
@@ -70,8 +72,6 @@ class PartitionRepair {
   /// Copies; the file under its own name is replaced afterwards.
   [[nodiscard]] Result<void> put_aside(const std::string& name);
   [[nodiscard]] Result<void> rename_aside(const std::string& name);
-  /// A path `spool.bad-NAME-N` that nothing has.
-  [[nodiscard]] Result<std::string> free_name(const std::string& name);
   [[nodiscard]] RepairRules rules_for(const PartitionCheck& check, std::size_t i) const;
   [[nodiscard]] Result<DirLocks::ByteLock> append_lock();
   [[nodiscard]] std::string path(const std::string& name) const {
@@ -82,7 +82,7 @@ class PartitionRepair {
 
   const LogEnv& env_;
   const PartitionPlace place_;
-  const PartitionFacts facts_;
+  PartitionFacts facts_;
   const std::function<void(int)> wait_;
   bool apply_ = false;
   std::vector<RepairStep> steps_;

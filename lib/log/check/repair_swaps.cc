@@ -14,6 +14,7 @@
 #include <fmt/format.h>
 
 #include "log/batch_reader.h"
+#include "log/check/leftovers.h"
 #include "log/check/repair.h"
 #include "log/find_batch.h"
 #include "log/swap.h"
@@ -183,20 +184,8 @@ Result<void> PartitionRepair::take_place(Offset base, Offset limit) {
   return rebuild_indexes(env_, place_, base, true, aborted);
 }
 
-Result<std::string> PartitionRepair::free_name(const std::string& name) {
-  // Always with a number behind: a broker takes a name that ends like a segment's for one of a
-  // segment, and does not start where no offset begins it.
-  for (int i = 1;; ++i) {
-    std::string kept = path(fmt::format("spool.bad-{}-{}", name, i));
-    const auto there = env_.fs.stat(kept);
-    if (there) continue;
-    if (there.error().code != Errc::kNotFound) return fail(there.error());
-    return kept;
-  }
-}
-
 Result<void> PartitionRepair::rename_aside(const std::string& name) {
-  TRY_ASSIGN(const std::string kept, free_name(name));
+  TRY_ASSIGN(const std::string kept, free_bad_path(env_, place_, name));
   return env_.fs.rename(path(name), kept);
 }
 

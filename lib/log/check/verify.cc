@@ -41,6 +41,8 @@ std::string leftover(std::string_view name) {
     return "bytes that recovery or repair removed from the log and saved";
   if (name.starts_with("spool.salvaged-")) return "truncated bytes that repair has salvaged";
   if (name.starts_with("spool.bad-")) return "a damaged file that repair replaced and kept";
+  if (name == "spool.compare") return "a note that this replica is yet to be compared";
+  if (name == "spool.replacement") return "the leader's batches, which the node is appending";
   if (name == kLostFile) return "a note that no replica has an intact copy of some records";
   if (name == "spool.upkeep") return "the reason why the last compaction failed, or an offload";
   if (name.ends_with(".tmp")) return "a temporary file left by an interrupted write";
@@ -68,6 +70,8 @@ Result<void> PartitionCheck::begin() {
   TRY(check_state());  // first: a later recovery point could be in a segment that is not listed
   TRY_ASSIGN(files_, list_partition(env_.fs, place_.dir));
   check_names(*entries);
+  for (const Offset base : facts_.ignored)
+    std::erase(files_.segments, base);
   for (const DirEntry& e : *entries) {
     // Where its .log is gone, a .log.swap is checked as the segment that it is.
     const auto swap = segment_base(e.name, kLogSwapSuffix);

@@ -32,6 +32,7 @@ struct PartitionFacts {
   std::optional<Offset> recovery_point;  ///< of a broker's checkpoint
   std::optional<Offset> log_start;       ///< of a broker's checkpoint
   std::optional<Uuid> topic_id;          ///< what partition.metadata must say
+  std::vector<Offset> ignored = {};      ///< segments that a dry run of repair would move aside
 };
 
 /// One partition. check_segment may be called from several threads at once, each index once; begin
@@ -41,7 +42,7 @@ class PartitionCheck {
   /// `env` and `wait` are borrowed. `wait` sleeps so many milliseconds before a second look.
   PartitionCheck(const LogEnv& env, PartitionPlace place, PartitionFacts facts,
                  std::function<void(int ms)> wait)
-      : env_(env), place_(std::move(place)), facts_(facts), wait_(std::move(wait)) {}
+      : env_(env), place_(std::move(place)), facts_(std::move(facts)), wait_(std::move(wait)) {}
 
   /// Lists the folder and checks its small files. A missing folder is an empty partition.
   [[nodiscard]] Result<void> begin();
