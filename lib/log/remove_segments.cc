@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "log/appender.h"
+#include "log/check/leftovers.h"
 #include "log/epochs.h"
 #include "log/segment.h"
 #include "log/segment_times.h"
@@ -47,6 +48,13 @@ Result<void> remove_search_hints(const LogEnv& env, const PartitionPlace& place)
 
 Result<void> unlink_segments(const LogEnv& env, const PartitionPlace& place,
                              std::span<const Offset> bases) {
+  // The caller takes the next base offset for a segment's end, which is wrong before a leftover.
+  // A replica is compared with its leader instead.
+  if (!place.dense && !place.replicated && !bases.empty()) {
+    TRY_ASSIGN(const auto leftovers, find_leftovers(env, place, bases.back() + 1));
+    for (const LeftoverSegment& leftover : leftovers)
+      if (leftover.base > bases.back()) TRY(complete_leftover(env, place, leftover));
+  }
   for (const Offset base : bases) {
     TRY(unlink_if_there(env.fs, segment_path(place.dir, base, kLogSuffix)));
     for (const char* suffix : kBeside)

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "log/appender.h"
+#include "log/check/leftovers.h"
 #include "log/checkpoint.h"
 #include "log/cursor.h"
 #include "log/inventory.h"
@@ -136,6 +137,7 @@ Result<void> Compaction::tidy() {
   TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
   TRY(check_folder(env_, place_));
   TRY(finish_swaps(env_, place_));
+  TRY(require_no_leftovers(env_, place_));
   for (const DirEntry& e : *entries)
     if (e.name.ends_with(kCleanedEnding) && segment_base(e.name.substr(0, e.name.find('.')), ""))
       TRY(unlink_if_there(env_.fs, join_path(place_.dir, e.name)));
