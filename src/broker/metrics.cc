@@ -8,11 +8,11 @@
 
 #include "base/printable.h"
 #include "broker/broker.h"
+#include "broker/group/group_lag.h"
 #include "broker/listeners.h"
 #include "broker/replication/cluster_node.h"
 #include "broker/security/security_service.h"
 #include "broker/tier/tier_service.h"
-#include "group/offset_records.h"
 #include "log/lookup.h"
 #include "log/tiered_retention.h"
 
@@ -51,23 +51,6 @@ Replicas look_at_replicas(const Broker& broker) {
     }
   if (!serving) out.offline = std::max<std::int64_t>(out.offline, 1);
   return out;
-}
-
-/// All replicas know how far a group has read a partition. One of those that have both tells it, so
-/// that a sum over the nodes is right.
-bool tells_group(const Broker& broker, const std::string& group, const TopicPartition& at) {
-  const ClusterNode* const node = broker.cluster();
-  if (node == nullptr) return true;
-  const auto image = node->image();
-  const auto offsets = image->topic(kOffsetsTopic);
-  const auto topic = image->topic(at.topic);
-  if (!offsets || !topic) return false;
-  const auto count = static_cast<std::int32_t>(offsets->partitions.size());
-  const auto* knows = image->partition(offsets->id, offsets_partition(group, count).value());
-  const auto* has = image->partition(topic->id, at.partition.value());
-  if (knows == nullptr || has == nullptr) return false;
-  const auto teller = std::ranges::find_first_of(has->isr, knows->isr);
-  return teller != has->isr.end() && *teller == node->me();
 }
 
 }  // namespace
@@ -196,28 +179,26 @@ void MetricsReader::write_partitions(MetricsText& out) const {
 }
 
 void MetricsReader::write_groups(MetricsText& out) const {
-  const auto groups = broker_.offsets().groups();
-  if (!groups && groups.error().code == Errc::kUnreachable) return;  // being repaired
-  if (!groups) return broker_.log(groups.error().message());
-  const auto write = [&](std::string_view name, std::string_view help, auto value) {
-    out.family(name, "gauge", help);
-    for (const auto& [group, record] : *groups)
-      for (const auto& [at, offset] : record.offsets) {
+  const auto rows =
+      read_group_lags(broker_, [this](const TopicPartition& at) -> std::optional<ReadableOffsets> {
         const auto ends = partitions_.find({at.topic, at.partition.value()});
-        if (ends == partitions_.end() || !tells_group(broker_, group, at)) continue;
-        out.value({{"consumergroup", group},
-                   {"topic", at.topic},
-                   {"partition", std::to_string(at.partition.value())}},
-                  value(offset.offset.value(), ends->second));
-      }
+        if (ends == partitions_.end()) return std::nullopt;
+        return ReadableOffsets{ends->second.start, ends->second.end};
+      });
+  if (!rows && rows.error().code == Errc::kUnreachable) return;  // being repaired
+  if (!rows) return broker_.log(rows.error().message());
+  const auto write = [&](const GroupLag& row, std::int64_t value) {
+    out.value({{"consumergroup", row.group},
+               {"topic", row.at.topic},
+               {"partition", std::to_string(row.at.partition.value())}},
+              value);
   };
-  write("kafka_consumergroup_current_offset", "Offset that the group has committed.",
-        [](std::int64_t offset, const Ends&) { return offset; });
-  write("kafka_consumergroup_lag", "Records that the group has not read yet.",
-        [](std::int64_t offset, const Ends& e) {
-          // What was deleted before it was read cannot be read any more.
-          return std::max<std::int64_t>(e.end.value() - std::max(offset, e.start.value()), 0);
-        });
+  out.family("kafka_consumergroup_current_offset", "gauge", "Offset that the group has committed.");
+  for (const GroupLag& row : *rows)
+    if (row.committed) write(row, row.committed->value());
+  out.family("kafka_consumergroup_lag", "gauge", "Records that the group has not read yet.");
+  for (const GroupLag& row : *rows)
+    if (row.lag) write(row, *row.lag);
 }
 
 void MetricsReader::write_requests(MetricsText& out) const {

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "broker/broker.h"
+#include "broker/replication/cluster_node.h"
 #include "io/disk_watch.h"
 
 namespace spool::broker {
@@ -19,6 +20,28 @@ constexpr std::int64_t kDiskPatienceMax = 16;
 constexpr std::int64_t kDiskPatienceMs = 3'600'000;
 /// A scrape does not wait for a disk that has been busy with one call for so long.
 constexpr std::int64_t kScrapeDiskWaitMs = 2000;
+
+/// For a broker that is ready. Looks only at the cluster metadata.
+net::HttpAnswer answer_in_sync(const ClusterNode* node) {
+  if (node == nullptr) return {200, {}, "in sync\n"};
+  const auto image = node->image();
+  std::int64_t count = 0;
+  std::string first;
+  for (const auto& [name, topic] : image->topics())
+    for (std::int32_t p = 0; p < std::ssize(topic->partitions); ++p) {
+      const cluster::PartitionState& state = *image->partition(topic->id, p);
+      if (!cluster::contains(state.replicas, node->me())) continue;
+      if (cluster::contains(state.isr, node->me()) &&
+          cluster::replica_health(*image, {topic->id, p}, node->me()) != cluster::Health::kDamaged)
+        continue;
+      if (count++ == 0) first = fmt::format("{}-{}", name, p);
+    }
+  if (count == 0) return {200, {}, "in sync\n"};
+  return {503,
+          {},
+          fmt::format("node {} is out of sync or damaged in {}{}\n", node->me(), first,
+                      count > 1 ? fmt::format(" and {} more", count - 1) : "")};
+}
 
 }  // namespace
 
@@ -36,9 +59,10 @@ Result<void> Monitor::start() {
     servers_.push_back(std::move(server));
   }
   if (options.health) {
-    const auto handle = [this](const std::string&, const Answer& answer) {
-      answer(broker_.ready() ? net::HttpAnswer{200, {}, "ready\n"}
-                             : net::HttpAnswer{503, {}, broker_.why_not_ready() + '\n'});
+    const auto handle = [this](const std::string& path, const Answer& answer) {
+      if (!broker_.ready()) return answer({503, {}, broker_.why_not_ready() + '\n'});
+      if (path == "/in-sync") return answer(answer_in_sync(broker_.cluster()));
+      answer({200, {}, "ready\n"});
     };
     TRY_ASSIGN(auto server, net::HttpServer::open(loop_, *options.health, handle));
     servers_.push_back(std::move(server));

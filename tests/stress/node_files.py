@@ -47,7 +47,7 @@ KINDS = {
     "spool.aborted", "spool.cut-N", "spool.remote", "spool.remote-synced", "spool.segments", "spool.stable",
     "spool.state", "spool.synced", "spool.times",
 }
-UNFINISHED = (".tmp", ".cleaned", ".swap")
+UNFINISHED = (".tmp", ".cleaned", ".swap", "spool.compare", "spool.replacement")
 
 
 def transactional_batch(records, producer):

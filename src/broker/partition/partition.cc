@@ -102,6 +102,7 @@ void Partition::begin_without_files() {
   end_ = Appender::End();
   on_disk_ = log_start_ = start_ = restarted_at_ = Offset(0);
   start_lost_ = false;
+  resync_.reset();
   ++truncations_;
   remote_.reset();
   slices_.emplace(env_, place_);

@@ -26,6 +26,7 @@
 #include "broker/partition/descriptors.h"
 #include "broker/partition/producer_state.h"
 #include "broker/partition/replica_state.h"
+#include "broker/partition/resync.h"
 #include "log/check/refetch.h"
 #include "log/remote_log.h"
 
@@ -277,7 +278,22 @@ class Partition : public std::enable_shared_from_this<Partition> {
   /// Rewrites the segment that should hold `offset`. Errc::kCorrupt if no replica can help.
   [[nodiscard]] Result<void> refetch(Offset offset, const BatchSource& peers);
 
+  // Comparing and replacing a follower's log; partition_resync.cc.
+
+  /// When the node starts. After an error the log is still compared, unless the node restarts.
+  [[nodiscard]] Result<void> load_resync(bool directory_is_copy);
+  /// Whether a gap from `from` to `to` may be a hole in a copy that has yet to be compared.
+  [[nodiscard]] bool may_hide_records(Offset from, Offset to) const;
+
  private:
+  enum class Comparison : std::uint8_t { kComplete, kDiffers, kHasPurgedRecords };
+  void begin_full_copy();
+  [[nodiscard]] Result<bool> take_for_resync(const ReplicaNews& news);
+  [[nodiscard]] Result<Comparison> compare_batches(Bytes& theirs);
+  [[nodiscard]] Result<void> stage_batches(Bytes batches, Offset high);
+  [[nodiscard]] bool install_replacement();
+  void end_resync();
+
   [[nodiscard]] Result<Slice> find_slice(Offset offset, std::int64_t bytes_max, bool whole_first,
                                          const Appender::End& end);
   [[nodiscard]] Offset due_start() const;
@@ -352,6 +368,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   WaitingFetches followers_;
   std::unique_ptr<ReplicaState> replicas_;  ///< empty on a standalone broker
   Listeners listeners_;
+  std::optional<Resync> resync_;
+  /// A copy that had no replica to compare with. It is no reference until all replicas are in sync.
+  bool uncompared_ = false;
   Offset agreed_purge_{0};
   std::optional<Offset> agreed_start_;
   Offset restarted_at_{0};  ///< where the leader had this log begin anew

@@ -117,6 +117,8 @@ Watermark Partition::high_for_disk() {
 
 Result<cluster::LogTold> Partition::tell_log() {
   TRY(open_if_written());
+  while (install_replacement()) {
+  }
   cluster::LogTold out;
   std::string cut;
   {
@@ -149,6 +151,7 @@ bool Partition::lead_on(const PartitionState& state, std::int32_t min_isr) {
     const std::lock_guard guard(mutex_);
     ReplicaState& r = *replicas_;
     r.assign(state);
+    if (state.isr.size() == state.replicas.size()) uncompared_ = false;
     if (!r.leads_in(state.leader_epoch)) return false;
     r.leader()->renew(state, min_isr);
     raise_high(r.leader()->high(), later);
@@ -167,6 +170,8 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
       return fail(Errc::kIo, place_.name() + " has lost records and needs a new leader epoch");
   }
   TRY(open_if_written());
+  while (install_replacement()) {
+  }
   {
     const std::lock_guard one(open_mutex_);
     const Epoch epoch(state.leader_epoch);
@@ -207,6 +212,10 @@ Result<void> Partition::lead(const PartitionState& state, std::int32_t min_isr) 
           "these offsets, so reset the groups that have committed one of them",
           place_.name(), end_.next_offset.value(), r.checkpoint().value() - 1));
     producers_.verifications().clear();  // their coordinator is asked again
+    if (resync_) {
+      uncompared_ = state.replicas.size() > 1;
+      end_resync();
+    }
     r.become_leader(state, min_isr, end_.next_offset, on_disk_);
   }
   synced_for_followers(true);
@@ -220,6 +229,7 @@ Result<void> Partition::follow(const PartitionState& state) {
     ReplicaState& r = *replicas_;
     r.step_down();
     r.assign(state);
+    if (!state.isr.empty() && state.isr.size() == state.replicas.size()) uncompared_ = false;
     replicas_->fail_pending();
   }
   longer();
@@ -276,6 +286,7 @@ Offset Partition::agreed() {
 
 bool Partition::may_be_cleaned() {
   const std::lock_guard guard(mutex_);
+  if (resync_) return false;
   return !replicas_ || ((appender_ || parked_) && replicas_->high().next_offset >= end_.segment);
 }
 
@@ -328,10 +339,19 @@ void Partition::hand_over() {
 std::optional<ReplicaAsk> Partition::ask(std::function<void(bool soon)> later) {
   Offset end;
   {
-    const std::lock_guard guard(mutex_);
+    std::unique_lock guard(mutex_);
     ReplicaState& r = *replicas_;
     end = end_.next_offset;
-    if (r.follows() && (appender_ || parked_) && end <= on_disk_) {
+    const bool fetches = r.follows() && (!resync_ || steady_ms() >= resync_->retry_ms);
+    if (fetches && (appender_ || parked_) && end <= on_disk_) {
+      if (resync_ && resync_->phase == Resync::Phase::kInstalling) {
+        guard.unlock();
+        workers_.run([this, keep = weak_from_this().lock(), later = std::move(later)] {
+          later(install_replacement());
+        });
+        return std::nullopt;
+      }
+      if (resync_ && end == log_start_) end_resync();  // nothing to compare or to keep
       ReplicaAsk out;
       if (place_.topic_id) out.topic = *place_.topic_id;
       out.number = place_.partition.value();
@@ -341,9 +361,15 @@ std::optional<ReplicaAsk> Partition::ask(std::function<void(bool soon)> later) {
       out.high = r.high().next_offset;
       out.start = start_;
       out.idle = out.high == end && cluster::contains(r.state().isr, r.me());
+      if (resync_) {
+        out.offset = resync_->next;
+        out.last = resync_->last;
+        out.start = resync_->cause == Resync::Cause::kCopy ? kStartOfCopy : kStartAfterPurge;
+        out.idle = false;
+      }
       return out;
     }
-    if (!r.follows()) end = Offset(-1);
+    if (!fetches) end = Offset(-1);
   }
   if (end < Offset(0)) {
     later(false);
@@ -385,12 +411,8 @@ Result<void> Partition::cut(Offset end) {
 /// starts, for good, so that whoever leads next gives no offset again. `expired`: it was older than
 /// all that the leader has.
 Result<void> Partition::begin_anew(Offset start, bool expired) {
-  if (expired && start < end_.next_offset) {
-    env_.notice(
-        fmt::format("{}: copying the partition again: the other replicas have removed "
-                    "tombstones or transaction markers that this one has not seen",
-                    place_.name()));
-  } else if (end_.next_offset > log_start_) {
+  const bool replaced = expired && start < end_.next_offset;
+  if (!replaced && end_.next_offset > log_start_) {
     env_.notice(
         fmt::format("{}: truncating fully and restarting at offset {}: the leader does not have "
                     "offsets {} to {}{}",
@@ -451,8 +473,8 @@ Result<void> Partition::take_batches(Bytes batches) {
 
 void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
                      std::function<void(bool soon)> done) {
-  const bool changes =
-      !news.records.empty() || news.diverging || news.error == ErrorCode::kOffsetOutOfRange;
+  const bool changes = asked.start < Offset(0) || !news.records.empty() || news.diverging ||
+                       news.error == ErrorCode::kOffsetOutOfRange;
   if (changes && follows() && !has_log())
     if (const auto opened = open(); !opened) {
       env_.notice(opened.error().message());
@@ -461,14 +483,25 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
   DeferredCalls later;
   Result<void> taken;
   Offset upto(-1);
+  bool soon = news.error == ErrorCode::kNone || news.error == ErrorCode::kOffsetOutOfRange;
   {
     const std::lock_guard guard(mutex_);
     ReplicaState& r = *replicas_;
-    const bool current = r.follows() && (appender_ || !changes) &&
-                         r.state().leader_epoch == asked.leader_epoch &&
-                         end_.next_offset == asked.offset;
+    const bool current =
+        r.follows() && (appender_ || !changes) && r.state().leader_epoch == asked.leader_epoch &&
+        resync_.has_value() == (asked.start < Offset(0)) &&
+        (resync_ ? resync_->next == asked.offset && resync_->phase != Resync::Phase::kInstalling
+                 : end_.next_offset == asked.offset);
     if (!current) {
       // It is about a log that was another one.
+    } else if (resync_) {
+      r.set_checkpoint(std::max(r.checkpoint(), news.high));
+      const auto at_once = take_for_resync(news);
+      if (!at_once) taken = fail(at_once.error());
+      soon = at_once.value_or(false);
+    } else if (news.error == ErrorCode::kOffsetOutOfRange &&
+               std::max(news.log_start, log_start_) < end_.next_offset) {
+      begin_full_copy();
     } else if (news.error == ErrorCode::kOffsetOutOfRange) {
       // What comes next has expired there.
       taken = begin_anew(news.log_start, true);
@@ -489,8 +522,7 @@ void Partition::take(const ReplicaAsk& asked, const ReplicaNews& news,
   }
   run_all(later);
   if (!taken) env_.notice(taken.error().message());
-  const bool soon =
-      taken && (news.error == ErrorCode::kNone || news.error == ErrorCode::kOffsetOutOfRange);
+  soon = soon && taken;
   if (upto < Offset(0)) return done(soon);
   follow_on_disk(upto, [soon, done = std::move(done)](bool ok) { done(ok && soon); });
 }
@@ -525,6 +557,10 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
       out.error = ErrorCode::kNotLeaderOrFollower;
       return out;
     }
+    if (uncompared_ && asked.start == kStartOfCopy) {
+      out.error = ErrorCode::kReplicaNotAvailable;
+      return out;
+    }
     out.log_start = std::min(log_start_, due_local_start());
     if (asked.offset < out.log_start) {
       out.error = ErrorCode::kOffsetOutOfRange;
@@ -541,7 +577,7 @@ ReplicaNews Partition::tell(NodeId follower, std::int64_t life, const ReplicaAsk
     }
     out.log_start = start_;
     r.follower_starts_at(follower, asked.start);
-    if (r.leader()->fetched(follower, life, asked.offset, now_ms))
+    if (asked.start >= Offset(0) && r.leader()->fetched(follower, life, asked.offset, now_ms))
       raise_high(r.leader()->high(), later);
     out.high = r.leader()->high();
     if (bytes_max > 0) {

@@ -49,7 +49,7 @@ struct ReplicaAsk {
   Offset offset;  ///< its log ends here, and all below is on its disk
   Epoch last;     ///< epoch of the record before
   Offset high;    ///< the high watermark that it knows
-  Offset start;   ///< its log starts here
+  Offset start;   ///< its log starts here; negative while it is not trusted, see resync.h
   /// Not sent. The follower is in sync and knows the final high watermark.
   bool idle = false;
   static void fields(auto& io, auto& m) {

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "broker/broker.h"
+#include "broker/group/group_lag.h"
 #include "broker/listeners.h"
 #include "broker/replication/directory_stamp.h"
 #include "broker/replication/leave_cluster.h"
@@ -212,7 +213,12 @@ Result<void> ClusterNode::start(const net::Address& address) {
                   [this](NodeId from, const std::string& request, peer::Channel::Reply reply) {
                     server_->serve(from, request, std::move(reply));
                   });
-  channel_->serve(peer::Kind::kForward, answers_);
+  channel_->serve(
+      peer::Kind::kForward, [this](NodeId from, std::string request, peer::Channel::Reply reply) {
+        if (!request.starts_with(kLeaderOffsetsTag))
+          return answers_(from, std::move(request), std::move(reply));
+        makers_.run([this, request, reply] { reply(answer_leader_offsets(broker_, request)); });
+      });
   channel_->serve(peer::Kind::kTier,
                   [this](NodeId, const std::string& request, const peer::Channel::Reply& reply) {
                     reply(broker_.tier().answer_node(request));
@@ -234,7 +240,12 @@ Result<void> ClusterNode::start(const net::Address& address) {
   TRY_ASSIGN(const auto promise, quorum::read_promise(broker_.store().env().fs, options.dir));
   const bool member = promise && promise->settled;
   options.silent = hooks.stalled;
-  abstains_ = options.restored = restored_ = member && is_copy_of_directory(broker_.store().env());
+  const bool is_copy = is_copy_of_directory(broker_.store().env());
+  for (const TopicPtr& topic : broker_.topics().all())
+    for (const auto& p : topic->partitions)
+      if (const auto loaded = p ? p->load_resync(is_copy) : Result<void>(); !loaded)
+        broker_.log(loaded.error().message());
+  abstains_ = options.restored = restored_ = member && is_copy;
   if (restored_)
     broker_.log(
         fmt::format("'{}' is a copy or a backup; this node votes again once it has caught up. "

@@ -195,7 +195,8 @@ void ReplicaFetcher::answered(NodeId leader, std::uint64_t turn, const std::vect
 void ReplicaFetcher::take(NodeId leader, const std::shared_ptr<Partition>& partition,
                           const ReplicaAsk& ask, const ReplicaNews& news, std::uint64_t turn) {
   // In other answers it is the leader's local start, and records below that may be offloaded.
-  const bool has_start = news.error == kafka::ErrorCode::kNone && !news.diverging;
+  const bool has_start =
+      news.error == kafka::ErrorCode::kNone && !news.diverging && ask.start >= Offset(0);
   const Offset start = has_start ? news.log_start : Offset(0);
   partition->take(ask, news, [this, leader, partition, start, turn](bool soon) {
     {

@@ -374,6 +374,10 @@ std::string Scrubber::answer(const std::string& text) {
   out.lacks_records = intact
                           ? request->offset >= partition->log_end()
                           : is_damage(intact.error()) || intact.error().code == Errc::kOutOfRange;
+  if (!out.records.empty() &&
+      partition->may_hide_records(request->offset,
+                                  BatchHeader::decode(as_bytes(out.records).data()).base_offset))
+    out = {.lacks_records = true, .records = {}};
   return cluster::pack(out);
 }
 

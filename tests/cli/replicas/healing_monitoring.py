@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Health, metrics, logs and commands tell the truth about a node."""
 
+import json
 import re
 import signal
 import subprocess
@@ -9,7 +10,7 @@ from pathlib import Path
 
 import search_path  # noqa: F401
 from replicas import NODES, create, eventually, metadata
-from serve import equal
+from serve import SPOOL, Server, equal
 
 # isort: split
 from nodes import nodes, run_tests
@@ -42,6 +43,32 @@ def test_without_a_quorum():
         cluster.wait_log("node 2 is down", 3)
         cluster.kill(1)
         check_unhealthy(cluster, 3, "has no quorum")
+
+
+def test_the_lag_metric_agrees_with_groups_describe():
+    with nodes() as cluster:
+        cluster.remote("topics", "create", "t", "-p", "6", "-r", "1")
+        for partition in range(5):
+            cluster.remote("produce", "t", "-p", str(partition), stdin="x\n" * 10)
+        cluster.remote("consume", "t", "-g", "g", "-p", "0,1,2")
+        for partition in range(3):
+            cluster.remote("produce", "t", "-p", str(partition), stdin="x\n" * partition)
+        cluster.remote("topics", "trim", "t", "-p", "3", "-o", "4", "-y")
+        cluster.reassign("__consumer_offsets", [1])
+        eventually("the move", lambda: not Path(cluster.directory(3), "__consumer_offsets-0").exists())
+        Server.running.append(subprocess.Popen(
+            [SPOOL, "consume", "t", "-f", "-g", "new", "--commit", "never", "-b", cluster.address(1)],
+            stdout=subprocess.DEVNULL))
+
+        def scraped(group):
+            text = "".join(cluster.get(cluster.metrics[node], "/metrics")[1] for node in NODES)
+            rows = re.findall(rf'_lag{{consumergroup="{group}",topic="t",partition="(.)"}} (.*)', text)
+            return sorted((int(partition), int(lag)) for partition, lag in rows)
+
+        for group, lags in (("g", [0, 1, 2, 6, 10]), ("new", [10, 11, 12, 6, 10, 0])):
+            eventually(f"the lag of {group}", lambda g=group, want=lags: scraped(g) == list(enumerate(want)))
+            rows = json.loads(cluster.remote("groups", "describe", group, "-J").stdout)
+            equal([(row["partition"], row["lag"]) for row in rows], scraped(group))
 
 
 def test_offload_metrics_and_alert_rules():
