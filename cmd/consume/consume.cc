@@ -505,11 +505,30 @@ void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions
     say("ignoring property auto.offset.reset: without -g or --offsets-file, -o sets the start");
 }
 
+/// A command that only reads needs nothing but the node's files.
+Result<void> follow_group_leaders(Endpoint& endpoint, const ConsumeOptions& options,
+                                  const Args& args) {
+  const GroupOptions& group = options.group;
+  if (!group.name) return {};
+  NodeNeeds needs{.written = group.other_outputs,
+                  .read = {options.topics.begin(), options.topics.end()},
+                  .reads_any = options.include.has_value(),
+                  .groups = true,
+                  .prefers_directory = options.skip_damaged || args.has("control")};
+  for (const auto& topic : {group.to, group.state, group.dead_letter})
+    if (topic) needs.written.insert(*topic);
+  needs.transactions = !needs.written.empty();
+  return endpoint.follow_leaders(needs);
+}
+
 }  // namespace
 
-int consume_at(const Endpoint& endpoint, const Args& args) {
+int consume_at(const Endpoint& given, const Args& args) {
+  Endpoint endpoint = given;
   auto options = read_consume_options(args, SystemClock().now());
   if (!options) return usage_error("consume", options.error());
+  if (const auto routed = follow_group_leaders(endpoint, *options, args); !routed)
+    return report_failure("consume", routed.error());
   begin_account(*endpoint.common.account, args);
   options->read_committed = endpoint.read_committed;
   apply_offset_reset(args, endpoint, options->group);

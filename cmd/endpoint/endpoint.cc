@@ -8,10 +8,12 @@
 #include <fmt/ranges.h>
 
 #include "backend/directory/directory_backend.h"
+#include "backend/directory/node_view.h"
 #include "backend/kafka/kafka_backend.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
 #include "format/values.h"
+#include "io/posix_fs.h"
 #include "schema/protobuf.h"
 
 namespace spool {
@@ -224,7 +226,68 @@ Result<> read_protobuf_options(const Args& args) {
   return {};
 }
 
+/// The default config file's way into a node's cluster; nullopt if it has no TLS or login.
+Result<std::optional<remote::Settings>> configured_login(const std::string& servers) {
+  remote::Settings settings;
+  TRY(read_settings_file({}, {}, settings));
+  // The other properties would change what a command on a directory does.
+  std::erase_if(settings.properties, [](const auto& property) {
+    constexpr auto kPrefixes = std::to_array<std::string_view>(
+        {"security.", "ssl.", "sasl.", "enable.ssl.", "enable.sasl.", "connect.to",
+         "config.providers", "transactional.id"});
+    return std::ranges::none_of(kPrefixes,
+                                [&](std::string_view p) { return property.first.starts_with(p); });
+  });
+  if (settings.properties.empty()) return std::nullopt;
+  TRY(remote::expand_placeholders(settings, [](std::string_view /*name*/) { return true; }));
+  if (settings.servers.empty()) settings.servers = servers;
+  TRY(remote::resolve_servers(settings));
+  TRY_ASSIGN(auto translated, remote::translate_java_config(settings));
+  return std::optional(std::move(translated.settings));
+}
+
+/// Settings that were seen to reach the node's cluster.
+Result<remote::Settings> settings_for_node(const NodeView& node, const NodeNeeds& needs,
+                                           const Common& common) {
+  remote::Settings anonymous;
+  for (const net::Address& broker : node.brokers)
+    anonymous.servers += (anonymous.servers.empty() ? "" : ",") + net::format_address(broker);
+  const auto admitted = check_anonymous_access(node, needs);
+  if (admitted) return anonymous;
+  Endpoint probe{common};
+  probe.common.quiet = true;
+  TRY_ASSIGN(probe.cluster, configured_login(anonymous.servers));
+  if (!probe.cluster)
+    return fail(Errc::kDenied,
+                fmt::format("the cluster admits no client without a login or TLS ({})",
+                            admitted.error().message()));
+  TRY_ASSIGN(const auto backend, probe.open(Intent::kRead));
+  TRY_ASSIGN(const std::string id, backend->cluster_id());
+  if (id != node.cluster_id) return fail(Errc::kDenied, "the config file is for another cluster");
+  return *probe.cluster;
+}
+
 }  // namespace
+
+Result<void> Endpoint::follow_leaders(const NodeNeeds& needs) {
+  if (cluster || common.fs != nullptr) return {};
+  const auto node = view_node(posix_fs(), common.dir, needs);
+  if (!node || !node->shared || (needs.prefers_directory && node->obstacle.empty())) return {};
+  auto settings = settings_for_node(*node, needs, common);
+  if (!settings && node->obstacle.empty()) return {};
+  if (!settings)
+    return fail(
+        Errc::kConflict,
+        fmt::format("the node of '{}' needs its cluster for this command, because {}, but {}; "
+                    "nothing was stored; put a login into '{}', or use -b with --command-config",
+                    common.dir, node->obstacle, settings.error().message(),
+                    default_settings_file().value_or("$SPOOL_CONFIG")));
+  if (common.verbose)
+    say(fmt::format("using the cluster of '{}' at {}", common.dir, settings->servers));
+  cluster = std::move(*settings);
+  through_node = true;
+  return {};
+}
 
 Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
   if (cluster) {
@@ -241,9 +304,11 @@ Result<std::unique_ptr<Backend>> Endpoint::open(Intent mode) const {
     client.give_up = [] { return pending_signal() != 0; };
     if (common.timeout_ms) client.reach_ms = *common.timeout_ms;
     if (on_outage) client.write_patience_ms = client.reach_ms;
-    return std::make_unique<KafkaBackend>(std::move(client), native,
-                                          environment("TMPDIR").value_or("/tmp"),
-                                          cluster_undo_dir(), common.timeout_ms);
+    auto backend = std::make_unique<KafkaBackend>(std::move(client), native,
+                                                  environment("TMPDIR").value_or("/tmp"),
+                                                  cluster_undo_dir(), common.timeout_ms);
+    backend->stands_for_directory = through_node;
+    return backend;
   }
   const Store::Options options = store_options(common);
   auto store = mode == Intent::kRead

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "backend/backend.h"
+#include "backend/node_needs.h"
 #include "cli/context.h"
 #include "client/config/settings.h"
 #include "schema/serde.h"
@@ -28,7 +29,11 @@ struct Endpoint {
   // For a cluster; see remote::ClientOptions. By default both go to stderr.
   std::function<void(const std::string&)> tell = {};
   std::function<void(const std::string&)> on_outage = {};
+  bool through_node = false;  ///< `cluster` is that of the node whose directory was named
 
+  /// Turns the directory of a running cluster node into its cluster, if the command involves other
+  /// nodes. Fails if the node cannot do the work alone, and the cluster does not admit this user.
+  [[nodiscard]] Result<void> follow_leaders(const NodeNeeds& needs);
   [[nodiscard]] Result<std::unique_ptr<Backend>> open(Intent mode) const;
 };
 

@@ -27,6 +27,10 @@ void Restarts::attach(Endpoint& endpoint) {
 }
 
 bool Restarts::absorb(const Error& error) {
+  if (error.code == Errc::kProducerLost && error.subject == kRewound) {
+    again();
+    return true;
+  }
   const Recovery recovery = recovery_of(error.code);
   if (recovery == Recovery::kStop || (strict_ && error.code == Errc::kOutOfRange)) return false;
   if (!follows_ && (recovery == Recovery::kRetry || failures_ >= kEpochsMax)) return false;
@@ -45,6 +49,10 @@ bool Restarts::absorb(const Error& error) {
 bool Restarts::absorb_refusal(Downstream& producer, const Error& error) {
   const auto record = producer.refused();
   if (!record || producer.resume_file() == nullptr) return false;
+  // A result that was sealed in a directory cannot be traced to its record.
+  if (record->source >= 0 &&
+      producer.resume_file()->source(record->source).at.topic == kResultsTopic)
+    return false;
   if (producer.resume_file()->options.at_least_once)
     say_once("warning: without transactions, a refused record makes others be stored twice");
   if (record->source == RecordOrigin::kUntraced)
@@ -59,7 +67,7 @@ void Restarts::count_stored(Producer& producer, Account& account) {
   std::int64_t stored = 0;
   if (const ResumeFile* const file = producer.resume_file()) {
     stored = std::max(file->state.done.count, producer.stored_before());
-    if (!stored_at_start_) stored_at_start_ = stored;
+    stored_at_start_ = std::min(stored_at_start_.value_or(stored), stored);
   } else {
     for (const auto& [name, topic] : producer.topics())
       stored += topic->acknowledged();

@@ -375,11 +375,15 @@ Result<int> list_groups(Admin& admin, const Args& args, const GroupsCommand& com
 }
 
 Result<int> run_groups_action(const Args& args) {
-  TRY_ASSIGN(const Endpoint endpoint, read_endpoint("groups", args));
+  TRY_ASSIGN(Endpoint endpoint, read_endpoint("groups", args));
   TRY_ASSIGN(const GroupsCommand command, read_groups_command(args));
   const std::string& action = command.action;
   const std::vector<std::string>& names = command.names;
   const bool reads = action == "list" || action == "describe" || action == "export";
+  // Without a login, the node's files may still have the answer.
+  if (const auto routed = endpoint.follow_leaders({.reads_any = true, .groups = true});
+      action != "list" && action != "export")
+    TRY(routed);
   TRY_ASSIGN(const auto backend, endpoint.open(reads ? Intent::kRead : Intent::kWrite));
   TRY_ASSIGN(const auto admin, backend->admin());
   if (reads) TRY(admin->check_location());

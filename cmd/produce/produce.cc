@@ -63,6 +63,17 @@ std::optional<std::int64_t> expiry_of_records(const TopicProducer& topic) {
   return ms ? std::optional(std::max(*ms, kFreshMs)) : std::nullopt;
 }
 
+NodeNeeds node_needs_of(const ProduceOptions& options) {
+  NodeNeeds out{.writes_any = !options.topic,
+                .transactions = options.producer.transactional,
+                .prefers_directory = options.producer.fsync == Fsync::kRecord};
+  for (const auto& topic : {options.topic, options.dead_letter})
+    if (topic) out.written.insert(*topic);
+  if (options.producer.partition && !options.dead_letter)
+    out.partition = options.producer.partition->value();
+  return out;
+}
+
 }  // namespace
 
 /// Sets the account to what the target has. Dead letters that it lacks stay counted only if the
@@ -693,6 +704,10 @@ int produce_at(const Endpoint& given, const Args& args) {
   if (options->topic)
     if (const auto legal = check_topic_name(*options->topic); !legal)
       return usage_error("produce", legal.error());
+  if (const auto routed = endpoint.follow_leaders(node_needs_of(*options)); !routed)
+    return report_failure("produce", routed.error());
+  // A directory ignores --acks, and syncs instead.
+  if (endpoint.through_node) options->producer.acks.reset();
   if (args.has("at-least-once") && !endpoint.cluster)
     return usage_error(
         "produce",

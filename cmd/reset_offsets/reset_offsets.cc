@@ -353,8 +353,13 @@ int run_resets(Admin& admin, const ResetOptions& options, const Common& common,
 
 int run_reset_offsets(const Args& args) {
   const auto run = [&]() -> Result<int> {
-    TRY_ASSIGN(const Endpoint endpoint, read_endpoint("reset-offsets", args));
+    TRY_ASSIGN(Endpoint endpoint, read_endpoint("reset-offsets", args));
     TRY_ASSIGN(ResetOptions options, read_reset_options(args, SystemClock().now()));
+    TRY(endpoint.follow_leaders(
+        {.reads_any = true, .groups = true, .prefers_directory = options.force}));
+    if (endpoint.through_node && std::exchange(options.force, false) && !endpoint.common.quiet)
+      say("--force removes members only on the coordinator's directory; here the group must be "
+          "idle");
     TRY_ASSIGN(const auto backend, endpoint.open(options.execute ? Intent::kWrite : Intent::kRead));
     TRY_ASSIGN(const auto admin, backend->admin());
     if (options.force && !admin->features().force)

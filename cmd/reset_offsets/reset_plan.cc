@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_witness.h"
 #include "backend/undo_point.h"
 #include "cli/hints.h"
 #include "format/values.h"
@@ -250,7 +251,7 @@ class Planner {
     row.at = at;
     if (const auto known = before_.find(at); known != before_.end()) {
       row.before = known->second.offset;
-      row.metadata = known->second.metadata;
+      row.metadata = without_witness(known->second.metadata);
     }
     TRY_ASSIGN(const auto log, ends_.of(at));
     // Its topic was deleted.

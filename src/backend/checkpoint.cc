@@ -101,6 +101,9 @@ bool parse_point_line(std::string_view what, ResumeFields& f, ResumePoint& out,
   } else if (what == "end") {
     auto& e = out.ends[f.at()];
     e = {f.offset(), f.witness(), Epoch(f.none() ? -1 : f.natural<std::int32_t>())};
+  } else if (what == "unsaved") {
+    Offset& from = out.unsaved[f.at()];
+    from = f.offset();
   } else if (what == "program") {
     out.program.emplace();
   } else if (what == "processed" && out.program) {
@@ -202,6 +205,9 @@ void format_point(const ResumePoint& point, const ResumeDigest& base, const std:
     fmt::format_to(out, "{}end {} {} {} {} {}\n", prefix, at.topic, at.partition.value(),
                    e.offset.value(), witness(e.last),
                    e.leader_epoch < Epoch(0) ? "-" : std::to_string(e.leader_epoch.value()));
+  for (const auto& [at, from] : point.unsaved)
+    fmt::format_to(out, "{}unsaved {} {} {}\n", prefix, at.topic, at.partition.value(),
+                   from.value());
   if (point.program) {
     fmt::format_to(out, "{}program\n", prefix);
     for (const auto& [source, last] : point.program->processed)

@@ -25,7 +25,7 @@ enum class ResumeKind : std::uint8_t { kReplay, kProduce };
 /// A record that a log had.
 struct Witness {
   Offset offset;
-  /// Its record_checksum(); in a target directory the producer id of its batch.
+  /// Its record_checksum() or source_checksum(), or the producer id that marks its batch.
   std::uint64_t value = 0;
   bool operator==(const Witness&) const = default;
 };
@@ -34,6 +34,11 @@ struct Witness {
 
 /// What a checkpoint notes of a record of a replay's source.
 [[nodiscard]] std::uint64_t source_checksum(const RecordView& record);
+
+/// The source that numbers a program's results in a directory. No topic can have this name.
+inline constexpr std::string_view kResultsTopic = "@results";
+/// A note of produce. The number of a file follows, which is to be read again from its start.
+inline constexpr std::string_view kResendNote = "resend ";
 
 struct ResumePoint {
   struct Source {
@@ -65,6 +70,9 @@ struct ResumePoint {
   std::optional<Program> program;
   std::map<std::string, Target> targets;
   std::map<TopicPartition, End> ends;
+  /// On a cluster: the ends of an interrupted run in a directory, until a checkpoint has passed
+  /// the records that this run stored beyond them.
+  std::map<TopicPartition, Offset> unsaved;
   std::int64_t count = 0;          ///< records that all runs stored below the ends
   std::vector<std::string> notes;  ///< the command's own; lines of printable ASCII
 

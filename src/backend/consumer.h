@@ -228,6 +228,17 @@ class Consumer {
       const std::vector<TopicPartition>& partitions, bool stable) = 0;
   /// What was committed together with the partition's offset; see CommitTarget::metadata.
   [[nodiscard]] virtual Result<std::string> committed_metadata(const TopicPartition& at) = 0;
+  /// A word that describes a record below an offset that is being committed, so that a later run
+  /// can tell whether the log still has it. Empty if there is none. For the thread of commit().
+  [[nodiscard]] virtual std::string witness(const TopicPartition& /*at*/, Offset /*committed*/) {
+    return {};
+  }
+  /// Whether the log now has other records below a committed offset than were read. Without a
+  /// `witness`, that of the group counts, as of the last committed().
+  [[nodiscard]] virtual bool has_diverged(const TopicPartition& /*at*/, Offset /*committed*/,
+                                          std::string_view /*witness*/) {
+    return false;
+  }
   /// Where a commit goes: to the group by default.
   struct CommitTarget {
     Producer* transaction = nullptr;  ///< of the same backend; its records are committed too

@@ -17,7 +17,8 @@ Result<Offset> retained_from(Consumer& consumer, const Fetcher& log, Offset offs
 Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQuery& query) {
   using Reason = Start::Reason;
   const std::optional<Offset>& committed = query.committed;
-  const bool valid = committed && *committed <= log.high_watermark;
+  const bool within = committed && *committed <= log.high_watermark;
+  const bool valid = within && !consumer.has_diverged(log.at, *committed, query.witness);
   // A standby member does not rewind a group that has since passed the end that it saw.
   const bool chosen = query.chosen && !(valid && *committed > query.chosen_at_end);
   if (chosen || valid) {
@@ -26,9 +27,13 @@ Result<Start> choose_start(Consumer& consumer, const Fetcher& log, const StartQu
     return Start{offset, chosen ? Reason::kChosen : Reason::kCommitted};
   }
   const std::string why =
-      committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
-                              committed->value(), log.high_watermark.value())
-                : query.holder + " has no offset for this partition";
+      within ? fmt::format(
+                   "the committed offset {} was ahead of the log, which was restored or truncated "
+                   "and now has other records below that offset",
+                   committed->value())
+      : committed ? fmt::format("the committed offset {} is beyond the log end offset {}",
+                                committed->value(), log.high_watermark.value())
+                  : query.holder + " has no offset for this partition";
   if (query.reset == ResetPolicy::kError)
     return fail(Errc::kOutOfRange,
                 fmt::format("{}: {} (--reset error); set an offset with 'spool reset-offsets'",

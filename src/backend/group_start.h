@@ -17,6 +17,7 @@ struct StartQuery {
   ResetPolicy reset = ResetPolicy::kEarliest;
   std::optional<Offset> latest = {};  ///< what kLatest means, if not the last stable offset
   std::string holder = {};            ///< of the offsets, for the error of kError
+  std::string witness = {};           ///< of `committed`, if an offsets file has one
 };
 
 struct Start {

@@ -6,7 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "backend/rewind_job.h"
 #include "backend/user_file.h"
+#include "base/check.h"
 #include "base/decode_text.h"
 #include "base/long_wait.h"
 #include "io/posix_fs.h"
@@ -20,6 +22,9 @@ constexpr std::uint32_t kResumeMode = 0644;
 constexpr const char* kTempSuffix = ".tmp";
 /// A file of this size gets updates appended, until they have doubled it.
 constexpr std::int64_t kUpdatedBytesMin = std::int64_t{64} << 10;
+
+constexpr std::string_view kStoreAgain =
+    "store the lost records again as far as the input still has them, which may repeat others";
 
 /// Far from the producer ids of brokers and of other files.
 std::int64_t first_source_id() {
@@ -97,11 +102,7 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   // A run may have died before its sync, and this one is about to act on the file.
   if (saved) TRY(out->locked_->sync());
   if (saved) TRY(out->fs_.sync_dir(parent_path(out->real_path_)));
-  if (saved && state.transactional_id.empty() == to_cluster)
-    return fail(Errc::kConflict, fmt::format("'{}' belongs to a {} into {}: use another file",
-                                             out->options.path, job_of(kind),
-                                             to_cluster ? "a directory, not a cluster"
-                                                        : "a cluster, not a directory"));
+  if (saved) to_cluster = to_cluster && out->is_for_cluster();
   if (!out->options.has_program &&
       (state.done.program || (state.pending && state.pending->program)))
     return fail(Errc::kConflict,
@@ -123,7 +124,8 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
       !out->fs_.stat(out->real_path_ + kTempSuffix))
     out->notice(
         fmt::format("'{}' is empty, so this run starts from the beginning", out->options.path));
-  if (!to_cluster && state.next_producer_id == 0) state.next_producer_id = first_source_id();
+  if (!out->is_for_cluster() && state.next_producer_id == 0)
+    state.next_producer_id = first_source_id();
   out->next = state.done;
   return out;
 }
@@ -201,10 +203,53 @@ Result<void> ResumeFile::check_target(const std::string& name, const TopicInfo* 
     return {};
   }
   if (found != nullptr && is_noted(target->second.id, found->id)) return {};
-  return fail(Errc::kConflict,
-              fmt::format("'{}' refers to a different topic named '{}' as its target{}: check the "
-                          "directory or cluster; a topic that was deleted needs a new file",
-                          options.path, name, found == nullptr ? ", and there is none here" : ""));
+  const auto is_its_end = [&](const auto& end) { return end.first.topic == name; };
+  // As rewind_job() leaves a topic that is to be created again.
+  if (!target->second.id && std::ranges::none_of(next.ends, is_its_end)) return {};
+  const std::string doubt =
+      fmt::format("'{}' refers to a different topic named '{}' as its target{}", options.path, name,
+                  found == nullptr ? ", and there is none here" : "");
+  if (!options.resend_doubtful)
+    return fail(
+        Errc::kConflict,
+        doubt +
+            ": check the directory or cluster; if the topic was deleted, or is missing "
+            "from a restored backup, run once with --resend-doubtful to store its records again");
+  notice(fmt::format("warning: {}; spool will {}", doubt, kStoreAgain));
+  return rewind_job(*this, {.topic = name, .extent = TargetLoss::Extent::kTopic});
+}
+
+Result<std::vector<TopicInfo>> ResumeFile::check_moved(
+    const std::function<Result<TopicInfo>(const std::string&)>& find) const {
+  std::vector<TopicInfo> out;
+  for (const auto& [name, target] : state.done.targets) {
+    auto topic = find(name);
+    if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
+    if (!topic || !topic->id || topic->id != target.id)
+      return fail(Errc::kConflict,
+                  fmt::format("'{}' belongs to a {} into {}, and no topic here shows the ID of its "
+                              "target '{}': use another file",
+                              options.path, job_of(options.kind),
+                              is_for_cluster() ? "a cluster, not a directory"
+                                               : "a directory, not a cluster",
+                              name));
+    out.push_back(std::move(*topic));
+  }
+  return out;
+}
+
+void ResumeFile::move_to_directory() {
+  CHECK(is_for_cluster() && !state.pending);
+  state.transactional_id.clear();
+  state.commits.reset();
+  state.producer_id = -1;
+  state.next_producer_id = first_source_id();
+  // A source keeps its producer id only while batches with that id remain to be found.
+  for (ResumePoint::Source& s : state.done.sources)
+    if (s.producer_id == 0 || state.done.unsaved.empty()) s.producer_id = state.next_producer_id++;
+  for (const auto& [at, from] : std::exchange(state.done.unsaved, {}))
+    state.done.ends[at].offset = from;
+  next = state.done;
 }
 
 PartitionRule ResumeFile::pin_rule(const std::string& name, PartitionRule wanted) {
@@ -237,14 +282,15 @@ Result<ResumeFile::Answer> ResumeFile::decide(const std::string& doubt, std::str
                                            options.path, doubt, ways));
 }
 
-Result<void> ResumeFile::accept_loss(const TopicPartition& at, Offset end, const std::string& how) {
-  TRY(decide(fmt::format("the target has lost records: {}-{} reached offset {} at the last "
-                         "checkpoint, but {} (a copy of the file from before the loss would store "
-                         "them again)",
+Result<ResumeFile::Answer> ResumeFile::accept_loss(const TopicPartition& at, Offset end,
+                                                   const std::string& how) {
+  auto answer =
+      decide(fmt::format("the target has lost records: {}-{} reached offset {} at the last "
+                         "checkpoint, but {}",
                          at.topic, at.partition.value(), end.value(), how),
-             "", "continue without the lost records"));
-  shortened.insert(at);
-  return {};
+             kStoreAgain, "continue without the lost records");
+  if (answer == Answer::kSkip) shortened.insert(at);
+  return answer;
 }
 
 Result<void> ResumeFile::accept_outdated(const std::string& evidence) {

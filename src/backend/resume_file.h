@@ -39,6 +39,9 @@ inline constexpr const char* kResultsSuffix = ".results";
 /// The Error::subject of a cluster's refusal to give this user transactions.
 inline constexpr std::string_view kNoTransactions = "no transactions";
 
+/// The Error::subject after the checkpoint was moved back. The command must open the file again.
+inline constexpr std::string_view kRewound = "rewound";
+
 /// Which partition of the target a record goes to: always the same one for the same record.
 struct PartitionRule {
   bool keep = false;                    ///< that of the source, else by key
@@ -64,6 +67,7 @@ class ResumeFile {
  public:
   using Notice = std::function<void(const std::string&)>;
   /// Waits while another process uses the file. Errc::kConflict if it belongs to another job.
+  /// The file may be of the other kind of backend; see check_moved().
   [[nodiscard]] static Result<std::unique_ptr<ResumeFile>> open(ResumeOptions options,
                                                                 bool to_cluster, Notice notice);
   /// Without the lock. nullopt if the file is missing or empty.
@@ -105,6 +109,14 @@ class ResumeFile {
   void restart_source(std::int32_t number, Offset start);
   /// Errc::kConflict if the file belongs to another topic. `found` is null for a missing one.
   [[nodiscard]] Result<void> check_target(const std::string& name, const TopicInfo* found);
+  /// Whether the file was last used with a cluster.
+  [[nodiscard]] bool is_for_cluster() const { return !state.transactional_id.empty(); }
+  /// Before a file changes between a directory and a cluster: returns its targets as `find` has
+  /// them. Errc::kConflict unless each has the topic ID that the file has noted.
+  [[nodiscard]] Result<std::vector<TopicInfo>> check_moved(
+      const std::function<Result<TopicInfo>(const std::string&)>& find) const;
+  /// Makes a cluster's file, which must have no pending checkpoint, that of a directory.
+  void move_to_directory();
   /// The rule for a target: while a run is to be finished, the one that it began with.
   [[nodiscard]] PartitionRule pin_rule(const std::string& target, PartitionRule wanted);
 
@@ -114,8 +126,9 @@ class ResumeFile {
   [[nodiscard]] Result<Answer> decide(const std::string& doubt, std::string_view if_resent,
                                       std::string_view if_skipped);
   /// A partition of the target no longer has all that it had below `end`; `how` is the evidence.
-  [[nodiscard]] Result<void> accept_loss(const TopicPartition& at, Offset end,
-                                         const std::string& how);
+  /// After Answer::kResend the caller must call rewind_job().
+  [[nodiscard]] Result<Answer> accept_loss(const TopicPartition& at, Offset end,
+                                           const std::string& how);
   /// The target has records of a later run than the file knows.
   [[nodiscard]] Result<void> accept_outdated(const std::string& evidence);
   void notice(const std::string& text) const { notice_(text); }

@@ -208,7 +208,9 @@ Result<std::vector<std::string>> list_groups(Connection& server) {
 
 Error local_group_error(ErrorCode code, std::string_view group, std::string_view message) {
   if (code == ErrorCode::kNotCoordinator)
-    message = "this broker is not the coordinator; use -b to reach the cluster";
+    message =
+        "another node is the coordinator, which only a Kafka client or a newly started spool "
+        "command can reach";
   return kafka::local_error_of(code, fmt::format("group '{}'", group), message);
 }
 

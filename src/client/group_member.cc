@@ -191,7 +191,8 @@ Result<GroupMember::Next> GroupMember::after(ErrorCode error) {
       }
       if (steady_ms() - elsewhere_since_ms_ < kElsewhereMs) return Next::kLater;
       return fail(Errc::kConflict,
-                  fmt::format("another node is the coordinator of group '{}': consume with -b",
+                  fmt::format("another node is the coordinator of group '{}', which only a Kafka "
+                              "client or a newly started spool command can reach",
                               options_.group));
     case ErrorCode::kInconsistentGroupProtocol:
       return fail(Errc::kConflict, fmt::format("cannot join group '{}': its members do not support "

@@ -58,7 +58,9 @@ Result<TxnProducer> begin_producer(Connection& server, const std::string& id,
   TRY_ASSIGN(const ErrorCode code,
              ask_coordinator(server, kafka::kTransactionKey, id, [&] { return patiently(ask); }));
   if (code == ErrorCode::kNotCoordinator)
-    return fail(Errc::kConflict, "another node is the transaction coordinator: produce with -b");
+    return fail(Errc::kConflict,
+                "another node is the transaction coordinator, which only a Kafka client or a newly "
+                "started spool command can reach");
   if (code != ErrorCode::kNone) return fail(refusal(code, id));
   return out;
 }

@@ -74,6 +74,10 @@ Result<std::unique_ptr<FileLoader>> FileLoader::open(const Parts& parts) {
       if (const auto version = open->second->version(); version && version->id == file.version.id)
         file.open = open->second;
   parts.memory.handles.clear();
+  if (saved->misses_files)
+    parts.notice(
+        "warning: the target may lack records of files that were deleted or moved after loading; "
+        "put them back to store them again");
   std::unique_ptr<FileLoader> out(new FileLoader(parts, std::move(*saved)));
   if (parts.options.skip_existing && (resume == nullptr || resume->next.notes.empty()))
     out->skipped_.emplace();
@@ -345,6 +349,11 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
   if (options_.follow) keep_recent_open();
   rotating_ = false;
   for (TrackedFile& f : tracker_.files()) {
+    if (std::exchange(f.rewound, false) && ((f.gone() && !f.open) || !f.wanted()))
+      TRY(tracker_.account().skip_file(
+          fmt::format("the target may lack records of '{}', which is {} and so is not stored again",
+                      f.path, f.gone() ? "gone" : "not among the arguments"),
+          true));
     const bool idle = f.done() || f.progress == Progress::kAbandoned;
     if (f.place == TrackedFile::Place::kRotated && f.open && idle && tracker_.is_closed(f, *f.open))
       f.open.reset();

@@ -128,7 +128,7 @@ Result<void> FileTracker::report_loss(const FileSnapshot& snapshot, const Tracke
                                       const TrackedVerdict& verdict) {
   const bool overwritten = verdict.loss == TrackedVerdict::Loss::kOverwritten;
   // A follower finishes a file that it has open.
-  if (f.gone() || !f.wanted() || options_.whole || (f.open && !overwritten) ||
+  if (f.gone() || f.rewound || !f.wanted() || options_.whole || (f.open && !overwritten) ||
       f.progress == TrackedFile::Progress::kAbandoned)
     return {};
   const bool replaced = f.path == f.home && snapshot.at(f.home) != nullptr;

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/checkpoint.h"
 #include "base/text_file.h"
 #include "format/escapes.h"
 
@@ -25,12 +26,14 @@ std::optional<std::pair<std::int64_t, std::int64_t>> numbers_of_note(std::string
 }
 
 bool is_late_note(std::string_view note) {
-  return note.starts_with(kDoubtNote) || note.starts_with(kDialectNote);
+  return note.starts_with(kDoubtNote) || note.starts_with(kDialectNote) ||
+         note.starts_with(kResendNote);
 }
 
 /// Null if the note is malformed, or its file is forgotten.
 TrackedFile* apply_late_note(std::string_view note, std::vector<TrackedFile>& files) {
   const bool is_doubt = note.starts_with(kDoubtNote);
+  const bool is_resend = note.starts_with(kResendNote);
   std::int32_t source = 0;
   (void)take_field(note);
   if (!number(take_field(note), source)) return nullptr;
@@ -38,7 +41,8 @@ TrackedFile* apply_late_note(std::string_view note, std::vector<TrackedFile>& fi
   if (file == files.end()) return nullptr;
   if (int why = 0; is_doubt && number(note, why))
     file->cast_doubt(static_cast<Doubt>(std::clamp(why, 2, static_cast<int>(Doubt::kLast))));
-  if (!is_doubt) file->dialect = unescape(note).value_or("");
+  if (is_resend) file->rewind();
+  if (!is_doubt && !is_resend) file->dialect = unescape(note).value_or("");
   return &*file;
 }
 
@@ -54,7 +58,8 @@ std::optional<LoadNotes::Saved> LoadNotes::parse(const std::vector<std::string>&
       if (!numbers) return std::nullopt;
       out.times = {numbers->first, numbers->second};
     } else if (is_late_note(note)) {
-      (void)apply_late_note(note, out.files);
+      if (apply_late_note(note, out.files) == nullptr && note.starts_with(kResendNote))
+        out.misses_files = true;
     } else if (!note.starts_with(kSettingsNote)) {
       auto file = TrackedFile::from_note(note, old_proof);
       if (!file) return std::nullopt;
@@ -90,8 +95,10 @@ LoadNotes::LoadNotes(std::vector<std::string>& notes, const LoadSettings& settin
       times_(fmt::format("{}{} {}", kTimesNote, times.job_ns, times.run_ns)) {}
 
 void LoadNotes::take_doubts(std::vector<TrackedFile>& files) {
-  for (; !notes_.empty() && is_late_note(notes_.back()); notes_.pop_back())
-    if (const TrackedFile* const file = apply_late_note(notes_.back(), files)) touch(*file);
+  const auto late = std::find_if_not(notes_.rbegin(), notes_.rend(), is_late_note).base();
+  for (auto note = late; note != notes_.end(); ++note)
+    if (const TrackedFile* const file = apply_late_note(*note, files)) touch(*file);
+  notes_.erase(late, notes_.end());
 }
 
 bool LoadNotes::update(std::vector<TrackedFile>& files) {

@@ -23,6 +23,7 @@ class LoadNotes {
   struct Saved {
     std::vector<TrackedFile> files;
     std::optional<FileTracker::Times> times;  ///< nullopt if no run has saved anything
+    bool misses_files = false;  ///< files that are to be stored again have been forgotten
   };
   /// nullopt if a note is unknown. For `old_proof` see TrackedFile::from_note().
   [[nodiscard]] static std::optional<Saved> parse(const std::vector<std::string>& notes,

@@ -11,8 +11,10 @@ constexpr std::string_view kFilesTopic = "file";
 
 std::size_t partitions_to_use(ResumeFile& file, const TopicProducer& topic) {
   const auto rule = file.pin_rule(topic.name(), {false, topic.info().partitions});
-  // On a cluster an interrupted run has left nothing that a rerun must match.
-  return file.state.transactional_id.empty() ? rule.partitions.size() : topic.partition_count();
+  // On a cluster an interrupted run has left nothing that a rerun must match, unless it wrote to a
+  // directory.
+  return !file.is_for_cluster() || !file.next.unsaved.empty() ? rule.partitions.size()
+                                                              : topic.partition_count();
 }
 
 }  // namespace

@@ -128,6 +128,16 @@ void TrackedFile::cast_doubt(Doubt why) {
   if (why != Doubt::kNone && (doubt == Doubt::kNone || doubt == Doubt::kHeaderOnly)) doubt = why;
 }
 
+void TrackedFile::rewind() {
+  stored = tail = {};
+  accounted = cut = 0;
+  mark = {};
+  dialect.clear();
+  doubt = Doubt::kNone;
+  progress = Progress::kUnread;
+  rewound = true;
+}
+
 void TrackedFile::check_invariants() const {
   CHECK(accounted <= stored.bytes && tail.bytes <= stored.bytes);
   CHECK(place != Place::kHome || path == home);

@@ -91,6 +91,7 @@ struct TrackedFile {
   // Not saved.
   std::shared_ptr<OpenFile> open;  ///< with -f, so that it can be finished wherever it is moved
   Scope scope = Scope::kDormant;
+  bool rewound = false;  ///< until the next look
   /// By the steady clock: until then, a follower has nothing to do for this version.
   std::int64_t due_ms = 0;
 
@@ -109,6 +110,8 @@ struct TrackedFile {
   void observe(const FileVersion& now, const std::string& now_path);
   /// Keeps the first doubt that cannot be cleared.
   void cast_doubt(Doubt why);
+  /// Forgets what was stored, but not how the text begins.
+  void rewind();
   void check_invariants() const;
 
   [[nodiscard]] std::string note() const;

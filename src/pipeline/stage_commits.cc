@@ -13,8 +13,8 @@
 namespace spool {
 namespace {
 
-/// No topic can have this name. Its mark has Parts::stored, and the seal of those results.
-const TopicPartition kResultsSource{"@results", PartitionId(0)};
+/// Its mark has Parts::stored, and the seal of those results.
+const TopicPartition kResultsSource{std::string(kResultsTopic), PartitionId(0)};
 /// A later checkpoint replaces the last of so many.
 constexpr std::size_t kDeferredMax = 3;
 constexpr std::size_t kWindowMax = std::size_t{24} << 20;
@@ -44,12 +44,17 @@ bool always_seals(Producer& target) {
   return target.resume_file() != nullptr && target.directory() != nullptr;
 }
 
+/// Whether the results of an earlier run are numbered, as they are in a directory.
+bool has_numbered_results(const ResumeFile& file) {
+  return !file.is_for_cluster() || !file.next.unsaved.empty();
+}
+
 HeldResults held_results_for(Producer& target, Backend& backend, bool piped) {
   const ResumeFile* const file = target.resume_file();
-  const bool named =
-      always_seals(target) ||
-      (file != nullptr &&
-       (piped || (file->next.program && file->next.program->marks.contains(kResultsSource))));
+  const bool named = always_seals(target) ||
+                     (file != nullptr &&
+                      (piped || !file->next.unsaved.empty() ||
+                       (file->next.program && file->next.program->marks.contains(kResultsSource))));
   HeldResults out(named && file->options.fs != nullptr ? *file->options.fs : posix_fs(),
                   named ? behind_links(file->options.path) + kResultsSuffix : "",
                   backend.scratch_dir(), [&target] { return target.await_checkpoint(); });
@@ -108,7 +113,8 @@ Result<void> StageCommits::load() {
   std::vector<ResumePoint::Source>& sources = file_->next.sources;
   program_ = file_->next.program.value_or(ResumePoint::Program());
   const auto results = std::ranges::find(sources, kResultsSource, &ResumePoint::Source::at);
-  if (results != sources.end()) results_ = static_cast<std::int32_t>(results - sources.begin());
+  if (results != sources.end() && has_numbered_results(*file_))
+    results_ = static_cast<std::int32_t>(results - sources.begin());
   TRY(load_sealed());
   for (const auto& [source, last] : program_.processed) {
     if (source >= std::ssize(sources))
@@ -149,7 +155,8 @@ Result<void> StageCommits::store_sealed() {
     for (const std::string& name : *sealed_topics_) {
       TRY_ASSIGN(to.emplace_back(), name == "-" ? nullptr : target_.open_topic(name));
     }
-    if (results_ < 0) TRY(save_part(Producer::Save::kNow));  // a cluster's first epoch
+    if (results_ < 0 || file_->is_for_cluster())
+      TRY(save_part(Producer::Save::kNow));  // a cluster's first epoch
     TRY(send(to));
   }
   if (const std::int64_t count = results_ < 0 ? 0 : unsaved(results_); count > 0) {
@@ -170,7 +177,7 @@ std::optional<Offset> StageCommits::processed(std::int32_t source) const {
 std::int64_t StageCommits::count_processed() const {
   std::int64_t sum = 0;
   for (std::int32_t source = 0; source < std::ssize(saved_.sources); ++source)
-    if (source != results_)
+    if (file_->source(source).at != kResultsSource)
       sum +=
           std::max(file_->source(source).next, processed(source).value_or(Offset(-1)) + 1).value();
   return sum;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_witness.h"
 #include "base/decode_text.h"
 #include "base/text_file.h"
 #include "io/atomic_file.h"
@@ -24,7 +25,16 @@ std::string_view next_word(std::string_view& line) {
 struct Content {
   std::map<TopicPartition, Offset> offsets;
   TopicIds ids;  ///< of the topics that the offsets are of
+  OffsetWitnesses witnesses;
 };
+
+void read_witness_comment(std::string_view comment, OffsetWitnesses& out) {
+  const std::string topic(next_word(comment));
+  std::int32_t partition = 0;
+  if (!spool::number(next_word(comment), partition)) return;
+  if (const std::string_view word = next_word(comment); word.starts_with(kWitnessPrefix))
+    out[{topic, PartitionId(partition)}] = word;
+}
 
 Result<Content> read_content(Fs& fs, const std::string& path) {
   Content out;
@@ -51,6 +61,7 @@ Result<Content> read_content(Fs& fs, const std::string& path) {
     const std::size_t first = line.find_first_not_of(" \t");
     if (first == std::string_view::npos) continue;
     if (line[first] == '#') {
+      read_witness_comment(line.substr(first + 1), out.witnesses);
       const auto id = parse_topic_id_line(line);
       if (!id) continue;
       const int earlier = id_lines.try_emplace(id->first, number_of_line).first->second;
@@ -105,19 +116,22 @@ std::optional<std::pair<TopicPartition, Offset>> parse_offset_line(std::string_v
 }
 
 Result<std::map<TopicPartition, Offset>> read_offsets_file(Fs& fs, const std::string& path,
-                                                           const TopicIds& ids) {
+                                                           const TopicIds& ids,
+                                                           OffsetWitnesses& witnesses) {
   TRY_ASSIGN(Content content, read_content(fs, path));
   leave_out_deleted(ids, content);
+  witnesses = std::move(content.witnesses);
   return std::move(content.offsets);
 }
 
 Result<void> update_offsets_file(Fs& fs, const std::string& path,
                                  const std::map<TopicPartition, Offset>& changes,
-                                 const TopicIds& ids) {
+                                 const TopicIds& ids, const OffsetWitnesses& witnesses) {
   TRY_ASSIGN(Content content, read_content(fs, path));
   leave_out_deleted(ids, content);
   for (const auto& [at, offset] : changes) {
     content.offsets[at] = offset;
+    content.witnesses[at] = witnesses.at(at);
     const auto id = ids.find(at.topic);
     if (id == ids.end()) {
       content.ids.erase(at.topic);
@@ -132,6 +146,8 @@ Result<void> update_offsets_file(Fs& fs, const std::string& path,
     if ((topic == nullptr || *topic != at.topic) && id != content.ids.end())
       text += fmt::format("# {} {}\n", at.topic, id->second.text());
     topic = &at.topic;
+    if (const std::string& witness = content.witnesses[at]; !witness.empty())
+      text += fmt::format("# {} {} {}\n", at.topic, at.partition.value(), witness);
     text += fmt::format("{} {} {}\n", at.topic, at.partition.value(), offset.value());
   }
   const auto there = fs.stat(path);

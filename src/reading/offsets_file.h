@@ -2,7 +2,7 @@
 /// Offsets in a file of the user: lines `TOPIC PARTITION OFFSET`, the next offset to read each, in
 /// the order of topics and partitions. reset-offsets --from-file reads it too. A comment `# TOPIC
 /// ID` in front of a topic says which one the offsets are of: another one may be made under its
-/// name. It may be missing.
+/// name. It may be missing, and so may a comment `# TOPIC PARTITION WITNESS` in front of an offset.
 
 #include <map>
 #include <optional>
@@ -29,15 +29,18 @@ namespace spool {
 /// The topics that are there now, as far as they have ids.
 using TopicIds = std::map<std::string, Uuid>;
 
+/// See Consumer::witness().
+using OffsetWitnesses = std::map<TopicPartition, std::string>;
+
 /// A missing file has none. Offsets of a topic that has another id in `ids` are left out: it was
 /// deleted. Errc::kInvalid names the line that does not fit.
-[[nodiscard]] Result<std::map<TopicPartition, Offset>> read_offsets_file(Fs& fs,
-                                                                         const std::string& path,
-                                                                         const TopicIds& ids);
+[[nodiscard]] Result<std::map<TopicPartition, Offset>> read_offsets_file(
+    Fs& fs, const std::string& path, const TopicIds& ids, OffsetWitnesses& witnesses);
 /// Changes these entries and leaves the others but for those that read_offsets_file() leaves out;
 /// the file is replaced as a whole, and durable on return. The caller excludes other writers.
 [[nodiscard]] Result<void> update_offsets_file(Fs& fs, const std::string& path,
                                                const std::map<TopicPartition, Offset>& changes,
-                                               const TopicIds& ids);
+                                               const TopicIds& ids,
+                                               const OffsetWitnesses& witnesses);
 
 }  // namespace spool

@@ -307,7 +307,8 @@ Result<void> Subscription::release_revoked(const std::function<bool(int id)>& bu
 
 Result<PartitionOffsets> Subscription::committed(const std::vector<ConsumedPartition*>& wanted,
                                                  bool stable) {
-  if (group_.offsets_file) return read_offsets_file(posix_fs(), *group_.offsets_file, topic_ids_);
+  if (group_.offsets_file)
+    return read_offsets_file(posix_fs(), *group_.offsets_file, topic_ids_, file_witnesses_);
   if (!group_.name) return PartitionOffsets();
   std::vector<TopicPartition> names;
   for (const ConsumedPartition* p : wanted)
@@ -331,6 +332,7 @@ Result<Start::Reason> Subscription::choose_start(ConsumedPartition& p,
   }
   query.holder = group_.name ? fmt::format("group '{}'", *group_.name)
                              : fmt::format("'{}'", group_.offsets_file.value_or(""));
+  if (group_.offsets_file) query.witness = file_witnesses_[p.at()];
   TRY_ASSIGN(const Start start, spool::choose_start(consumer_, *p.fetcher, query));
   p.start = start.offset;
   return start.reason;
@@ -588,7 +590,10 @@ Result<void> Subscription::commit(const std::vector<LaneCommit>& commits, Produc
       offsets[by_id_[static_cast<std::size_t>(c.lane)]] = c.next;
     if (group_.offsets_file)
       target.store = [this, ids = topic_ids_](const PartitionOffsets& changes) {
-        return update_offsets_file(posix_fs(), *group_.offsets_file, changes, ids);
+        OffsetWitnesses witnesses;
+        for (const auto& [at, offset] : changes)
+          witnesses[at] = consumer_.witness(at, offset);
+        return update_offsets_file(posix_fs(), *group_.offsets_file, changes, ids, witnesses);
       };
   }
   if (group_.offsets_file && group_.name) {

@@ -170,6 +170,7 @@ class Subscription {
   std::list<ConsumedPartition> partitions_;  ///< in the order of reading
   std::map<TopicPartition, ConsumedPartition*> index_;
   PartitionOffsets delivered_before_;
+  OffsetWitnesses file_witnesses_;     ///< as of the last committed()
   bool draining_ = false;              ///< after stop_following()
   bool urgent_ = false;                ///< as in the last rebalance
   std::set<TopicPartition> revoking_;  ///< by that, and still owned

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "backend/directory/unsaved_tail.h"
+#include "backend/unsaved_tail.h"
 #include "io/atomic_file.h"
 #include "io/posix_fs.h"
 #include "reading/offsets_file.h"

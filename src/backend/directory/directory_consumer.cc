@@ -5,13 +5,16 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_witness.h"
 #include "backend/directory/directory_backend.h"
+#include "backend/directory/directory_batches.h"
 #include "backend/directory/directory_fetcher.h"
 #include "backend/directory/group_seat.h"
 #include "backend/directory/local_server.h"
 #include "backend/directory/server_options.h"
 #include "backend/producer.h"
 #include "base/long_wait.h"
+#include "base/text_file.h"
 #include "group/data_sync.h"
 #include "log/appender.h"
 
@@ -60,6 +63,7 @@ class DirectoryConsumer final : public Consumer {
     if (member_) member_->leave(topic);
     const std::lock_guard guard(mutex_);
     deleted_.erase(topic);
+    witnessed_.clear();
     std::erase_if(places_, [&](const auto& entry) { return entry.first.topic == topic; });
   }
 
@@ -121,15 +125,21 @@ class DirectoryConsumer final : public Consumer {
     TRY_ASSIGN(const auto group, offsets_.group(*options.group));
     PartitionOffsets out;
     if (group)
-      for (const auto& [at, value] : group->offsets)
+      for (const auto& [at, value] : group->offsets) {
         out[at] = value.offset;
+        group_witnesses_[at] = witness_in(value.metadata);
+      }
     return out;
   }
 
   Result<std::string> committed_metadata(const TopicPartition& at) override {
     TRY_ASSIGN(const auto group, offsets_.group(*options.group));
-    return group && group->offsets.contains(at) ? group->offsets.at(at).metadata : "";
+    return group && group->offsets.contains(at) ? without_witness(group->offsets.at(at).metadata)
+                                                : "";
   }
+
+  std::string witness(const TopicPartition& at, Offset committed) override;
+  bool has_diverged(const TopicPartition& at, Offset committed, std::string_view witness) override;
 
   Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override;
 
@@ -154,9 +164,11 @@ class DirectoryConsumer final : public Consumer {
   DataSync sync_;
   std::optional<GroupSeat> member_;
   std::set<std::string> subscribed_;
+  std::map<TopicPartition, std::string> group_witnesses_;
   std::mutex mutex_;  ///< guards the members below, which commit() uses
   std::map<TopicPartition, PartitionPlace> places_;
   std::set<std::string> deleted_;
+  std::map<TopicPartition, std::optional<LocalRecord>> witnessed_;  ///< by the last commit
 };
 
 /// The directory of one cluster node only has the partitions that the node replicates.
@@ -215,6 +227,42 @@ Result<void> DirectoryConsumer::check_exists(const PartitionPlace& place) {
   return fail(topic_deleted(place.topic));
 }
 
+/// A witness counts only for its own topic and offset, because tools copy metadata to others.
+std::string witness_scope(const PartitionPlace& place, Offset committed) {
+  return fmt::format("{}{}:{}:", kWitnessPrefix, place.topic_id ? place.topic_id->text() : "-",
+                     committed.value());
+}
+
+std::string DirectoryConsumer::witness(const TopicPartition& at, Offset committed) {
+  const std::lock_guard guard(mutex_);
+  const auto log = places_.find(at);
+  if (log == places_.end()) return {};
+  // A log loses whole batches, so one record of each is enough.
+  std::optional<LocalRecord>& last = witnessed_[at];
+  if (!last || committed <= last->witness.offset || committed > last->batch_end)
+    last = local_record(store_.env(), log->second, committed - 1);
+  if (!last) return {};
+  return fmt::format("{}{}:{}", witness_scope(log->second, committed), last->witness.offset.value(),
+                     last->witness.value);
+}
+
+bool DirectoryConsumer::has_diverged(const TopicPartition& at, Offset committed,
+                                     std::string_view witness) {
+  if (witness.empty()) witness = group_witnesses_[at];
+  if (witness.empty() || !options.resumable) return false;
+  const std::string scope = witness_scope(place(at), committed);
+  if (!witness.starts_with(scope)) return false;
+  witness.remove_prefix(scope.size());
+  const std::size_t colon = witness.find(':');
+  std::int64_t offset = 0;
+  std::uint64_t checksum = 0;
+  if (colon == std::string_view::npos || !number(witness.substr(0, colon), offset) ||
+      !number(witness.substr(colon + 1), checksum))
+    return false;
+  const auto now = local_record(store_.env(), place(at), Offset(offset));
+  return now && now->witness.value != checksum;
+}
+
 Result<void> DirectoryConsumer::commit(const PartitionOffsets& offsets,
                                        const CommitTarget& target) {
   if (target.store || !member_->syncs())
@@ -241,7 +289,7 @@ Result<void> DirectoryConsumer::commit(const PartitionOffsets& offsets,
   }
   std::vector<OffsetChange> changes;
   for (const auto& [at, offset] : offsets)
-    changes.push_back({at, offset, target.metadata});
+    changes.push_back({at, offset, with_witness(target.metadata, witness(at, offset))});
   if (target.transaction == nullptr) return member_->commit(changes, topics_exist);
   TransactionOffsets consumed;
   consumed.commit_local = [&](client::Transaction& transaction) {

@@ -7,6 +7,7 @@
 
 #include "backend/directory/server_options.h"
 #include "backend/directory/txn_files.h"
+#include "log/cluster_member.h"
 
 namespace spool {
 namespace {
@@ -127,6 +128,12 @@ std::size_t DirectoryFetcher::reclaimable_bytes() const {
 
 /// Returns the error, unless it is damage that the user asked to skip.
 Result<void> DirectoryFetcher::tolerate(const Error& error) const {
+  if (error.code == Errc::kDeleted && is_cluster_node(env_) && place_.confirm && place_.confirm())
+    return fail(
+        Errc::kConflict,
+        fmt::format("{}: the replica in '{}' has moved to another node; the topic still exists, "
+                    "and clients of the cluster such as 'spool consume -b' can read it",
+                    name(), env_.root));
   if (error.code != Errc::kCorrupt || !options_.skip_damaged) return fail(error);
   options_.on_damage(error.message());
   return {};

@@ -128,7 +128,8 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
     const LongWait waiting("another process that uses a copy of '" + resume->path + "'");
     TRY_ASSIGN(out->job_lock_, store.env().locks.lock_byte(name));
     TRY(settle_transactions(store, *out->resume_));
-    out->tail_.emplace(store, *out->resume_, options.copy != ProducerOptions::Copy::kBatches);
+    out->tail_.emplace(out->batches_, *out->resume_,
+                       options.copy != ProducerOptions::Copy::kBatches);
     if (options.transactional) out->transactions_.emplace(store, *out->resume_, *out->tail_);
   }
   return std::unique_ptr<Producer>(std::move(out));
@@ -137,12 +138,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
 Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
   if (tail_) {
     TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
-    if (transactions_ && tail_->has_unpassed())
-      return fail(
-          Errc::kConflict,
-          fmt::format("the load with '{}' was interrupted, and had no --transaction; finish "
-                      "it without that option",
-                      resume_->options.path));
+    if (transactions_) TRY(tail_->check_for_transactions());
     for (const PartitionId partition : grown) {
       TRY_ASSIGN(auto to, appender(topic, partition));
       TRY(to->open());

@@ -15,9 +15,10 @@
 #include <vector>
 
 #include "backend/directory/appender_cache.h"
+#include "backend/directory/directory_batches.h"
 #include "backend/directory/resumed_transactions.h"
-#include "backend/directory/unsaved_tail.h"
 #include "backend/producer.h"
+#include "backend/unsaved_tail.h"
 #include "backend/worker.h"
 #include "record/builder.h"
 
@@ -91,6 +92,7 @@ class ReplayWriter final : public Producer {
   [[nodiscard]] Result<void> begin_sync(Then then);
 
   Store& store_;
+  DirectoryBatches batches_{store_};
   DirLocks::ByteLock resume_lock_;
   DirLocks::ByteLock job_lock_;                      ///< shared by all copies of the resume file
   std::optional<UnsavedTail> tail_;                  ///< with a resume file

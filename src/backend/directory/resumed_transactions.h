@@ -14,12 +14,12 @@
 #include <map>
 
 #include "backend/directory/transaction.h"
-#include "backend/directory/unsaved_tail.h"
+#include "backend/unsaved_tail.h"
 
 namespace spool {
 
 /// Before any run with a resume file, with or without transactions: settles a pending checkpoint,
-/// and checks that the file knows all commits.
+/// and checks that the file knows all commits. Converts the file of a cluster.
 [[nodiscard]] Result<void> settle_transactions(Store& store, ResumeFile& file);
 
 /// For one thread. Borrows everything.

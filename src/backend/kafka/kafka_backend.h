@@ -47,6 +47,10 @@ class KafkaBackend final : public Backend {
 
   Result<std::unique_ptr<Admin>> admin() override;
 
+  /// The command named the directory of a node. New topics then keep their records, as they would
+  /// there, and --fsync is met by acks=all, for which spool's brokers sync.
+  bool stands_for_directory = false;
+
   Store* store() override { return nullptr; }
   Result<std::string> cluster_id() override;
   std::string scratch_dir() const override { return scratch_dir_; }

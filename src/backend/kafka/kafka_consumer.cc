@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_witness.h"
 #include "backend/kafka/kafka_fetcher.h"
 #include "backend/producer.h"
 #include "client/cluster/retry.h"
@@ -104,7 +105,7 @@ class KafkaConsumer final : public Consumer {
   Result<std::string> committed_metadata(const TopicPartition& at) override {
     std::string metadata;
     TRY(group_->committed({at}, &metadata));
-    return metadata;
+    return without_witness(std::move(metadata));
   }
   Result<void> commit(const PartitionOffsets& offsets, const CommitTarget& target) override;
   Result<void> close() override {

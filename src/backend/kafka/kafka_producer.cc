@@ -75,7 +75,20 @@ class KafkaProducer::Topic final : public TopicProducer {
     return checksums_[static_cast<std::size_t>(partition.value())];
   }
 
+  std::optional<Offset> stored_ahead(std::int32_t source,
+                                     std::optional<PartitionId> partition) const override {
+    return owner_.tail_ ? owner_.tail_->last_stored(source, name(), partition) : std::nullopt;
+  }
+
   bool write(PartitionId partition, const ProducerRecord& record) override {
+    if (is_ahead(record.origin)) {
+      if (!owner_.status_) return false;
+      const auto stored = owner_.tail_->has(info_, partition, record);
+      if (!stored) owner_.status_ = fail(stored.error());
+      if (!stored) return false;
+      found_records_ += *stored ? 1 : 0;
+      if (*stored) return true;
+    }
     owner_.sending_.store(true, std::memory_order_relaxed);
     if (handle_ != nullptr && !owner_.make_room(record.bytes())) return false;
     if (options_.transactional) return hold(partition, record);
@@ -122,7 +135,8 @@ class KafkaProducer::Topic final : public TopicProducer {
                                                      const RecordOrigin& first) override {
     owner_.sending_.store(true, std::memory_order_relaxed);
     // librdkafka's batch call takes no timestamps.
-    if (options_.transactional || (!owner_.native_only_ && (timestamp || owner_.resume_)))
+    if (options_.transactional || is_ahead(first) ||
+        (!owner_.native_only_ && (timestamp || owner_.resume_)))
       return BatchBuilder::Taken{};
     const auto taken =
         native_ != nullptr
@@ -143,11 +157,12 @@ class KafkaProducer::Topic final : public TopicProducer {
   }
 
   std::int64_t sent() override {
-    return native_ != nullptr ? remote::NativeProducer::added(*native_) : handle_->added;
+    return found_records_ +
+           (native_ != nullptr ? remote::NativeProducer::added(*native_) : handle_->added);
   }
   std::int64_t acknowledged() override {
-    return native_ != nullptr ? owner_.native_->acknowledged(*native_)
-                              : handle_->added - handle_->refused;
+    return found_records_ + (native_ != nullptr ? owner_.native_->acknowledged(*native_)
+                                                : handle_->added - handle_->refused);
   }
 
  private:
@@ -158,8 +173,13 @@ class KafkaProducer::Topic final : public TopicProducer {
     return info_.config.compression_type().value_or(options_.codec.value_or(Codec::kZstd));
   }
 
+  [[nodiscard]] bool is_ahead(const RecordOrigin& origin) const {
+    return owner_.tail_ && owner_.tail_->is_ahead(origin);
+  }
+
   void note_taken() {
     owner_.wait_.in_flight = -1;
+    if (owner_.tail_) return;  // the partitions must be those that the interrupted run chose
     if (native_ != nullptr ? owner_.native_->take_batch_done() : owner_.rdkafka_->take_batch_done())
       rotate();
   }
@@ -199,6 +219,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   std::map<PartitionId, std::size_t> held_index_;  ///< into held_partitions_
   std::vector<HeaderView> held_headers_;
   std::int64_t committed_records_ = 0;
+  std::int64_t found_records_ = 0;  ///< in the unsaved tail, and so not sent
   bool warned_ = false;
 };
 
@@ -374,7 +395,10 @@ Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
 Result<TopicInfo> KafkaProducer::create_topic(const std::string& name, const TopicSpec& spec) {
   TRY_ASSIGN(remote::Client* const client, backend_.client());
   created_.insert(name);  // even if another client creates it first
-  const auto& configs = spec.config.values();
+  TopicConfig config = spec.config;
+  if (backend_.stands_for_directory && (!config.is_set("retention.ms") || options_.commits_offsets))
+    TRY(config.set("retention.ms", "-1"));
+  const auto& configs = config.values();
   auto made = remote::Admin(*client).create_topic({name, spec.partitions, -1, configs}, false);
   // A config of the user's that the cluster rejects is a usage error, as it is for a directory.
   if (!made && made.error().code == Errc::kInvalid && !configs.empty() &&
@@ -631,7 +655,7 @@ Result<void> KafkaProducer::close() {
 }
 
 Result<std::unique_ptr<Producer>> KafkaBackend::producer(const ProducerOptions& options) {
-  if (options.fsync)
+  if (options.fsync && !stands_for_directory)
     return fail(Errc::kUsage,
                 "--fsync is for directories, not for a cluster: the brokers decide when to sync; "
                 "use --acks");

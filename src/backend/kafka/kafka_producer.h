@@ -9,6 +9,7 @@
 #include "backend/held_batches.h"
 #include "backend/kafka/kafka_backend.h"
 #include "backend/producer.h"
+#include "backend/unsaved_tail.h"
 #include "client/cluster/native_producer.h"
 #include "rdkafka/transactions.h"
 
@@ -69,6 +70,8 @@ class KafkaProducer : public Producer {
   std::unique_ptr<remote::NativeProducer> native_;
   bool native_only_ = false;  ///< it sends every record, and librdkafka is not opened
   Result<void> status_;       ///< the first failure
+  /// What an interrupted run in a directory has stored already; see ResumePoint::unsaved.
+  std::optional<UnsavedTail> tail_;
 
  private:
   class Topic;

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/rewind_job.h"
 #include "base/check.h"
 #include "base/clock.h"
 
@@ -147,6 +148,7 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
     if (ends.contains(at) && end.last && end.last->offset >= starts_.at(at) &&
         end.last->offset < ends.at(at))
       log_.expect(at, end.last->offset);
+  TargetLoss loss{topic.name};
   for (const auto& [at, offset] : ends) {
     ResumePoint::End& now = ends_[at] = {offset};
     if (epochs.contains(at)) now.leader_epoch = epochs.at(at);
@@ -158,10 +160,12 @@ Result<void> ResumeChecks::check_topic(const TopicInfo& topic) {
       now.last = end.last;
       continue;
     }
-    TRY(file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, how));
+    TRY_ASSIGN(const ResumeFile::Answer answer,
+               file_.accept_loss(at, end.last ? end.last->offset + 1 : end.offset, how));
+    if (answer == ResumeFile::Answer::kResend) loss.ends[at.partition] = offset;
   }
   log_.expect_nothing();
-  return {};
+  return loss.ends.empty() ? Result<void>() : rewind_job(file_, loss);
 }
 
 Result<bool> ResumeChecks::survived(const TopicPartition& at, const ResumePoint::End& committed,

@@ -17,6 +17,7 @@
 #include <fmt/format.h>
 
 #include "backend/kafka/kafka_producer.h"
+#include "backend/kafka/moved_job.h"
 #include "backend/kafka/resume_checks.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -71,6 +72,7 @@ class ResumingProducer final : public KafkaProducer {
   Result<void> classified(Result<void> done);
 
   std::optional<TargetLog> log_;
+  std::optional<TargetLog> tail_log_;  ///< has its own session, because it reads during sending
   std::optional<ResumeChecks> checks_;
   Phase phase_ = Phase::kChecking;
   kafka::TxnProducer producer_;  ///< as far as it is known
@@ -87,11 +89,14 @@ Result<void> ResumingProducer::open() {
   ResumeOptions options = *options_.resume;
   options.transactional_prefix = transactional_prefix();
   TRY_ASSIGN(resume_, ResumeFile::open(options, true, options_.notice));
-  if (options.at_least_once && resume_->state.pending)
+  const bool moves = !resume_->is_for_cluster();
+  if (options.at_least_once && resume_->state.pending && !moves)
     return fail(Errc::kConflict,
                 fmt::format("'{}' has an unfinished transaction: run once without --at-least-once",
                             options.path));
-  if (!options.at_least_once) config_.transactional_id = resume_->state.transactional_id;
+  if (!options.at_least_once)
+    config_.transactional_id =
+        moves ? moved_transactional_id(*resume_) : resume_->state.transactional_id;
   config_.client.write_patience_ms =
       backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
   const auto given = remote::number_property(config_.client.settings, "transaction.timeout.ms");
@@ -127,7 +132,17 @@ Result<void> ResumingProducer::open() {
   };
   log_.emplace(backend_, native_ ? native_->session() : nullptr);
   checks_.emplace(*resume_, *log_, native_ && transacts() ? &native_->transactions() : nullptr);
-  return resume_->state.pending ? settle_pending() : Result<void>();
+  if (moves) {
+    TRY_ASSIGN(const auto targets,
+               resume_->check_moved([this](const std::string& name) { return find_topic(name); }));
+    TRY(move_to_cluster(*resume_, *log_, targets));
+  }
+  if (resume_->state.pending) TRY(settle_pending());
+  if (resume_->next.unsaved.empty()) return {};
+  TRY(backend_.require_native("finishing a job that was interrupted in a directory"));
+  TRY_ASSIGN(auto session, remote::Session::open(backend_.options()));
+  tail_.emplace(tail_log_.emplace(backend_, std::move(session)), *resume_, true);
+  return {};
 }
 
 Result<void> ResumingProducer::settle_pending() {
@@ -162,6 +177,8 @@ Result<void> ResumingProducer::settle_pending() {
 Result<TopicProducer*> ResumingProducer::add_topic(const TopicInfo& topic) {
   CHECK(phase_ == Phase::kChecking);
   TRY(checks_->check_topic(topic));
+  if (tail_) TRY(tail_->add_moved_target(topic));
+  if (tail_ && options_.transactional) TRY(tail_->check_for_transactions());
   return KafkaProducer::add_topic(topic);
 }
 
@@ -269,7 +286,11 @@ Result<void> ResumingProducer::note_stored() {
 
 void ResumingProducer::prepare_checkpoint() {
   if (resume_->before_checkpoint) resume_->before_checkpoint();
-  if (resume_->ended)
+  const bool unpassed = tail_ && tail_->has_unpassed();
+  if (!unpassed)
+    std::erase_if(resume_->next.unsaved,
+                  [&](const auto& entry) { return topics().contains(entry.first.topic); });
+  if (resume_->ended && !unpassed)
     for (auto& [name, target] : resume_->next.targets)
       target.partitions = 0;
 }

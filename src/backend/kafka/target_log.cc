@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "base/clock.h"
 #include "client/cluster/offset_finder.h"
 #include "client/cluster/raw_batches.h"
@@ -26,6 +27,31 @@ Result<std::map<TopicPartition, Offset>> TargetLog::offsets(
   for (const TopicPartition& at : partitions)
     wanted.emplace_back(at, when);
   return remote::list_offsets(*session_, wanted, edge == Edge::kLastStable, epochs);
+}
+
+Result<StoredBatches::Bounds> TargetLog::bounds(const TopicInfo& topic, PartitionId partition) {
+  CHECK(session_);
+  if (!session_->has_topic(topic.name)) TRY(session_->find_topic(topic.name));
+  const TopicPartition at{topic.name, partition};
+  TRY_ASSIGN(const auto starts, offsets({at}, Edge::kStart));
+  TRY_ASSIGN(const auto ends, offsets({at}, Edge::kEnd));
+  return Bounds{starts.at(at), ends.at(at)};
+}
+
+Result<void> TargetLog::read(const TopicInfo& topic, PartitionId partition, Offset from,
+                             const Visit& visit) {
+  constexpr std::int32_t kReadFetchBytes = 256 << 10;
+  TRY_ASSIGN(const Bounds log, bounds(topic, partition));
+  from = std::max(from, log.start);
+  if (from >= log.end) return {};
+  remote::RawBatches batches({session_, topic.name}, partition, from, log.end, kReadFetchBytes,
+                             false);
+  for (;;) {
+    TRY_ASSIGN(const auto batch, batches.next());
+    if (!batch) return {};
+    TRY_ASSIGN(const bool more, visit(*batch));
+    if (!more) return {};
+  }
 }
 
 Result<std::optional<Offset>> TargetLog::end_of_epoch(const TopicPartition& at, Epoch epoch) {

@@ -1,6 +1,6 @@
 #pragma once
-/// What a cluster shows of the partitions that a resume file speaks of. Only record_at() and
-/// find_producer() need the right to read them.
+/// What a cluster shows of the partitions that a resume file speaks of. Only read(), record_at()
+/// and find_producer() need the right to read them.
 
 #include <map>
 #include <memory>
@@ -9,17 +9,22 @@
 
 #include "backend/checkpoint.h"
 #include "backend/kafka/kafka_backend.h"
+#include "backend/stored_batches.h"
 #include "client/cluster/raw_batches.h"
 
 namespace spool {
 
 /// For one thread.
-class TargetLog {
+class TargetLog final : public StoredBatches {
  public:
   /// Without a session librdkafka asks, which knows neither leader epochs nor producer ids. A
   /// session must have found the topics.
   TargetLog(KafkaBackend& backend, std::shared_ptr<remote::Session> session)
       : backend_(backend), session_(std::move(session)) {}
+
+  Result<Bounds> bounds(const TopicInfo& topic, PartitionId partition) override;
+  Result<void> read(const TopicInfo& topic, PartitionId partition, Offset from,
+                    const Visit& visit) override;
 
   enum class Edge : std::uint8_t { kStart, kEnd, kLastStable };
   /// `epochs` gets those that are known.

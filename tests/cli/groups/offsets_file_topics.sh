@@ -11,13 +11,15 @@ seq 5 | spool produce n
 seq 3 | spool produce other
 run spool consume n other --offsets-file f
 expect_ok
-expect_file f "# n $(id_of n)\nn 0 5\n# other $(id_of other)\nother 0 3\n"
+grep -v ' spool\.read=' f >plain
+expect_file plain "# n $(id_of n)\nn 0 5\n# other $(id_of other)\nother 0 3\n"
 spool topics delete n -y 2>deleting
 seq 101 110 | spool produce n --partitions 1
 run spool consume n --offsets-file f
 expect_ok
 expect_out "$(seq -s '\n' 101 110)\n"
-expect_file f "# n $(id_of n)\nn 0 10\n# other $(id_of other)\nother 0 3\n"
+grep -v ' spool\.read=' f >plain
+expect_file plain "# n $(id_of n)\nn 0 10\n# other $(id_of other)\nother 0 3\n"
 run spool reset-offsets -g g --from-file f -y
 expect_status 0
 expect_eq 'n,0,10 other,0,3 ' "$(spool groups export g | tr '\n' ' ')" 'offsets that were taken over'

@@ -230,7 +230,7 @@ def test_cluster():
         until(lambda: brokers(client) == {n: f"out.invalid:{n}" for n in nodes})
         until(lambda: coordinator(client) in [(n, f"out.invalid:{n}") for n in nodes])
         answers = [spool("-d", f"log{n}", "groups", "describe", "g") for n in (1, 2)]
-        assert any(done.returncode == 4 and "use -b" in done.stderr for done in answers), answers
+        assert all(done.returncode == 3 for done in answers), answers
 
 
 if __name__ == "__main__":

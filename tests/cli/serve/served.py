@@ -330,7 +330,8 @@ def test_another_node_keeps_the_group(root):
             time.sleep(0.01)
         if lasts:
             equal(reader.communicate(timeout=60 * SLOW),
-                  (b"", b"spool: another node is the coordinator of group 'g': consume with -b\n"))
+                  (b"", b"spool: another node is the coordinator of group 'g', which only a Kafka client or a "
+                        b"newly started spool command can reach\n"))
             equal(reader.returncode, 4)
         else:
             between.is_on = False

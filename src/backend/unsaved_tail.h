@@ -13,6 +13,8 @@
 #include <vector>
 
 #include "backend/producer.h"
+#include "backend/rewind_job.h"
+#include "backend/stored_batches.h"
 
 namespace spool {
 
@@ -23,11 +25,19 @@ namespace spool {
 class UnsavedTail {
  public:
   /// `marked` is false if batches are copied unchanged, and so cannot be found.
-  UnsavedTail(Store& store, ResumeFile& file, bool marked);
+  UnsavedTail(StoredBatches& log, ResumeFile& file, bool marked);
 
   /// Checks the topic against the checkpoint, and searches what follows that. Returns the
   /// partitions that must be synced before the next checkpoint is saved.
   [[nodiscard]] Result<std::vector<PartitionId>> add_target(const TopicInfo& topic);
+  /// Instead of that on a cluster: searches what follows ResumePoint::unsaved.
+  [[nodiscard]] Result<void> add_moved_target(const TopicInfo& topic);
+  /// Errc::kConflict if a part of a file was found, which no transaction can take back.
+  [[nodiscard]] Result<void> check_for_transactions() const;
+  /// As add_target() has found it.
+  [[nodiscard]] const ResumePoint::End& end_of(const TopicPartition& at) const {
+    return partitions_.at(at).end;
+  }
 
   /// Whether the record may have been found.
   [[nodiscard]] bool is_ahead(const RecordOrigin& origin) const {
@@ -77,12 +87,15 @@ class UnsavedTail {
     bool thinned = false;      ///< retention or compaction has removed records there
   };
 
-  [[nodiscard]] Result<void> check_end(const PartitionPlace& place, Offset log_start,
-                                       Offset log_end, ResumePoint::End& end);
-  [[nodiscard]] Result<void> scan(const PartitionPlace& place, Offset from, Offset log_start);
-  [[nodiscard]] Result<void> load(const PartitionPlace& place, Found& found);
+  using Bounds = std::map<PartitionId, StoredBatches::Bounds>;
+  [[nodiscard]] Result<void> check_ends(const TopicInfo& topic, const Bounds& bounds);
+  [[nodiscard]] Result<void> find_remains(const TopicInfo& topic, const Bounds& bounds,
+                                          TargetLoss& loss);
+  [[nodiscard]] Result<void> scan(const TopicInfo& topic, PartitionId number, Offset from,
+                                  Offset log_start);
+  [[nodiscard]] Result<void> load(const TopicInfo& topic, PartitionId partition, Found& found);
 
-  Store& store_;
+  StoredBatches& log_;
   ResumeFile& file_;
   const bool marked_;
   const bool interrupted_;

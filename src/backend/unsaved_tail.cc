@@ -1,4 +1,4 @@
-#include "backend/directory/unsaved_tail.h"
+#include "backend/unsaved_tail.h"
 
 #include <algorithm>
 #include <set>
@@ -6,8 +6,6 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "log/cursor.h"
-#include "log/lookup.h"
 
 namespace spool {
 namespace {
@@ -18,11 +16,16 @@ std::int32_t sequence_of(Offset offset) {
   return static_cast<std::int32_t>(offset.value() & INT32_MAX);
 }
 
-std::string thinned_warning(const PartitionPlace& place, Offset from) {
+std::int32_t last_sequence_in(const BatchHeader& h) {
+  return static_cast<std::int32_t>((std::int64_t{h.base_sequence} + h.last_offset_delta) &
+                                   INT32_MAX);
+}
+
+std::string thinned_warning(const TopicPartition& at, Offset from) {
   return fmt::format(
-      "warning: records of {} from offset {} on were deleted or compacted since the interrupted "
+      "warning: records of {}-{} from offset {} on were deleted or compacted since the interrupted "
       "run; any that it stored there cannot be compared, and may be stored again",
-      place.name(), from.value());
+      at.topic, at.partition.value(), from.value());
 }
 
 }  // namespace
@@ -32,8 +35,8 @@ Offset offset_of(std::int32_t sequence, Offset near) {
   return near + (ahead < kSequenceReach ? ahead : ahead - 2 * kSequenceReach);
 }
 
-UnsavedTail::UnsavedTail(Store& store, ResumeFile& file, bool marked)
-    : store_(store),
+UnsavedTail::UnsavedTail(StoredBatches& log, ResumeFile& file, bool marked)
+    : log_(log),
       file_(file),
       marked_(marked),
       interrupted_(file.state.done.unfinished()),
@@ -42,26 +45,29 @@ UnsavedTail::UnsavedTail(Store& store, ResumeFile& file, bool marked)
   std::int32_t number = 0;
   for (const ResumePoint::Source& source : file.state.done.sources)
     by_producer_.emplace(source.producer_id, number++);
+  if (file.is_for_cluster()) by_producer_.erase(0);  // sources that began there mark no batches
 }
 
 Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic) {
   std::vector<PartitionId> grown;
   const std::int64_t count_before = count_;
   bool widened = false;
+  Bounds bounds;
   for (const PartitionId partition : topic.partitions) {
+    TRY_ASSIGN(bounds[partition], log_.bounds(topic, partition));
+  }
+  TRY(check_ends(topic, bounds));
+  for (const auto& [partition, log] : bounds) {
     const TopicPartition at{topic.name, partition};
-    const PartitionPlace place = store_.place(topic, partition);
-    TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
-    const auto [saved, is_new] = file_.next.ends.try_emplace(at, ResumePoint::End{view.log_end});
-    ResumePoint::End& end = saved->second;
+    const auto [saved, is_new] = file_.next.ends.try_emplace(at, ResumePoint::End{log.end});
+    const ResumePoint::End& end = saved->second;
     widened = widened || is_new;
-    if (!is_new) TRY(check_end(place, view.log_start, view.log_end, end));
     partitions_[at].end = end;
-    if (view.log_end > (is_new ? view.log_start : end.offset)) grown.push_back(partition);
-    if (view.log_end <= end.offset) continue;
-    TRY(scan(place, end.offset, view.log_start));
+    if (log.end > (is_new ? log.start : end.offset)) grown.push_back(partition);
+    if (log.end <= end.offset) continue;
+    TRY(scan(topic, partition, end.offset, log.start));
     Offset& now = partitions_[at].end.offset;
-    now = std::max(now, view.log_end);
+    now = std::max(now, log.end);
   }
   // The later run may have chosen from other partitions than this one would.
   if (widened && !interrupted_ && count_ > count_before)
@@ -69,66 +75,104 @@ Result<std::vector<PartitionId>> UnsavedTail::add_target(const TopicInfo& topic)
   return grown;
 }
 
-/// Whether the partition still has what the checkpoint saw. If the user accepts a loss, `end`
-/// becomes what it has now.
-Result<void> UnsavedTail::check_end(const PartitionPlace& place, Offset log_start, Offset log_end,
-                                    ResumePoint::End& end) {
-  std::string how;
-  const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));
-  if (log_end < reached) how = fmt::format("now ends at {}", log_end.value());
-  // The log end offset never falls below the recovery point, so it does not show every lost end.
-  for (const Offset offset : std::set{end.offset - 1, end.last ? end.last->offset : Offset(-1)}) {
-    if (!how.empty() || offset < log_start) continue;
-    Cursor cursor(store_.env(), place, offset);
-    const auto step = cursor.next();
-    if (!step && step.error().code != Errc::kCorrupt) return fail(step.error());
-    if (!step || (*step == Cursor::Step::kEnd && place.dense_now())) {
-      how = fmt::format("offset {} is gone", offset.value());
-    } else if (*step == Cursor::Step::kBatch && end.last && offset == end.last->offset) {
-      const BatchHeader& h = cursor.batch().header;
-      if (h.base_offset <= offset && static_cast<std::uint64_t>(h.producer_id) != end.last->value)
-        how = fmt::format("offset {} no longer has the record that was stored", offset.value());
-    }
+Result<void> UnsavedTail::add_moved_target(const TopicInfo& topic) {
+  for (const auto& [at, from] : file_.next.unsaved) {
+    if (at.topic != topic.name) continue;
+    TRY_ASSIGN(const auto log, log_.bounds(topic, at.partition));
+    if (log.end > from) TRY(scan(topic, at.partition, from, log.start));
   }
-  if (how.empty()) return {};
-  TRY(file_.accept_loss({place.topic, place.partition}, reached, how));
-  end = {std::min(end.offset, log_end)};
   return {};
 }
 
-Result<void> UnsavedTail::scan(const PartitionPlace& place, Offset from, Offset log_start) {
-  const TopicPartition at{place.topic, place.partition};
+Result<void> UnsavedTail::check_for_transactions() const {
+  if (!has_unpassed()) return {};
+  return fail(Errc::kConflict,
+              fmt::format("the load with '{}' was interrupted, and had no --transaction; finish "
+                          "it without that option",
+                          file_.options.path));
+}
+
+/// Whether the topic still has what the checkpoint saw. If the user goes on without lost records,
+/// the ends become what it has now.
+Result<void> UnsavedTail::check_ends(const TopicInfo& topic, const Bounds& bounds) {
+  TargetLoss loss{topic.name};
+  auto& ends = file_.next.ends;
+  for (auto next = ends.lower_bound({topic.name, PartitionId(0)});
+       next != ends.end() && next->first.topic == topic.name;) {
+    const auto entry = next++;
+    auto& [at, end] = *entry;
+    const auto log = bounds.find(at.partition);
+    const bool exists = log != bounds.end();
+    std::string how = "that partition no longer exists";
+    if (exists) {
+      TRY_ASSIGN(how, evidence_of_loss(log_, topic, at.partition, log->second, end));
+    }
+    if (how.empty()) continue;
+    const Offset reached = std::max(end.offset, end.last ? end.last->offset + 1 : Offset(0));
+    TRY_ASSIGN(const ResumeFile::Answer answer, file_.accept_loss(at, reached, how));
+    const Offset now = exists ? log->second.end : Offset(0);
+    if (answer == ResumeFile::Answer::kResend) loss.ends[at.partition] = now;
+    end = {std::min(end.offset, now)};
+    if (exists) continue;
+    loss.extent = TargetLoss::Extent::kPartitions;
+    file_.next.targets.at(topic.name).partitions = 0;
+    ends.erase(entry);
+  }
+  if (loss.ends.empty()) return {};
+  if (marked_) TRY(find_remains(topic, bounds, loss));
+  return rewind_job(file_, loss);
+}
+
+/// Reads each partition up to its end or its first damage.
+Result<void> UnsavedTail::find_remains(const TopicInfo& topic, const Bounds& bounds,
+                                       TargetLoss& loss) {
+  for (const PartitionId partition : topic.partitions) {
+    const auto visit = [&](const BatchView& batch) -> Result<bool> {
+      const BatchHeader& h = batch.header;
+      if (!by_producer_.contains(h.producer_id)) return true;
+      TargetLoss::Remains& remains = loss.remains[h.producer_id];
+      const Offset before = std::exchange(remains.next[partition], Offset(last_sequence_in(h)) + 1);
+      remains.records +=
+          std::min<std::int64_t>(h.last_offset_delta + 1, remains.next[partition] - before);
+      return true;
+    };
+    const auto read = log_.read(topic, partition, bounds.at(partition).start, visit);
+    if (!read && read.error().code != Errc::kCorrupt) return read;
+  }
+  return {};
+}
+
+Result<void> UnsavedTail::scan(const TopicInfo& topic, PartitionId number, Offset from,
+                               Offset log_start) {
+  const TopicPartition at{topic.name, number};
   Partition& partition = partitions_[at];
   Offset due = from;
-  Cursor cursor(store_.env(), place, std::max(from, log_start));
-  for (;;) {
-    TRY(store_.env().go_on());
-    TRY_ASSIGN(const Cursor::Step step, cursor.next());
-    if (step == Cursor::Step::kEnd) break;
-    const BatchHeader& h = cursor.batch().header;
+  const auto visit = [&](const BatchView& batch) -> Result<bool> {
+    const BatchHeader& h = batch.header;
     partition.thinned = partition.thinned || h.base_offset > due || h.count <= h.last_offset_delta;
     due = h.next_offset();
-    if (h.base_offset < from || !marked_) continue;
-    if (h.producer_id >= unused_id_ && h.producer_id <= (unused_id_ | kSourceIdBits))
+    if (h.base_offset < from || !marked_) return true;
+    if (!file_.is_for_cluster() && h.producer_id >= unused_id_ &&
+        h.producer_id <= (unused_id_ | kSourceIdBits))
       TRY(file_.accept_outdated(
-          fmt::format("offset {} of {} is from a source that it does not know",
-                      h.base_offset.value(), place.name())));
+          fmt::format("offset {} of {}-{} is from a source that it does not know",
+                      h.base_offset.value(), at.topic, number.value())));
     const auto known = by_producer_.find(h.producer_id);
     if (known == by_producer_.end() || file_.source(known->second).producer_id != h.producer_id)
-      continue;
-    const auto sequence = static_cast<std::int32_t>(
-        (std::int64_t{h.base_sequence} + h.last_offset_delta) & INT32_MAX);
-    const Offset last = offset_of(sequence, file_.source(known->second).next);
+      return true;
+    const Offset last = offset_of(last_sequence_in(h), file_.source(known->second).next);
     Ahead& ahead = ahead_[known->second];
     Found& found = ahead.partitions[at];
     found.batches.push_back({std::max(h.base_offset, log_start), last});
     found.last = std::max(found.last, last);
     ahead.last = std::max(ahead.last, last);
     note_stored({known->second, last + 1, at, h.base_offset, h.last_offset_delta + 1});
-  }
+    return true;
+  };
+  TRY(log_.read(topic, number, std::max(from, log_start), visit));
   partition.thinned = partition.thinned || due < log_start;
   if (partition.thinned && (interrupted_ || partition.records > 0) && marked_)
-    file_.notice(thinned_warning(place, from));
+    file_.notice(thinned_warning(at, from));
   return {};
 }
 
@@ -143,23 +187,24 @@ std::optional<Offset> UnsavedTail::last_stored(std::int32_t source, const std::s
 }
 
 /// Reads the checksums of the first batch, unless it has lost records since the scan.
-Result<void> UnsavedTail::load(const PartitionPlace& place, Found& found) {
+Result<void> UnsavedTail::load(const TopicInfo& topic, PartitionId partition, Found& found) {
   found.loaded = true;
   found.checksums.clear();
   const Offset base = found.batches.front().base;
-  Cursor cursor(store_.env(), place, base);
-  TRY_ASSIGN(const Cursor::Step step, cursor.next());
-  if (step == Cursor::Step::kEnd || cursor.batch().header.base_offset > base ||
-      cursor.batch().header.count <= cursor.batch().header.last_offset_delta) {
-    partitions_.at({place.topic, place.partition}).thinned = true;
-    file_.notice(thinned_warning(place, base));
-    return {};
-  }
-  Buffer scratch;
-  TRY_ASSIGN(RecordIterator records,
-             open_records(cursor.batch(), decompressor_, kFoundBatchBytesMax, scratch));
-  while (const RecordView* const r = records.next())
-    found.checksums.push_back(record_checksum(r->key, r->value));
+  const auto visit = [&](const BatchView& batch) -> Result<bool> {
+    const BatchHeader& h = batch.header;
+    if (h.base_offset > base || h.count <= h.last_offset_delta) return false;
+    Buffer scratch;
+    TRY_ASSIGN(RecordIterator records,
+               open_records(batch, decompressor_, kFoundBatchBytesMax, scratch));
+    while (const RecordView* const r = records.next())
+      found.checksums.push_back(record_checksum(r->key, r->value));
+    return false;
+  };
+  TRY(log_.read(topic, partition, base, visit));
+  if (!found.checksums.empty()) return {};
+  partitions_.at({topic.name, partition}).thinned = true;
+  file_.notice(thinned_warning({topic.name, partition}, base));
   return {};
 }
 
@@ -176,7 +221,7 @@ Result<bool> UnsavedTail::has(const TopicInfo& topic, PartitionId partition,
     found.batches.pop_front();
   if (found.batches.empty()) return false;
   const bool& thinned = partitions_.at(at).thinned;
-  if (!ahead.trusted && !thinned && !found.loaded) TRY(load(store_.place(topic, partition), found));
+  if (!ahead.trusted && !thinned && !found.loaded) TRY(load(topic, partition, found));
   if (ahead.trusted || thinned) return true;
   // Stored records may be passed over: they precede the checkpoint, or have left the source since.
   const auto equal = std::ranges::find(found.checksums, record_checksum(record.key, record.value));

@@ -1,0 +1,113 @@
+#include "backend/directory/node_view.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "backend/directory/local_server.h"
+#include "backend/directory/server_options.h"
+#include "group/offset_records.h"
+#include "kafka/messages/metadata.h"
+#include "kafka/txn_record.h"
+#include "replication/quorum/vote_file.h"
+#include "store/internal_topics.h"
+
+namespace spool {
+namespace {
+
+constexpr std::int64_t kAnonymousProbeMs = 5000;
+/// The ACL operations READ and WRITE, as bits of a topic's authorized operations.
+constexpr std::int32_t kReadOperationBit = 1 << 3;
+constexpr std::int32_t kWriteOperationBit = 1 << 4;
+
+using TopicMetadata = kafka::MetadataResponse::Topic;
+
+void view_topic(const TopicMetadata& topic, std::int32_t node, const NodeNeeds& needs,
+                NodeView& out) {
+  const std::string name(topic.name.value_or(""));
+  const bool is_users = check_not_state(name).has_value();
+  const bool written = needs.written.contains(name) || (needs.writes_any && is_users);
+  const bool read = needs.read.contains(name);
+  for (const auto& p : topic.partitions) {
+    if (written && needs.partition.value_or(p.partition_index) == p.partition_index) {
+      out.shared = out.shared || p.replica_nodes != std::vector{node};
+      if (p.leader_id != node)
+        out.obstacle = fmt::format("it does not lead {}-{}", name, p.partition_index);
+    }
+    if ((read || (needs.reads_any && is_users)) && std::ranges::count(p.replica_nodes, node) == 0) {
+      out.shared = true;
+      if (read) out.obstacle = fmt::format("it has no replica of {}-{}", name, p.partition_index);
+    }
+  }
+}
+
+void view_coordinator(const kafka::MetadataResponse& cluster, std::string_view log,
+                      std::string_view role, std::int32_t node, NodeView& out) {
+  const auto topic =
+      std::ranges::find_if(cluster.topics, [&](const TopicMetadata& t) { return t.name == log; });
+  if (topic == cluster.topics.end()) {  // it may be created on any node
+    out.shared = out.shared || cluster.brokers.size() > 1;
+    return;
+  }
+  for (const auto& p : topic->partitions) {
+    out.shared = out.shared || p.replica_nodes != std::vector{node};
+    if (p.leader_id != node) out.obstacle = fmt::format("it is not the {} coordinator", role);
+  }
+}
+
+}  // namespace
+
+std::optional<NodeView> view_node(Fs& fs, const std::string& root, const NodeNeeds& needs) {
+  const auto member = quorum::read_promise(fs, root);
+  if (!member || !*member) return std::nullopt;
+  const auto server = client::connect_local(fs, root, server_options());
+  if (!server || !*server) return std::nullopt;
+  kafka::MetadataRequest all;
+  all.topics.reset();
+  const auto cluster = (*server)->call<kafka::MetadataResponse>(all);
+  if (!cluster || cluster->brokers.empty()) return std::nullopt;
+  const std::int32_t node = (*member)->node;
+  NodeView out;
+  out.cluster_id = cluster->cluster_id.value_or("");
+  for (const auto& broker : cluster->brokers)
+    out.brokers.insert(
+        broker.node_id == node ? out.brokers.begin() : out.brokers.end(),
+        net::Address{std::string(broker.host), static_cast<std::uint16_t>(broker.port)});
+  if (needs.transactions)
+    view_coordinator(*cluster, kafka::kTransactionTopic, "transaction", node, out);
+  if (needs.groups) view_coordinator(*cluster, kOffsetsTopic, "group", node, out);
+  for (const TopicMetadata& topic : cluster->topics)
+    view_topic(topic, node, needs, out);
+  return out;
+}
+
+Result<void> check_anonymous_access(const NodeView& node, const NodeNeeds& needs) {
+  client::Connection::Options options = server_options();
+  options.timeout_ms = kAnonymousProbeMs;
+  TRY_ASSIGN(const auto broker, client::Connection::open(node.brokers.front(), options));
+  std::map<std::string_view, std::int32_t> operations;
+  for (const std::string& topic : needs.read)
+    operations[topic] |= kReadOperationBit;
+  for (const std::string& topic : needs.written)
+    operations[topic] |= kWriteOperationBit;
+  if (operations.empty()) operations[kOffsetsTopic] = 0;  // shows whether access is open to all
+  kafka::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.include_topic_authorized_operations = true;
+  for (const auto& [topic, bits] : operations)
+    request.topics->push_back({{}, topic});
+  TRY_ASSIGN(const auto reply, broker->call<kafka::MetadataResponse>(request));
+  if (reply.cluster_id != node.cluster_id)
+    return fail(Errc::kUnreachable, "its advertised address leads to another cluster");
+  for (const TopicMetadata& topic : reply.topics) {
+    const std::string_view name = topic.name.value_or("");
+    const std::int32_t granted = topic.topic_authorized_operations;
+    if (topic.error_code == kafka::ErrorCode::kTopicAuthorizationFailed ||
+        (topic.error_code == kafka::ErrorCode::kNone && granted != kafka::kOperationsUnknown &&
+         (operations[name] & ~granted) != 0))
+      return fail(Errc::kDenied, fmt::format("not authorized for topic '{}'", name));
+  }
+  return {};
+}
+
+}  // namespace spool

@@ -1,0 +1,30 @@
+#pragma once
+/// How much of a command's work the running cluster node of a directory can do by itself.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "backend/node_needs.h"
+#include "io/fs.h"
+#include "net/listener.h"
+
+namespace spool {
+
+struct NodeView {
+  std::string cluster_id;
+  std::vector<net::Address> brokers;  ///< this node's address is the first
+  /// Whether other nodes have a part in the command, or can get one by an election.
+  bool shared = false;
+  /// What this node cannot do at the moment, as a sentence; empty if nothing is known.
+  std::string obstacle;
+};
+
+/// nullopt unless a cluster node runs on the directory and answers this user.
+[[nodiscard]] std::optional<NodeView> view_node(Fs& fs, const std::string& root,
+                                                const NodeNeeds& needs);
+
+/// Whether a client without TLS or a login reaches the cluster, and has the rights for `needs`.
+[[nodiscard]] Result<void> check_anonymous_access(const NodeView& node, const NodeNeeds& needs);
+
+}  // namespace spool

@@ -1,0 +1,22 @@
+#pragma once
+/// What a command uses of a cluster, so that it is known beforehand whether one node can serve it.
+
+#include <optional>
+#include <set>
+#include <string>
+
+namespace spool {
+
+struct NodeNeeds {
+  std::set<std::string> written = {};
+  std::set<std::string> read = {};
+  bool writes_any = false;  ///< topic, so that all count
+  bool reads_any = false;
+  bool groups = false;
+  bool transactions = false;
+  /// The command has an option that works better, or only, on the directory.
+  bool prefers_directory = false;
+  std::optional<std::int32_t> partition = {};  ///< the only one that is written
+};
+
+}  // namespace spool

@@ -1,0 +1,159 @@
+#include "backend/stored_batches.h"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "base/clock.h"
+#include "base/long_wait.h"
+#include "record/marker.h"
+
+namespace spool {
+namespace {
+
+constexpr std::size_t kStoredBatchBytesMax = std::size_t{1} << 30;
+constexpr int kMarkerPollMs = 20;
+/// A dead run's transaction is ended at once. If no marker has come by then, it was removed.
+constexpr std::int64_t kMarkerWaitMs = 30'000;
+
+enum class TransactionEnd : std::uint8_t { kCommitted, kAborted, kOpen, kUnknown };
+
+/// `last` is the transaction's last record in the partition.
+Result<TransactionEnd> read_transaction_end(StoredBatches& log, const TopicInfo& topic,
+                                            PartitionId partition, Offset last,
+                                            std::int64_t producer_id, std::int16_t epoch) {
+  TRY_ASSIGN(const auto bounds, log.bounds(topic, partition));
+  TransactionEnd out = TransactionEnd::kUnknown;
+  if (bounds.end <= last) return out;
+  const auto visit = [&](const BatchView& batch) -> Result<bool> {
+    const BatchHeader& h = batch.header;
+    if (h.producer_id != producer_id) return true;
+    if (!h.control() && h.base_offset <= last) {
+      out = TransactionEnd::kOpen;
+      return true;
+    }
+    out = TransactionEnd::kUnknown;
+    // A marker has the next epoch, and so have the records of the producer's next transaction.
+    if (!h.control() || h.count == 0 || h.producer_epoch > epoch + 1) return false;
+    TRY_ASSIGN(const std::int16_t type, control_type(batch));
+    out = type == kControlCommit ? TransactionEnd::kCommitted : TransactionEnd::kAborted;
+    return false;
+  };
+  TRY(log.read(topic, partition, std::max(last, bounds.start), visit));
+  return out;
+}
+
+/// The marker of any partition tells, so the answer is kUnknown only if all have lost theirs.
+Result<TransactionEnd> read_pending_end(StoredBatches& log, const ResumeState& state,
+                                        const std::vector<TopicInfo>& targets) {
+  TransactionEnd out = TransactionEnd::kUnknown;
+  for (const auto& [at, end] : state.pending->ends) {
+    const auto before = state.done.ends.find(at);
+    if (!end.last || (before != state.done.ends.end() && before->second.last == end.last)) continue;
+    const auto topic = std::ranges::find(targets, at.topic, &TopicInfo::name);
+    if (topic == targets.end()) continue;
+    TRY_ASSIGN(const TransactionEnd found,
+               read_transaction_end(log, *topic, at.partition, end.last->offset, state.producer_id,
+                                    state.producer_epoch));
+    if (found == TransactionEnd::kCommitted || found == TransactionEnd::kAborted) return found;
+    if (found == TransactionEnd::kOpen) out = found;
+  }
+  return out;
+}
+
+Result<bool> may_be_witness(const BatchView& batch, const Witness& witness) {
+  const BatchHeader& h = batch.header;
+  if (static_cast<std::uint64_t>(h.producer_id) == witness.value) return true;
+  bool same = h.transactional();  // if compaction has removed the record
+  TRY(with_record(batch, witness.offset, [&](const RecordView& r) {
+    same = witness.value == source_checksum(r) || witness.value == record_checksum(r.key, r.value);
+  }));
+  return same;
+}
+
+}  // namespace
+
+Result<void> with_record(const BatchView& batch, Offset offset,
+                         const std::function<void(const RecordView&)>& visit) {
+  if (batch.header.base_offset > offset || batch.header.count == 0) return {};
+  Decompressor decompressor;
+  Buffer scratch;
+  TRY_ASSIGN(RecordIterator records,
+             open_records(batch, decompressor, kStoredBatchBytesMax, scratch));
+  const RecordView* record = records.next();
+  while (record != nullptr && record->offset < offset)
+    record = records.next();
+  if (record != nullptr && record->offset == offset) visit(*record);
+  return {};
+}
+
+Result<bool> was_committed(StoredBatches& log, ResumeFile& file,
+                           const std::vector<TopicInfo>& targets) {
+  const LongWait waiting("the transaction of an interrupted run to end");
+  for (const std::int64_t until = steady_ms() + kMarkerWaitMs;;) {
+    TRY(log.end_abandoned());
+    TRY_ASSIGN(const TransactionEnd end, read_pending_end(log, file.state, targets));
+    if (end == TransactionEnd::kCommitted || end == TransactionEnd::kAborted)
+      return end == TransactionEnd::kCommitted;
+    if (end == TransactionEnd::kUnknown || steady_ms() >= until) break;
+    (void)wait_for({}, kMarkerPollMs);
+  }
+  TRY_ASSIGN(const ResumeFile::Answer answer,
+             file.decide("a run was interrupted during a commit, and the target no longer shows "
+                         "whether that took effect",
+                         "store those records again", "take those records as stored"));
+  return answer == ResumeFile::Answer::kSkip;
+}
+
+Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
+                               const std::vector<TopicInfo>& targets) {
+  if (!file.state.pending) return {};
+  TRY_ASSIGN(const bool committed, was_committed(log, file, targets));
+  if (committed) file.next = file.state.done = *file.state.pending;
+  file.state.pending.reset();
+  return {};
+}
+
+Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
+                                     PartitionId partition, const StoredBatches::Bounds& bounds,
+                                     const ResumePoint::End& end) {
+  const Offset witnessed = end.last ? end.last->offset : Offset(-1);
+  if (bounds.end < std::max(end.offset, witnessed + 1))
+    return fmt::format("now ends at {}", bounds.end.value());
+  // The log end offset never falls below the recovery point, so it does not show every lost end.
+  for (const Offset offset : std::set{end.offset - 1, witnessed}) {
+    if (offset < bounds.start) continue;
+    std::optional<BatchHeader> found;
+    bool same = true;
+    const auto read =
+        log.read(topic, partition, offset, [&](const BatchView& batch) -> Result<bool> {
+          found = batch.header;
+          if (offset == witnessed && found->base_offset <= offset) {
+            TRY_ASSIGN(same, may_be_witness(batch, *end.last));
+          }
+          return false;
+        });
+    if (!read && read.error().code != Errc::kCorrupt) return fail(read.error());
+    if (!read || (!found && bounds.dense)) return fmt::format("offset {} is gone", offset.value());
+    if (!same)
+      return fmt::format("offset {} no longer has the record that was stored", offset.value());
+    if (offset != witnessed || !found || found->base_offset > offset || !found->transactional())
+      continue;
+    // A backup may have the records of a transaction, but not its commit.
+    const auto read_end = [&] {
+      return read_transaction_end(log, topic, partition, offset, found->producer_id,
+                                  found->producer_epoch);
+    };
+    TRY_ASSIGN(TransactionEnd outcome, read_end());
+    if (outcome == TransactionEnd::kOpen) {
+      TRY(log.end_abandoned());
+      TRY_ASSIGN(outcome, read_end());
+    }
+    if (outcome == TransactionEnd::kAborted)
+      return fmt::format("the transaction of offset {} is aborted", offset.value());
+  }
+  return std::string();
+}
+
+}  // namespace spool

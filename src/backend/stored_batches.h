@@ -1,0 +1,51 @@
+#pragma once
+/// The batches of a resume file's target, so that one code finds what a run has stored in a
+/// directory, whether the topic is still there or has become that of a cluster.
+
+#include <functional>
+#include <optional>
+
+#include "backend/resume_file.h"
+#include "record/batch.h"
+
+namespace spool {
+
+/// For one thread.
+class StoredBatches {
+ public:
+  virtual ~StoredBatches() = default;
+
+  struct Bounds {
+    Offset start;
+    Offset end;
+    bool dense = false;  ///< every offset in between is known to be in a batch
+  };
+  [[nodiscard]] virtual Result<Bounds> bounds(const TopicInfo& topic, PartitionId partition) = 0;
+  /// Returns false to stop.
+  using Visit = std::function<Result<bool>(const BatchView&)>;
+  /// Visits the batch that has `from` and all later ones, with markers and aborted batches.
+  [[nodiscard]] virtual Result<void> read(const TopicInfo& topic, PartitionId partition,
+                                          Offset from, const Visit& visit) = 0;
+  /// Ends the transactions of commands that have died, unless a broker does that.
+  [[nodiscard]] virtual Result<void> end_abandoned() { return {}; }
+};
+
+/// Calls `visit` for the record at `offset`, if the batch has one.
+[[nodiscard]] Result<void> with_record(const BatchView& batch, Offset offset,
+                                       const std::function<void(const RecordView&)>& visit);
+
+/// Whether the transaction of the file's pending checkpoint was committed, by the markers in the
+/// `targets`, or else by the user's answer.
+[[nodiscard]] Result<bool> was_committed(StoredBatches& log, ResumeFile& file,
+                                         const std::vector<TopicInfo>& targets);
+/// Makes a pending checkpoint, if there is one, the file's own or drops it. Saves nothing.
+[[nodiscard]] Result<void> settle_by_markers(StoredBatches& log, ResumeFile& file,
+                                             const std::vector<TopicInfo>& targets);
+
+/// The evidence that a partition has lost what a checkpoint saw; empty if there is none.
+[[nodiscard]] Result<std::string> evidence_of_loss(StoredBatches& log, const TopicInfo& topic,
+                                                   PartitionId partition,
+                                                   const StoredBatches::Bounds& bounds,
+                                                   const ResumePoint::End& end);
+
+}  // namespace spool
