@@ -9,6 +9,7 @@
 #include "base/uuid.h"
 #include "broker/config/group_configs.h"
 #include "broker/group/consumer_records.h"
+#include "broker/group/offsets_ahead.h"
 #include "kafka/messages/consumer_groups.h"
 #include "kafka/messages/groups.h"
 #include "replication/controller/config_records.h"
@@ -119,6 +120,8 @@ Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_her
   loop_ = &loop;
   read_here_ = std::move(read_here);
   TRY_ASSIGN(auto stored, broker_.offsets().groups());
+  for (const std::string& warning : offsets_ahead(broker_.store(), stored))
+    broker_.log(warning);
   GroupActions actions;
   for (auto& [name, record] : stored)
     load(name, record, now(), actions);

@@ -353,7 +353,8 @@ void handle(const Context& context, const kafka::OffsetCommitRequest& request) {
       row.change.leader_epoch = Epoch(p.committed_leader_epoch);
       if (!row.partition) {
         row.error = missing;
-      } else if (row.change.metadata.size() > metadata_max) {
+      } else if (row.change.metadata.size() > metadata_max &&
+                 !context.broker.is_local(*context.connection)) {
         row.error = ErrorCode::kOffsetMetadataTooLarge;
       } else {
         partitions.push_back(row.partition);

@@ -211,7 +211,8 @@ Appended append_one(const ProduceRow& row, const kafka::ProduceRequest::Partitio
     return refused(ErrorCode::kInvalidTopic, own.error().message());
   if (row.partition->standing() == Partition::Standing::kElsewhere)
     return refused(ErrorCode::kNotLeaderOrFollower,
-                   "another node leads the partition; use -b to produce to the cluster");
+                   "another node leads the partition, which only a Kafka client or a newly started "
+                   "spool command can reach");
   if (acks == -1 && !row.partition->enough_in_sync())
     return refused(ErrorCode::kNotEnoughReplicas,
                    "the partition has fewer in-sync replicas than min.insync.replicas");

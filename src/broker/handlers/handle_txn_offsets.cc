@@ -156,7 +156,8 @@ void handle(const Context& context, const kafka::TxnOffsetCommitRequest& request
                     Epoch(p.committed_leader_epoch)};
       if (!row.partition) {
         row.error = topic.missing;
-      } else if (row.change.metadata.size() > metadata_max) {
+      } else if (row.change.metadata.size() > metadata_max &&
+                 !context.broker.is_local(*context.connection)) {
         row.error = ErrorCode::kOffsetMetadataTooLarge;
       } else {
         partitions.push_back(row.partition);
