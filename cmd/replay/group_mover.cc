@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/commit_witness.h"
 #include "base/clock.h"
 #include "base/crc32c.h"
 
@@ -80,7 +81,7 @@ Result<bool> GroupMover::move(const std::vector<CopiedPartition>& copies, Notes&
       if (!committed) continue;
       const Offset offset = std::min(*committed, copy.done);
       if (offset == group.moved[at].source) continue;
-      std::string metadata = record->offsets.at(at).metadata;
+      std::string metadata = without_witness(record->offsets.at(at).metadata);
       if (metadata == kTranslated || metadata == kCopiedMark) metadata.clear();
       if (metadata.empty() && options_.verbatim) metadata = kCopiedMark;
       due.push_back({&copy, offset, std::move(metadata)});

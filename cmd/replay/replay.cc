@@ -227,7 +227,7 @@ Result<Replayer::Flow> Replayer::handle(ReplaySource& source) {
   const auto is_stored = [&] {
     return source.target->stored_ahead(source.number, partition) >= record.offset;
   };
-  if (selected != nullptr && ends_.writer != nullptr && is_stored()) {
+  if (selected != nullptr && file_ != nullptr && program_ == nullptr && is_stored()) {
     TRY(emit(source, record, partition));
     if (is_stored()) {  // it was only compared, and not resent for being different
       account().write(-1);

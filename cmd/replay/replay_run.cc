@@ -103,6 +103,7 @@ class ReplayCommand {
     std::optional<TopicFinder> finder;
     ReplayEnds ends;
   };
+  Result<void> follow_leaders();
   Result<void> open(Source& source);
   Result<std::unique_ptr<Backend>> open_destination(const ReplayEnds& source);
   Result<Replayer::Outcome> attempt();
@@ -134,6 +135,7 @@ Result<void> ReplayCommand::prepare(const Args& args) {
     TRY(check_renamed(options_, options_.read.topics));
     options_.read.group.to = options_.to_topic;  // so that --include leaves it out
   }
+  TRY(follow_leaders());
   const bool follow = options_.read.follow;
   if (args.has("at-least-once") && !(to_ ? to_->cluster : from_.cluster))
     return fail(Errc::kUsage, "--at-least-once is for clusters: a directory needs no transactions");
@@ -156,6 +158,24 @@ Result<void> ReplayCommand::prepare(const Args& args) {
   run_.restarts.attach(from_);
   if (to_) run_.restarts.attach(*to_);
   return {};
+}
+
+/// For each end that is the directory of a running cluster node.
+Result<void> ReplayCommand::follow_leaders() {
+  if (options_.verbatim || options_.backlog) return {};
+  const ConsumeOptions& read = options_.read;
+  NodeNeeds source{.read = {read.topics.begin(), read.topics.end()},
+                   .reads_any = read.include.has_value(),
+                   .groups = !options_.groups.empty(),
+                   .prefers_directory = read.skip_damaged};
+  if (read.group.dead_letter) source.written.insert(*read.group.dead_letter);
+  if (options_.to_topic && !to_) source.written.insert(*options_.to_topic);
+  if (source.groups || !source.written.empty()) TRY(from_.follow_leaders(source));
+  if (!to_) return {};
+  return to_->follow_leaders(
+      {.written = options_.to_topic ? std::set{*options_.to_topic} : source.read,
+       .writes_any = source.reads_any && !options_.to_topic,
+       .groups = source.groups});
 }
 
 Result<void> ReplayCommand::open(Source& source) {
