@@ -155,9 +155,13 @@ int TopicsCall::print(const std::string& text, const Table& table) const {
 
 int run_topics(const Args& args) {
   const auto run = [&]() -> Result<int> {
-    TRY_ASSIGN(const Endpoint endpoint, read_endpoint("topics", args));
+    TRY_ASSIGN(Endpoint endpoint, read_endpoint("topics", args));
     TRY_ASSIGN(const std::string_view name, read_action(*find_command("topics"), args));
     const auto* const action = std::ranges::find(kTopicsActions, name, &TopicsAction::name);
+    if (name == "trim")
+      TRY(endpoint.follow_leaders({.written = {args.words().begin() + 1, args.words().end()},
+                                   .writes_any = args.has("regex"),
+                                   .prefers_directory = true}));
     TopicsCall call{args,
                     endpoint,
                     endpoint.common,
