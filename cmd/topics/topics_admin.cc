@@ -10,6 +10,7 @@
 #include "format/values.h"
 #include "topics/reassignment.h"
 #include "topics/topics_actions.h"
+#include "topics/topics_retention.h"
 
 namespace spool {
 namespace {
@@ -154,16 +155,24 @@ Result<int> topics_alter(TopicsCall& call) {
   std::vector<TopicInfo> altered;
   std::string text;
   Table table{{"topic", "partitions", "configs"}, {}};
+  const bool with_counts = prints_json(call) && RetentionChange::affects_retention(change);
+  if (with_counts) table.columns.insert(table.columns.end(), {"records", "bytes", "records_later"});
+  RecordCounter counter(*call.backend);
   for (const TopicInfo& topic : topics) {
+    RetentionChange retention(call, counter, topic);
+    TRY(retention.plan(change));
     const auto after =
         alters ? call.admin->alter_topic(topic, change, dry_run) : Result<TopicInfo>(topic);
     if (!after) {
+      retention.report_deleted();
       call.failed(after.error());
       continue;
     }
+    retention.report();
     if (after->config_known) warn_if_not_tiered(call, change, after->config);
     altered.push_back(*after);
     table.rows.push_back({topic.name, std::ssize(after->partitions), config_text(*after)});
+    if (with_counts) std::ranges::move(retention.cells(), std::back_inserter(table.rows.back()));
     text += fmt::format("TOPIC: {}  PARTITIONS: {}  CONFIGS: {}\n", topic.name,
                         after->partitions.size(), config_text(*after));
   }

@@ -7,10 +7,12 @@
 
 #include "backend/directory/directory_admin.h"
 #include "backend/directory/keep_up.h"
+#include "backend/directory/local_server.h"
 #include "cli/progress.h"
 #include "store/internal_topics.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
+#include "topics/topics_plan.h"
 
 namespace spool {
 
@@ -26,7 +28,12 @@ class Compactor {
 
  private:
   [[nodiscard]] Result<void> take(const TopicInfo& topic);
-  [[nodiscard]] Result<void> keep_up(const TopicInfo& topic, PartitionId partition);
+  struct Totals {
+    RecordCount records;
+    std::int64_t bytes = 0;
+  };
+  /// Runs or predicts the upkeep, and reports it.
+  [[nodiscard]] Result<Totals> keep_up(const TopicInfo& topic, PartitionId partition);
   [[nodiscard]] Result<void> add_plan(const TopicInfo& topic, PartitionId partition);
   [[nodiscard]] int print_plan() const;
 
@@ -39,6 +46,10 @@ class Compactor {
 };
 
 Result<void> Compactor::add_plan(const TopicInfo& topic, PartitionId partition) {
+  const auto totals = shows_counts(call_) ? keep_up(topic, partition) : Totals();
+  if (!totals && totals.error().code == Errc::kCancelled) return fail(totals.error());
+  if (!totals)
+    say(fmt::format("warning: cannot tell what would be deleted: {}", totals.error().message()));
   if (!topic.config.compacts()) return {};
   const PartitionPlace place = upkeep_place(store_, topic, partition);
   TRY_ASSIGN(const CompactPlan plan, plan_compaction(store_.env(), place, compact_rules(topic)));
@@ -47,29 +58,46 @@ Result<void> Compactor::add_plan(const TopicInfo& topic, PartitionId partition) 
                         plan.dirty_from.value(), plan.upto.value(), plan.log_end.value(),
                         plan.clean_bytes, plan.dirty_bytes,
                         static_cast<std::int64_t>(plan.dirty_ratio() * 100)});
+  if (!prints_json(call_)) return {};
+  plan_.rows.back().push_back(totals ? records_cell(totals->records) : Cell(std::monostate()));
+  plan_.rows.back().push_back(totals ? Cell(totals->bytes) : Cell(std::monostate()));
   return {};
 }
 
-Result<void> Compactor::keep_up(const TopicInfo& topic, PartitionId partition) {
+Result<Compactor::Totals> Compactor::keep_up(const TopicInfo& topic, PartitionId partition) {
   CompactOptions options;
   options.when_due = call_.args.has("if-due");
-  options.progress = [this](std::int64_t done, std::int64_t total) {
-    progress_.update(done, 0, {done, total});
+  const bool dry_run = call_.args.has("dry-run");
+  if (!dry_run)
+    options.progress = [this](std::int64_t done, std::int64_t total) {
+      progress_.update(done, 0, {done, total});
+    };
+  const PartitionPlace place = store_.place(topic, partition);
+  Totals totals;
+  TrimResult plan;
+  RetentionObserver observer;
+  observer.planned = [&](const TrimResult& planned) -> Result<void> {
+    plan = planned;
+    if (!shows_counts(call_)) return {};
+    TRY_ASSIGN(totals.records, count_records(store_.env(), place, plan.old_start, plan.new_start));
+    return {};
   };
-  TRY_ASSIGN(const KeptUp kept, spool::keep_up(store_, topic, partition, options));
+  observer.applied = [&](const TrimResult& done) {
+    totals = {records_deleted(totals.records, plan, done), done.bytes};
+    report_deletion(call_, {topic.name, partition}, done, totals.records);
+  };
+  const auto upkeep = dry_run ? predict_upkeep : spool::keep_up;
+  TRY_ASSIGN(const Compacted done, upkeep(store_, topic, partition, options, observer));
   progress_.clear();
-  if (!call_.common.verbose) return {};
-  const std::string name = fmt::format("{}-{}", topic.name, partition.value());
-  const auto& [expired, done] = kept;
-  if (expired.segments > 0)
-    say(fmt::format("{}: retention deleted {} segments of {} bytes", name, expired.segments,
-                    expired.bytes));
-  if (topic.config.compacts())
+  report_compaction(call_, {topic.name, partition}, done);
+  if (call_.common.verbose && !dry_run && topic.config.compacts())
     say(fmt::format(
-        "{}: {} records were removed; compacted {} segments of {} bytes into {} of {} bytes", name,
-        done.records_removed, done.segments_before, done.bytes_before, done.segments_after,
-        done.bytes_after));
-  return {};
+        "{}: {} records were removed; compacted {} segments of {} bytes into {} of {} bytes",
+        place.name(), done.visible_removed, done.segments_before, done.bytes_before,
+        done.segments_after, done.bytes_after));
+  totals.records.value += done.visible_removed;
+  totals.bytes += std::max<std::int64_t>(done.bytes_before - done.bytes_after, 0);
+  return totals;
 }
 
 Result<void> Compactor::take(const TopicInfo& found) {
@@ -91,6 +119,7 @@ Result<void> Compactor::take(const TopicInfo& found) {
       TRY(add_plan(found, p));
     return {};
   }
+  if (!call_.common.quiet) warn_once_of_no_age_limit(store_, found, store_.env().notice);
   TRY_ASSIGN(const TopicInfo topic, prepare_upkeep(store_, found));
   Result<void> result;
   for (const PartitionId p : partitions) {
@@ -98,9 +127,10 @@ Result<void> Compactor::take(const TopicInfo& found) {
     progress_.clear();
     if (done) continue;
     const Errc code = done.error().code;
-    if (code == Errc::kCancelled || code == Errc::kConflict || code == Errc::kServed) return done;
+    if (code == Errc::kCancelled || code == Errc::kConflict || code == Errc::kServed)
+      return fail(done.error());
     if (!result) (void)report_error(result.error());  // the one before; the last is the caller's
-    result = done;
+    result = fail(done.error());
   }
   return result;
 }
@@ -110,6 +140,11 @@ int Compactor::print_plan() const {
   if (call_.format == TableFormat::kText)
     table.columns = {"TOPIC",      "PARTITION",   "START-OFFSET", "DIRTY-FROM", "DIRTY-TO",
                      "END-OFFSET", "CLEAN-BYTES", "DIRTY-BYTES",  "DIRTY-%"};
+  if (prints_json(call_))
+    for (const char* column : {"records", "bytes"})
+      table.columns.emplace_back(column);
+  if (!call_.common.quiet && client::is_served(store_.env().fs, store_.root()).value_or(false))
+    say("a broker owns the directory, so this plan can run only after it has stopped");
   return print_out(format_table(table, call_.format));
 }
 

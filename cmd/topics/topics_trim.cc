@@ -4,12 +4,14 @@
 
 #include <fmt/format.h>
 
+#include "backend/deletion/record_counter.h"
 #include "cli/confirm.h"
 #include "format/escapes.h"
 #include "reading/offset_spec.h"
 #include "store/internal_topics.h"
 #include "topics/topics_actions.h"
 #include "topics/topics_partitions.h"
+#include "topics/topics_plan.h"
 
 namespace spool {
 
@@ -66,6 +68,7 @@ class Trimmer {
   Trimmer(TopicsCall& call, const Bound& bound)
       : call_(call),
         admin_(*call.admin),
+        counter_(*call.backend),
         bound_(bound),
         sizes_(admin_.features().segment_files),
         // Only an explicit offset is an error if it has been deleted already.
@@ -79,6 +82,7 @@ class Trimmer {
       table_.columns = {"TOPIC",      "PARTITION", "START-OFFSET", "NEW-START-OFFSET",
                         "END-OFFSET", "SEGMENTS",  "BYTES"};
     if (!sizes_) table_.columns.resize(table_.columns.size() - 2);
+    if (prints_json(call_)) table_.columns.emplace_back("records");
     for (TopicInfo& topic : topics)
       if (const auto planned = plan(topic); !planned) call_.failed(planned.error());
     const std::size_t items = std::max(partitions_, topics.size());
@@ -86,7 +90,7 @@ class Trimmer {
       return std::max(print_out(format_table(table_, call_.format)), call_.status_after(items));
     const std::size_t count = table_.rows.size();
     const std::string question =
-        fmt::format("remove {} offsets of {} partition{}{}?", records_, count,
+        fmt::format("remove {} of {} partition{}{}?", records_text(records_), count,
                     count == 1 ? "" : "s", sizes_ ? fmt::format(", {} bytes", bytes_) : "");
     if (count > 0 && !confirmed(call_.args, question)) {
       say("nothing was trimmed");
@@ -107,7 +111,9 @@ class Trimmer {
           fmt::format(
               "cannot trim compacted topic '{}': its cleanup.policy does not include 'delete'",
               topic.name));
-    TRY_ASSIGN(const auto targets, find_bound(call_, topic, bound_));
+    TRY_ASSIGN(auto targets, find_bound(call_, topic, bound_));
+    if (bound_.kind == Bound::Kind::kFromEnd && bound_.value > 0)
+      targets = keep_last_records(topic, targets);
     TRY_ASSIGN(const auto plans, admin_.delete_records(topic, targets, below_, true));
     partitions_ += plans.size();
     for (const auto& [p, one] : plans) {
@@ -115,15 +121,39 @@ class Trimmer {
         call_.failed(one.error());
         continue;
       }
+      RecordCount records;
+      if (shows_counts(call_) || !call_.args.has("yes")) {
+        TRY_ASSIGN(records, counter_.count(topic, p, one->old_start, one->new_start));
+      }
       targets_[topic.name][p] = targets.at(p);
-      records_ += one->new_start - one->old_start;
+      plans_[{topic.name, p}] = {*one, records};
+      records_ += records;
       bytes_ += one->bytes;
-      table_.rows.push_back({topic.name, std::int64_t{p.value()}, one->old_start.value(),
-                             one->new_start.value(), one->log_end.value(), one->segments,
-                             one->bytes});
-      table_.rows.back().resize(table_.columns.size());
+      std::vector<Cell> row{topic.name, std::int64_t{p.value()}, one->old_start.value(),
+                            one->new_start.value(), one->log_end.value()};
+      if (sizes_) row.insert(row.end(), {Cell(one->segments), Cell(one->bytes)});
+      if (prints_json(call_)) row.push_back(records_cell(records));
+      table_.rows.push_back(std::move(row));
+      if (call_.args.has("dry-run")) report_deletion(call_, {topic.name, p}, *one, records);
     }
     return {};
+  }
+
+  /// The targets of `-o -N`. A partition whose records cannot be counted is reported and omitted.
+  TopicOffsets keep_last_records(const TopicInfo& topic, const TopicOffsets& partitions) {
+    TopicOffsets out;
+    for (const auto& [p, by_offsets] : partitions) {
+      auto start = counter_.start_of_last(topic, p, bound_.value);
+      if (start) {
+        out[p] = *start;
+        continue;
+      }
+      start.error().context = fmt::format("{}-{}: cannot count the records to keep: {}", topic.name,
+                                          p.value(), start.error().context);
+      call_.failed(start.error());
+      ++partitions_;
+    }
+    return out;
   }
 
   Result<void> trim(const TopicInfo& topic) {
@@ -134,39 +164,23 @@ class Trimmer {
         call_.failed(done.error());
         continue;
       }
-      const std::string text =
-          fmt::format("{}-{}: starts at {} now", topic.name, p.value(), done->new_start.value());
-      if (call_.common.verbose) {
-        say(sizes_ ? fmt::format("{}; {} segments of {} bytes were removed", text, done->segments,
-                                 done->bytes)
-                   : text);
-      } else if (!call_.common.quiet && sizes_ && frees_no_space(topic, p, *done)) {
-        say(text +
-            "; no disk space was freed yet, because the deleted records share a segment with later "
-            "ones");
-      }
+      const auto& [plan, records] = plans_.at({topic.name, p});
+      report_deletion(call_, {topic.name, p}, *done, records_deleted(records, plan, *done));
     }
     return {};
   }
 
-  /// Whether most records of a large partition were deleted, but no segment.
-  bool frees_no_space(const TopicInfo& topic, PartitionId p, const TrimResult& done) {
-    constexpr std::int64_t kLargeBytes = std::int64_t{1} << 20;
-    if (done.segments > 0 || done.new_start - done.old_start < done.log_end - done.new_start)
-      return false;
-    const auto logs = admin_.describe_partitions(topic, {p}, true);
-    return logs && logs->at(p) && logs->at(p)->bytes > kLargeBytes;
-  }
-
   TopicsCall& call_;
   Admin& admin_;
+  RecordCounter counter_;
   const Bound bound_;
   const bool sizes_;
   const TrimBelowStart below_;
   std::map<std::string, TopicOffsets> targets_;
+  std::map<TopicPartition, std::pair<TrimResult, RecordCount>> plans_;
   Table table_;
   std::size_t partitions_ = 0;
-  std::int64_t records_ = 0;
+  RecordCount records_;
   std::int64_t bytes_ = 0;
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/sum.h"
 #include "log/appender.h"
+#include "log/expiry.h"
 #include "log/inventory.h"
 #include "log/remove_segments.h"
 #include "log/retention.h"
@@ -174,6 +175,7 @@ bool Appender::all_expired() {
   if (ms < 0) return false;
   expire_due_ = true;
   TimestampMs newest = indexes_->newest();
+  if (is_far_future(newest, now)) warn_if_expiry_is_held_up(env_, place_);
   if (place_.config.tier.uploads && newest > now)
     newest = tail_.file->stat().value_or(FileStat{.modified = now}).modified;
   return tail_.size > 0 && newest >= TimestampMs(0) && now - newest > ms;

@@ -9,7 +9,9 @@
 #include "base/sum.h"
 #include "log/appender.h"
 #include "log/batch_reader.h"
+#include "log/checkpoint.h"
 #include "log/cursor.h"
+#include "log/expiry.h"
 #include "log/find_batch.h"
 #include "log/remove_segments.h"
 #include "log/segment.h"
@@ -67,17 +69,37 @@ Result<std::optional<TimestampMs>> newest_of(const LogEnv& env, const PartitionP
   return std::max(before, at_end);
 }
 
+/// Whether a segment is older than `cutoff`, given the result of newest_of().
+Result<bool> is_older(File& log, const Result<std::optional<TimestampMs>>& newest,
+                      TimestampMs cutoff) {
+  if (!newest && newest.error().code != Errc::kUnsupported) return fail(newest.error());
+  if (newest && !*newest) return true;
+  if (newest && **newest >= TimestampMs(0)) return **newest < cutoff;
+  TRY_ASSIGN(const FileStat st, log.stat());
+  return st.modified < cutoff;
+}
+
 }  // namespace
 
 Result<bool> segment_older(const LogEnv& env, const PartitionPlace& place, Offset base,
                            TimestampMs cutoff) {
   TRY_ASSIGN(const std::shared_ptr<File> log, open_segment_log(env.fs, place.dir, base));
+  return is_older(*log, newest_of(env, place, base, log, cutoff), cutoff);
+}
+
+Result<bool> segment_expired(const LogEnv& env, const PartitionPlace& place, Offset base,
+                             TimestampMs cutoff) {
+  TRY_ASSIGN(const std::shared_ptr<File> log, open_segment_log(env.fs, place.dir, base));
   const auto newest = newest_of(env, place, base, log, cutoff);
-  if (!newest && newest.error().code != Errc::kUnsupported) return fail(newest.error());
-  if (newest && !*newest) return true;
-  if (newest && **newest >= TimestampMs(0)) return **newest < cutoff;
-  TRY_ASSIGN(const FileStat st, log->stat());
-  return st.modified < cutoff;
+  if (!newest || !*newest || !is_far_future(**newest, env.clock.now()) ||
+      place.config.retention_ms < 0)
+    return is_older(*log, newest, cutoff);
+  warn_if_expiry_is_held_up(env, place);
+  TRY_ASSIGN(const auto start, checkpoint_offset(env, kLogStartCheckpoint, place));
+  if (!start || *start <= base) return false;
+  TRY_ASSIGN(const WalkEnd end, end_of_segment(env, place, base));
+  TRY_ASSIGN(const Offset expired, end_of_expired(env, place, *start, end.next_offset, cutoff));
+  return expired >= end.next_offset && !end.bytes_left;
 }
 
 namespace {
@@ -86,13 +108,12 @@ namespace {
 Result<std::vector<Judged>> too_old(const LogEnv& env, const PartitionPlace& place,
                                     const PartitionFiles& files) {
   std::vector<Judged> out;
-  const std::int64_t ms = place.config.retention_ms;
-  const std::int64_t now = env.clock.now().value();
-  if (ms < 0 || now < ms) return out;
+  const auto cutoff = expiry_cutoff(env, place);
+  if (!cutoff) return out;
   for (std::size_t i = 0; i + 1 < files.segments.size(); ++i) {
     const Offset base = files.segments[i];
     TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, base));
-    TRY_ASSIGN(const bool older, segment_older(env, place, base, TimestampMs(now - ms)));
+    TRY_ASSIGN(const bool older, segment_expired(env, place, base, *cutoff));
     if (!older) break;
     out.push_back({base, log});
   }
@@ -182,7 +203,7 @@ Result<bool> active_segment_older(const LogEnv& env, const PartitionPlace& place
   if (log.size == 0) return false;
   // A timestamp in the future must not keep the segment from being offloaded.
   if (place.config.tier.uploads && log.modified < now - age_ms) return true;
-  return segment_older(env, place, files->segments.back(), now - age_ms);
+  return segment_expired(env, place, files->segments.back(), now - age_ms);
 }
 
 Result<void> end_if_expired(const LogEnv& env, const PartitionPlace& place) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "log/expiry.h"
 #include "log/remove_segments.h"
 #include "log/trim.h"
 
@@ -144,7 +145,7 @@ Result<Offset> expired_below_tiered(const LogEnv& env, const PartitionPlace& pla
     const RemoteSegment* const remote = view.remote_segment(bases[count]);
     TRY_ASSIGN(const bool old, remote != nullptr
                                    ? Result<bool>(remote->newest() < *cutoff)
-                                   : segment_older(env, place, bases[count], *cutoff));
+                                   : segment_expired(env, place, bases[count], *cutoff));
     if (!old) break;
   }
   while (count > 0 && bases[count] > agreed)

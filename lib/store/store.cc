@@ -13,6 +13,7 @@
 #include "log/retention.h"
 #include "store/gaps.h"
 #include "store/log_dir.h"
+#include "store/upkeep.h"
 
 namespace spool {
 
@@ -23,7 +24,7 @@ constexpr std::uint32_t kPrivateDirMode = 0700;
 constexpr std::int64_t kTieredSegmentBytesMin = std::int64_t{16} << 20;
 
 /// Only what is of our catalogue expires by itself.
-LogConfig log_config(const TopicConfig& c, bool ours) {
+LogConfig log_config(const TopicConfig& c, bool ours, bool served) {
   LogConfig out;
   out.segment_bytes = c.segment_bytes();
   out.segment_ms = c.roll_ms();
@@ -42,7 +43,7 @@ LogConfig log_config(const TopicConfig& c, bool ours) {
           std::clamp(out.tier.local_bytes / 4, kTieredSegmentBytesMin, out.segment_bytes);
   }
   if (!ours || !c.deletes()) return out;
-  out.retention_ms = c.retention_ms();
+  out.retention_ms = age_limit(c, served);
   out.retention_bytes = std::max<std::int64_t>(c.retention_bytes(), -1);
   out.segment_bytes = segment_bytes_for(out.segment_bytes, out.retention_bytes);
   out.segment_ms = segment_ms_for(out.segment_ms, out.retention_ms);
@@ -64,7 +65,7 @@ TopicInfo topic_info(const CatalogueEntry& e) {
 }
 
 std::int64_t segment_bytes_of(const TopicInfo& topic) {
-  return log_config(topic.config, topic.ours).segment_bytes;
+  return log_config(topic.config, topic.ours, topic.served).segment_bytes;
 }
 
 namespace {
@@ -342,7 +343,7 @@ PartitionPlace Store::place(const TopicInfo& topic, PartitionId partition) {
   p.topic_id = topic.id;
   p.ours = topic.ours;
   p.dense = topic.dense;
-  p.config = log_config(topic.config, topic.ours);
+  p.config = log_config(topic.config, topic.ours, topic.served);
   if (!topic.ours) return p;
   const auto now = [this, name = topic.name, id = *topic.id]() -> Result<CatalogueEntry> {
     TRY_ASSIGN(const auto catalogue, current_catalogue(env_));
@@ -366,7 +367,7 @@ PartitionPlace Store::place(const TopicInfo& topic, PartitionId partition) {
   if (!topic.served)
     p.config_now = [now]() -> Result<LogConfig> {
       TRY_ASSIGN(const CatalogueEntry entry, now());
-      return log_config(entry.config, true);
+      return log_config(entry.config, /*ours=*/true, /*served=*/false);
     };
   return p;
 }

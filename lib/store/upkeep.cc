@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "io/atomic_file.h"
+#include "log/expiry.h"
 #include "log/remove_segments.h"
 
 namespace spool {
@@ -26,6 +27,53 @@ CompactRules compact_rules(const TopicInfo& topic) {
   // What a copy goes on from (`replay --resume`) is the last batch of a producer.
   if (topic.ours) rules.producer_expiration_ms = -1;
   return rules;
+}
+
+std::int64_t age_limit(const TopicConfig& config, bool served) {
+  return config.deletes() && (served || config.is_set("retention.ms")) ? config.retention_ms() : -1;
+}
+
+bool lacks_age_limit(const TopicInfo& topic) {
+  return topic.ours && !topic.served && !topic.config.is_set("retention.ms") &&
+         topic.config.deletes();
+}
+
+std::string no_age_limit_warning(const std::string& topic) {
+  return fmt::format(
+      "warning: topic '{0}' has no retention.ms, so its records expire only while a broker runs, "
+      "by default after seven days; to choose: spool topics alter {0} -c retention.ms=7d (or -1)",
+      topic);
+}
+
+void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic,
+                               const std::function<void(const std::string&)>& notice) {
+  if (!notice || !lacks_age_limit(topic)) return;
+  const LogEnv& env = store.env();
+  {
+    const auto operation = env.locks.begin();
+    if (!operation) return;
+    std::string marker;
+    for (const PartitionId p : topic.partitions) {
+      const std::string dir = store.place(topic, p).dir;
+      if (env.fs.stat(join_path(dir, kWarnedFile))) return;
+      if (marker.empty() && env.fs.stat(dir)) marker = join_path(dir, kWarnedFile);
+    }
+    if (marker.empty()) return;  // the topic has no records yet
+    // A failure only repeats the warning.
+    (void)env.fs.open(marker, OpenMode::kCreate, env.file_mode);
+  }
+  notice(no_age_limit_warning(topic.name));
+}
+
+bool alter_applies_size(const TopicConfig& before, const TopicConfig& after) {
+  return after.deletes() && after.retention_bytes() >= 0 &&
+         after.retention_bytes() != before.retention_bytes();
+}
+
+PartitionPlace without_age_limit(PartitionPlace place) {
+  place.config_now = {};
+  place.config.retention_ms = -1;
+  return place;
 }
 
 bool retention_unknown(const TopicInfo& topic) {

@@ -13,6 +13,22 @@ namespace spool {
 
 [[nodiscard]] CompactRules compact_rules(const TopicInfo& topic);
 
+/// The retention.ms that applies, or -1. Without a broker only a limit stored on the topic counts,
+/// because the broker that created the topic may have had any default.
+[[nodiscard]] std::int64_t age_limit(const TopicConfig& config, bool served);
+
+/// Whether that rule takes Kafka's default of seven days from the topic.
+[[nodiscard]] bool lacks_age_limit(const TopicInfo& topic);
+[[nodiscard]] std::string no_age_limit_warning(const std::string& topic);
+/// Sends that warning to `notice`, if there is one, unless a broker runs or it was sent before.
+void warn_once_of_no_age_limit(Store& store, const TopicInfo& topic,
+                               const std::function<void(const std::string&)>& notice);
+
+/// Without a broker, a new retention.bytes applies at once, to without_age_limit() of each
+/// partition. An age limit does not, so that a mistyped one can be undone.
+[[nodiscard]] bool alter_applies_size(const TopicConfig& before, const TopicConfig& after);
+[[nodiscard]] PartitionPlace without_age_limit(PartitionPlace place);
+
 /// Whether nobody can tell when records of a broker's topic are too old: its configs do not say it,
 /// and what the broker itself was told is not known. Then they stay.
 [[nodiscard]] bool retention_unknown(const TopicInfo& topic);

@@ -1,6 +1,6 @@
 # The files of this folder itself are in directory/'s library, because libspool.so needs them.
 spool_library(spool_backend
-  SOURCES kafka/*.cc reassign/*.cc security/*.cc
+  SOURCES deletion/*.cc kafka/*.cc reassign/*.cc security/*.cc
   HOT kafka/kafka_fetcher.cc kafka/kafka_producer.cc
   USES_BACKEND FEWER_CHECKS
   PUBLIC spool_directory spool_rdkafka

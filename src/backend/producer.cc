@@ -64,11 +64,14 @@ void TopicProducer::warn_if_expired(TimestampMs timestamp) {
   const std::int64_t now = SystemClock().now().value();
   expired_before_ = TimestampMs(now - std::max(*retention_ms_, kFreshMs));
   if (timestamp >= expired_before_ || timestamp < TimestampMs(0)) return;
+  const std::string limit = human_seconds(*std::exchange(retention_ms_, std::nullopt) / 1000);
+  const std::string reason = info_.ours && !info_.config.is_set("retention.ms")
+                                 ? "no retention.ms, so a broker"
+                                 : fmt::format("a retention of {} and", limit);
   options_.notice(
-      fmt::format("warning: a record is {0} old, but topic '{1}' has a retention of {2} and may "
-                  "delete it at once; to keep it: spool topics alter {1} -c retention.ms=-1",
-                  human_seconds((now - timestamp.value()) / 1000), info_.name,
-                  human_seconds(*std::exchange(retention_ms_, std::nullopt) / 1000)));
+      fmt::format("warning: a record is {0} old, but topic '{1}' has {2} may delete it at once; to "
+                  "keep it: spool topics alter {1} -c retention.ms=-1",
+                  human_seconds((now - timestamp.value()) / 1000), info_.name, reason));
 }
 
 bool TopicProducer::fits_compressed(const ProducerRecord& record) const {

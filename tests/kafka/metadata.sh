@@ -47,7 +47,7 @@ head -c 6000 /dev/zero | tr '\0' x >long
 run spool -d "$logs" produce conf -p 0 <long
 expect_status 5
 run spool -d "$logs" topics trim conf -p 0 -o "$offset" -y
-expect_ok
+expect_plan
 expect_eq "conf 0 $offset" "$(spool -d "$logs" topics offsets conf -p 0 --at start)" 'the start'
 
 kafka_start --keep

@@ -10,8 +10,10 @@
 #include "log/check/leftovers.h"
 #include "log/checkpoint.h"
 #include "log/cursor.h"
+#include "log/cut_segment.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
+#include "log/record_stream.h"
 #include "log/remove_segments.h"
 #include "log/retention.h"
 #include "log/swap.h"
@@ -23,11 +25,29 @@ namespace {
 
 constexpr int kCompactAttempts = 5;
 
+/// By base offset: the segments of a prediction that a cut has yet to write.
+using PlannedPieces = std::map<Offset, SegmentPiece>;
+
+/// Whether min.compaction.lag.ms allows compacting the segment.
+Result<bool> past_min_lag(const LogEnv& env, const PartitionPlace& place, const CompactRules& rules,
+                          const PlannedPieces& pieces, Offset base) {
+  if (rules.min_lag_ms <= 0) return true;
+  const TimestampMs cutoff(env.clock.now().value() - rules.min_lag_ms + 1);
+  if (!pieces.contains(base)) return segment_older(env, place, base, cutoff);
+  const auto newest = pieces.at(base).newest;
+  return !newest || (*newest >= TimestampMs(0) && *newest < cutoff);
+}
+
 /// Sizes of the segments whose place in the list is in [from, to).
 Result<std::int64_t> bytes_of(const LogEnv& env, const PartitionPlace& place,
-                              const PartitionFiles& files, std::size_t from, std::size_t to) {
+                              const PartitionFiles& files, const PlannedPieces& pieces,
+                              std::size_t from, std::size_t to) {
   std::int64_t sum = 0;
   for (std::size_t i = from; i < to; ++i) {
+    if (pieces.contains(files.segments[i])) {
+      sum += pieces.at(files.segments[i]).bytes;
+      continue;
+    }
     TRY_ASSIGN(const FileStat log, stat_segment_log(env.fs, place.dir, files.segments[i]));
     sum += log.size;
   }
@@ -43,8 +63,12 @@ std::size_t segment_of(const PartitionFiles& files, Offset offset) {
 }
 
 /// Whether the first batch of a segment is older than `cutoff`.
-Result<bool> begins_before(const LogEnv& env, const PartitionPlace& place, Offset base,
-                           TimestampMs cutoff) {
+Result<bool> begins_before(const LogEnv& env, const PartitionPlace& place,
+                           const PlannedPieces& pieces, Offset base, TimestampMs cutoff) {
+  if (pieces.contains(base)) {
+    const TimestampMs time = pieces.at(base).first_batch_time;
+    return time > TimestampMs(0) && time < cutoff;
+  }
   TRY_ASSIGN(std::shared_ptr<File> log, open_segment_log(env.fs, place.dir, base));
   BatchReader reader(std::move(log), 0, kBatchHeaderBytes);
   TRY_ASSIGN(const BatchReader::Item item, reader.next());
@@ -52,12 +76,10 @@ Result<bool> begins_before(const LogEnv& env, const PartitionPlace& place, Offse
          reader.view().header.max_timestamp < cutoff;
 }
 
-}  // namespace
-
-Result<CompactPlan> plan_compaction(const LogEnv& env, const PartitionPlace& place,
-                                    const CompactRules& rules, Offset compacted_to) {
+Result<CompactPlan> plan_for_view(const LogEnv& env, const PartitionPlace& place,
+                                  const CompactRules& rules, PartitionView view,
+                                  const PlannedPieces& pieces, Offset compacted_to) {
   CompactPlan plan;
-  TRY_ASSIGN(PartitionView view, view_partition(env, place));
   plan.files = std::move(view.files);
   plan.log_start = plan.dirty_from = plan.upto = view.local_start;
   plan.log_end = view.log_end;
@@ -72,22 +94,50 @@ Result<CompactPlan> plan_compaction(const LogEnv& env, const PartitionPlace& pla
   const std::int64_t now = env.clock.now().value();
   const std::size_t dirty = segment_of(plan.files, plan.dirty_from);
   for (std::size_t i = dirty; rules.min_lag_ms > 0 && bases[i] < plan.upto; ++i) {
-    TRY_ASSIGN(const bool older,
-               segment_older(env, place, bases[i], TimestampMs(now - rules.min_lag_ms + 1)));
+    TRY_ASSIGN(const bool older, past_min_lag(env, place, rules, pieces, bases[i]));
     if (!older) plan.upto = bases[i];
   }
   plan.upto = std::max(plan.upto, plan.log_start);
   const auto end = static_cast<std::size_t>(
       std::lower_bound(bases.begin(), bases.end(), plan.upto) - bases.begin());
-  TRY_ASSIGN(plan.clean_bytes, bytes_of(env, place, plan.files, 0, std::min(dirty, end)));
+  TRY_ASSIGN(plan.clean_bytes, bytes_of(env, place, plan.files, pieces, 0, std::min(dirty, end)));
   if (plan.dirty_from >= plan.upto) return plan;
-  TRY_ASSIGN(plan.dirty_bytes, bytes_of(env, place, plan.files, std::min(dirty, end), end));
+  TRY_ASSIGN(plan.dirty_bytes, bytes_of(env, place, plan.files, pieces, std::min(dirty, end), end));
   if (now > rules.max_lag_ms)
     for (std::size_t i = dirty; i < end && !plan.lag_passed; ++i) {
       TRY_ASSIGN(plan.lag_passed,
-                 begins_before(env, place, bases[i], TimestampMs(now - rules.max_lag_ms)));
+                 begins_before(env, place, pieces, bases[i], TimestampMs(now - rules.max_lag_ms)));
     }
   return plan;
+}
+
+/// Makes `view` show the log as apply_deletion() up to `start` would leave it.
+Result<PlannedPieces> preview_deletion(const LogEnv& env, const PartitionPlace& place, Offset start,
+                                       PartitionView& view) {
+  view.log_start = view.local_start = std::max(start, view.local_start);
+  auto& bases = view.files.segments;
+  bases.erase(bases.begin(),
+              bases.begin() + static_cast<std::ptrdiff_t>(segment_of(view.files, view.log_start)));
+  PlannedPieces out;
+  TRY_ASSIGN(const auto cut, plan_cut(env, place, view.log_start));
+  if (!cut) return out;
+  TRY_ASSIGN(const auto pieces, plan_pieces(env, place, *cut, place.config.segment_bytes));
+  bases.erase(bases.begin());
+  if (bases.empty()) bases.push_back(view.log_end);
+  for (const SegmentPiece& piece : pieces) {
+    out.emplace(piece.base, piece);
+    bases.push_back(piece.base);
+  }
+  std::ranges::sort(bases);
+  return out;
+}
+
+}  // namespace
+
+Result<CompactPlan> plan_compaction(const LogEnv& env, const PartitionPlace& place,
+                                    const CompactRules& rules, Offset compacted_to) {
+  TRY_ASSIGN(PartitionView view, view_partition(env, place));
+  return plan_for_view(env, place, rules, std::move(view), {}, compacted_to);
 }
 
 namespace {
@@ -100,14 +150,19 @@ class Compaction {
       : env_(env), place_(place), rules_(rules), options_(options) {}
 
   [[nodiscard]] Result<Compacted> run();
+  [[nodiscard]] Result<Compacted> predict(Offset log_start);
 
  private:
+  [[nodiscard]] Result<OffsetSet> map_all_keys(CompactPlan plan, KeyMap& keys);
+  [[nodiscard]] CompactScope scope(const CompactPlan& plan, const KeyMap& keys, Offset mapped_to,
+                                   const std::map<std::int64_t, ProducerEntry>& producers) const;
   [[nodiscard]] Result<void> tidy();
   [[nodiscard]] Result<void> end_segment();
   /// One map of keys and what follows from it; nullopt when there was nothing to do.
   [[nodiscard]] Result<std::optional<Offset>> pass(const CompactPlan& plan);
   [[nodiscard]] Result<Offset> map_keys(const CompactPlan& plan, KeyMap& keys);
-  [[nodiscard]] Result<std::map<std::int64_t, ProducerEntry>> producers(const CompactPlan& plan);
+  [[nodiscard]] Result<std::map<std::int64_t, ProducerEntry>> producers(const PartitionFiles& files,
+                                                                        Offset from, Offset to);
   [[nodiscard]] Result<std::vector<std::vector<CompactSource>>> groups(const CompactPlan& plan,
                                                                        Offset mapped_to);
   [[nodiscard]] Result<void> replace(const std::vector<CompactSource>& sources,
@@ -122,6 +177,7 @@ class Compaction {
   const PartitionPlace& place_;
   const CompactRules& rules_;
   const CompactOptions& options_;
+  const TimestampMs began_ = env_.clock.now();
   Compacted result_;
   Offset unmapped_ = kOffsetMax;
   std::int64_t done_bytes_ = 0;
@@ -148,13 +204,9 @@ Result<void> Compaction::tidy() {
 Result<void> Compaction::end_segment() {
   TRY_ASSIGN(const PartitionFiles files, list_partition(env_.fs, place_.dir));
   if (files.segments.empty()) return {};
-  if (rules_.min_lag_ms > 0) {
-    const std::int64_t cutoff = env_.clock.now().value() - rules_.min_lag_ms + 1;
-    TRY_ASSIGN(const bool older,
-               segment_older(env_, place_, files.segments.back(), TimestampMs(cutoff)));
-    if (!older) return {};
-  }
-  Appender appender(env_, place_);
+  TRY_ASSIGN(const bool older, past_min_lag(env_, place_, rules_, {}, files.segments.back()));
+  if (!older) return {};
+  Appender appender(env_, without_retention(place_));
   return appender.end_segment();
 }
 
@@ -243,8 +295,9 @@ Result<Offset> Compaction::map_keys(const CompactPlan& plan, KeyMap& keys) {
 }
 
 /// Producers whose last batch stays.
-Result<std::map<std::int64_t, ProducerEntry>> Compaction::producers(const CompactPlan& plan) {
-  TRY_ASSIGN(const ProducerReplay replay, replay_producers(env_, place_, plan.files, plan.log_end));
+Result<std::map<std::int64_t, ProducerEntry>> Compaction::producers(const PartitionFiles& files,
+                                                                    Offset from, Offset to) {
+  TRY_ASSIGN(const ProducerReplay replay, replay_producers(env_, place_, files, to, from));
   auto out = replay.producers();
   const TimestampMs now = env_.clock.now();
   if (rules_.producer_expiration_ms >= 0)
@@ -280,6 +333,81 @@ Result<std::vector<std::vector<CompactSource>>> Compaction::groups(const Compact
   return out;
 }
 
+CompactScope Compaction::scope(const CompactPlan& plan, const KeyMap& keys, Offset mapped_to,
+                               const std::map<std::int64_t, ProducerEntry>& producers) const {
+  CompactScope out{.keys = keys,
+                   .mapped_to = mapped_to,
+                   .upto = plan.upto,
+                   .now = env_.clock.now(),
+                   .delete_retention_ms = rules_.delete_retention_ms,
+                   .producers = producers,
+                   .mapped_from = std::min(plan.dirty_from, plan.upto),
+                   .purge_below = rules_.purge_below.value_or(kOffsetMax),
+                   .log_start = plan.log_start};
+  // A run keeps the tombstones that it met first, however many passes it takes.
+  if (result_.passes > 1 && !options_.when_due)
+    out.horizon_max = rules_.delete_retention_ms == 0 ? began_ - 1 : began_;
+  return out;
+}
+
+/// Leaves the map of the last pass in `keys`, and returns what the earlier maps supersede.
+Result<OffsetSet> Compaction::map_all_keys(CompactPlan plan, KeyMap& keys) {
+  OffsetSet superseded;
+  for (;;) {
+    TRY_ASSIGN(const Offset mapped_to, map_keys(plan, keys));
+    if (mapped_to >= plan.upto || mapped_to <= plan.dirty_from) return superseded;
+    RecordStream stream(env_, place_, plan.files.segments.front(), {.read_committed = false});
+    while (stream.position() < mapped_to) {
+      if (stream.between_batches()) TRY(env_.go_on());
+      TRY_ASSIGN(const RecordStream::Step step, stream.next());
+      if (step != RecordStream::Step::kRecord) break;
+      const RecordView& record = stream.record();
+      if (record.key && keys.find(*record.key) > record.offset) superseded.insert(record.offset);
+    }
+    plan.dirty_from = mapped_to;
+  }
+}
+
+Result<Compacted> Compaction::predict(Offset log_start) {
+  TRY_ASSIGN(PartitionView view, view_partition(env_, place_));
+  if (view.files.segments.empty() || log_start >= view.log_end) return result_;
+  const PartitionFiles present = view.files;
+  TRY_ASSIGN(const PlannedPieces pieces, preview_deletion(env_, place_, log_start, view));
+  if (auto& bases = view.files.segments; options_.end_segment && bases.back() < view.log_end) {
+    TRY_ASSIGN(const bool rolls, past_min_lag(env_, place_, rules_, pieces, bases.back()));
+    if (rolls) bases.push_back(view.log_end);
+  }
+  TRY_ASSIGN(const CompactPlan plan,
+             plan_for_view(env_, place_, rules_, std::move(view), pieces, Offset(0)));
+  const auto& bases = plan.files.segments;
+  if (bases.size() < 2 || (options_.when_due && !plan.due(rules_))) return result_;
+
+  KeyMap keys(rules_.map_bytes, plan.upto - std::min(plan.dirty_from, plan.upto));
+  TRY_ASSIGN(const OffsetSet superseded, map_all_keys(plan, keys));
+  TRY_ASSIGN(const auto last_of_producers, producers(present, bases.front(), plan.log_end));
+  CompactScope all_passes = scope(plan, keys, plan.upto, last_of_producers);
+  all_passes.superseded = &superseded;
+  CompactFilter filter(env_, place_, all_passes);
+  const Offset end = *std::lower_bound(bases.begin(), bases.end() - 1, plan.upto);
+  Cursor cursor(env_, place_, bases.front());
+  while (cursor.next_offset() < end) {
+    TRY(env_.go_on());
+    TRY_ASSIGN(const Cursor::Step step, cursor.next());
+    if (step == Cursor::Step::kEnd || cursor.batch().header.base_offset >= end) break;
+    const auto verdict = filter.judge(cursor.batch());
+    if (!verdict && verdict.error().code == Errc::kCorrupt)
+      return content_error(cursor, verdict.error());
+    if (!verdict) return fail(verdict.error());
+    if (*verdict == CompactFilter::Verdict::kKeep) continue;
+    result_.bytes_before += cursor.batch().header.size();
+    if (*verdict == CompactFilter::Verdict::kReplace)
+      result_.bytes_after += std::ssize(filter.replacement());
+  }
+  result_.visible_removed = filter.visible_removed();
+  result_.keyless_removed = filter.keyless_removed();
+  return result_;
+}
+
 Result<std::optional<Offset>> Compaction::pass(const CompactPlan& plan) {
   const auto& bases = plan.files.segments;
   if (bases.size() < 2) return std::optional<Offset>();
@@ -289,15 +417,15 @@ Result<std::optional<Offset>> Compaction::pass(const CompactPlan& plan) {
   const Offset from = std::min(plan.dirty_from, plan.upto);
   KeyMap keys(rules_.map_bytes, plan.upto - from);
   TRY_ASSIGN(const Offset mapped_to, map_keys(plan, keys));
-  TRY_ASSIGN(const auto last_of_producers, producers(plan));
-  CompactFilter filter(env_, place_,
-                       {keys, mapped_to, plan.upto, env_.clock.now(), rules_.delete_retention_ms,
-                        last_of_producers, from, rules_.purge_below.value_or(kOffsetMax)});
+  TRY_ASSIGN(const auto last_of_producers, producers(plan.files, Offset(0), plan.log_end));
+  CompactFilter filter(env_, place_, scope(plan, keys, mapped_to, last_of_producers));
   TRY_ASSIGN(const auto all, groups(plan, mapped_to));
   const std::function<void(std::int64_t)> on_read = [this](std::int64_t n) { read(n); };
   for (const auto& sources : all) {
     SegmentCompaction segment(env_, place_, filter, on_read);
     const std::int64_t removed = filter.records_in() - filter.records_out();
+    const std::int64_t visible = filter.visible_removed();
+    const std::int64_t keyless = filter.keyless_removed();
     TRY_ASSIGN(const bool changed, segment.run(sources));
     if (!changed) continue;
     TRY(replace(sources, segment));
@@ -307,6 +435,8 @@ Result<std::optional<Offset>> Compaction::pass(const CompactPlan& plan) {
       result_.bytes_before += s.log.size;
     result_.bytes_after += segment.bytes_out();
     result_.records_removed += filter.records_in() - filter.records_out() - removed;
+    result_.visible_removed += filter.visible_removed() - visible;
+    result_.keyless_removed += filter.keyless_removed() - keyless;
   }
   result_.reached = mapped_to;
   result_.purge_wanted = std::max(result_.purge_wanted, filter.purge_wanted());
@@ -352,6 +482,17 @@ Result<void> Compaction::note_progress(Offset dirty_from) {
 Result<Compacted> compact(const LogEnv& env, const PartitionPlace& place, const CompactRules& rules,
                           const CompactOptions& options) {
   return Compaction(env, place, rules, options).run();
+}
+
+Result<Compacted> predict_compaction(const LogEnv& env, const PartitionPlace& place,
+                                     const CompactRules& rules, const CompactOptions& options,
+                                     Offset log_start) {
+  for (int attempt = 1;; ++attempt) {
+    auto result = Compaction(env, place, rules, options).predict(log_start);
+    // Another process may delete or replace a segment at any time.
+    if (result || result.error().code != Errc::kNotFound || attempt == kCompactAttempts)
+      return result;
+  }
 }
 
 }  // namespace spool

@@ -70,7 +70,9 @@ struct Compacted {
   std::int64_t bytes_before = 0;
   std::int64_t bytes_after = 0;
   std::int64_t records_removed = 0;
-  Offset reached{0};       ///< no aborted record is left below it
+  std::int64_t visible_removed = 0;  ///< of those, the ones that a consumer saw
+  std::int64_t keyless_removed = 0;  ///< of the visible ones
+  Offset reached{0};                 ///< no aborted record is left below it
   Offset purge_wanted{0};  ///< after the last expired tombstone or marker that had to stay
 };
 
@@ -88,5 +90,12 @@ struct CompactOptions {
 /// Errc::kCancelled when the environment's `stop` says so.
 [[nodiscard]] Result<Compacted> compact(const LogEnv& env, const PartitionPlace& place,
                                         const CompactRules& rules, const CompactOptions& options);
+
+/// The bytes and the visible and keyless records of compact(), after apply_deletion() up to
+/// `log_start`. The bytes can differ a little where a compressed batch gets a delete horizon, or
+/// the keys need several passes. Takes no lock, writes nothing.
+[[nodiscard]] Result<Compacted> predict_compaction(const LogEnv& env, const PartitionPlace& place,
+                                                   const CompactRules& rules,
+                                                   const CompactOptions& options, Offset log_start);
 
 }  // namespace spool

@@ -47,7 +47,7 @@ bool CompactFilter::holds_state(const BatchHeader& h) const {
 
 /// Whether the tombstones of the batch, or its marker, may go now.
 bool CompactFilter::may_purge(const BatchHeader& h) {
-  if (!has_horizon(h) || scope_.now < h.base_timestamp) return false;
+  if (!has_horizon(h) || std::min(scope_.now, scope_.horizon_max) < h.base_timestamp) return false;
   if (h.next_offset() <= scope_.purge_below) return true;
   purge_wanted_ = h.next_offset();
   return false;
@@ -56,6 +56,7 @@ bool CompactFilter::may_purge(const BatchHeader& h) {
 bool CompactFilter::survives(const BatchHeader& h, const RecordView& r) {
   if (h.control() || r.offset >= scope_.mapped_to) return true;
   if (!r.key) return false;
+  if (scope_.superseded != nullptr && scope_.superseded->contains(r.offset)) return false;
   if (const auto newest = scope_.keys.find(*r.key); newest && *newest > r.offset) return false;
   return r.value || !may_purge(h);
 }
@@ -94,6 +95,10 @@ Result<CompactFilter::Verdict> CompactFilter::judge_records(const BatchView& bat
   while (const RecordView* r = records.next()) {
     const bool stays = survives(h, *r);
     stays_.push_back(stays);
+    if (!stays && r->offset >= scope_.log_start) {
+      ++visible_removed_;
+      if (!r->key) ++keyless_removed_;
+    }
     if (!stays) continue;
     ++left;
     tombstones = tombstones || !r->value;

@@ -10,6 +10,7 @@
 /// - A batch that a producer's state rests on stays without records: its last one, or where it has
 ///   none its last marker. So does the last batch below the point up to which the log is compacted.
 
+#include <bitset>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -24,6 +25,23 @@
 
 namespace spool {
 
+/// A sparse set with one bit for each offset.
+class OffsetSet {
+ public:
+  void insert(Offset offset) { blocks_[block_of(offset)].set(bit_of(offset)); }
+  [[nodiscard]] bool contains(Offset offset) const {
+    const auto block = blocks_.find(block_of(offset));
+    return block != blocks_.end() && block->second.test(bit_of(offset));
+  }
+
+ private:
+  static constexpr std::size_t kBits = 2048;
+  static std::size_t block_of(Offset o) { return static_cast<std::size_t>(o.value()) / kBits; }
+  static std::size_t bit_of(Offset o) { return static_cast<std::size_t>(o.value()) % kBits; }
+
+  std::map<std::size_t, std::bitset<kBits>> blocks_;
+};
+
 struct CompactScope {
   const KeyMap& keys;
   Offset mapped_to;  ///< the map has all keys of offsets below it
@@ -33,6 +51,9 @@ struct CompactScope {
   const std::map<std::int64_t, ProducerEntry>& producers;  ///< those whose state still counts
   Offset mapped_from{0};            ///< the checkpoint says that earlier runs mapped all below it
   Offset purge_below = kOffsetMax;  ///< tombstones and markers from here on stay
+  Offset log_start{0};              ///< records below it are deleted already, and are not counted
+  TimestampMs horizon_max{INT64_MAX};     ///< a later delete horizon counts as not reached
+  const OffsetSet* superseded = nullptr;  ///< for a prediction: what earlier passes would remove
 };
 
 /// For the batches of a log in order. Not thread-safe.
@@ -49,6 +70,9 @@ class CompactFilter {
 
   [[nodiscard]] std::int64_t records_in() const { return records_in_; }
   [[nodiscard]] std::int64_t records_out() const { return records_out_; }
+  /// Of the removed records, those that a consumer saw, and of these, those without a key.
+  [[nodiscard]] std::int64_t visible_removed() const { return visible_removed_; }
+  [[nodiscard]] std::int64_t keyless_removed() const { return keyless_removed_; }
   /// After the last tombstone or marker that only `purge_below` has kept.
   [[nodiscard]] Offset purge_wanted() const { return purge_wanted_; }
   /// The first tombstone below `mapped_from` that no run has met, so that the checkpoint is wrong.
@@ -78,6 +102,8 @@ class CompactFilter {
   std::optional<Offset> first_unmapped_;
   std::int64_t records_in_ = 0;
   std::int64_t records_out_ = 0;
+  std::int64_t visible_removed_ = 0;
+  std::int64_t keyless_removed_ = 0;
 };
 
 }  // namespace spool

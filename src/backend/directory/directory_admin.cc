@@ -139,9 +139,10 @@ Result<TopicInfo> DirectoryAdmin::alter_topic(TopicInfo topic, const TopicChange
   if (topic.config.remote_storage() && !after.config.remote_storage())
     for (const PartitionId p : after.partitions)
       TRY(delete_objects(store_, store_.place(after, p)));
-  if (after.config.retention_bytes() == topic.config.retention_bytes()) return after;
+  if (!alter_applies_size(topic.config, after.config)) return after;
   for (const PartitionId p : after.partitions) {
-    const auto freed = apply_retention(store_.env(), store_.place(after, p));
+    const auto freed = apply_retention(store_.env(), without_age_limit(store_.place(after, p)),
+                                       RetentionReach::kCutBySize);
     if (freed) continue;
     if (freed.error().code == Errc::kServed) break;  // the broker applies it
     return fail(freed.error().code,
@@ -189,10 +190,13 @@ Result<std::map<TopicPartition, Offset>> DirectoryAdmin::offsets_for_time(
 Result<PerPartition<TrimResult>> DirectoryAdmin::delete_records(
     const TopicInfo& topic, const std::map<PartitionId, Offset>& before, TrimBelowStart below,
     bool validate_only) {
+  // A broker deletes whole segments only.
+  const bool served = client::is_served(store_.env().fs, store_.root()).value_or(false);
+  const auto plan = served ? plan_trim : plan_deletion;
   PerPartition<TrimResult> out;
   for (const auto& [p, offset] : before) {
     const PartitionPlace place = store_.place(topic, p);
-    auto trimmed = validate_only ? plan_trim(store_.env(), place, offset, below)
+    auto trimmed = validate_only ? plan(store_.env(), place, offset, below)
                                  : changes_.trim(place, offset, below);
     if (trimmed && !validate_only && has_objects(store_, topic))
       if (const auto deleted = delete_objects(store_, place); !deleted)

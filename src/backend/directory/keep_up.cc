@@ -1,8 +1,9 @@
 #include "backend/directory/keep_up.h"
 
 #include "log/appender.h"
-#include "log/cap_size.h"
+#include "log/cut_segment.h"
 #include "log/remove_segments.h"
+#include "log/tiered_retention.h"
 #include "store/gaps.h"
 #include "tier/offload.h"
 #include "tier/owner.h"
@@ -10,41 +11,75 @@
 namespace spool {
 namespace {
 
-Result<KeptUp> apply_configs(const LogEnv& env, const TopicInfo& topic, const PartitionPlace& place,
-                             CompactOptions options) {
-  KeptUp out;
-  // Of a broker's log, remove and compact only what the broker itself would.
-  options.end_segment = topic.ours && !options.when_due;
-  TRY_ASSIGN(out.expired, apply_retention(env, place));
+/// Producers start the runs with `when_due`, and routine retention scans no records.
+RetentionReach reach_of(const CompactOptions& options) {
+  return options.when_due ? RetentionReach::kCutBySize : RetentionReach::kCutBySizeAndAge;
+}
+
+/// Of a broker's log, compact only what the broker itself would.
+bool rolls_first(const TopicInfo& topic, const CompactOptions& options) {
+  return topic.ours && !options.when_due;
+}
+
+/// Rolls an idle segment for its upload, and deletes local copies by local.retention.*.
+Result<void> expire_local_copies(const LogEnv& env, const PartitionPlace& place) {
+  TRY_ASSIGN(const bool tiered, has_remote_tier(env, place));
+  if (!tiered) return {};
+  // First, because on a full disk a segment cannot roll until older ones have made room.
+  TRY(expire(env, without_retention(place)));
+  return place.ours ? end_if_expired(env, place) : Result<void>();
+}
+
+Result<Compacted> apply_configs(const LogEnv& env, const TopicInfo& topic,
+                                const PartitionPlace& place, CompactOptions options,
+                                const RetentionObserver& observer) {
+  Compacted out;
+  options.end_segment = rolls_first(topic, options);
+  TRY(apply_retention(env, place, reach_of(options), observer));
   if (topic.ours && topic.config.uses_store()) {
     TRY(tier::offload_partition(env, place, {.unless_queued = options.when_due}));
     TRY(leave_upkeep_failure(env, place, {}));
     TRY(tier::purge_deleted(env));
   }
   if (!topic.config.compacts()) return out;
-  TRY_ASSIGN(out.compacted, compact(env, place, compact_rules(topic), options));
-  if (topic.ours && (out.compacted.passes > 0 || !options.when_due))
+  TRY_ASSIGN(out, compact(env, place, compact_rules(topic), options));
+  if (topic.ours && (out.passes > 0 || !options.when_due))
     TRY(leave_upkeep_failure(env, place, {}));
   return out;
 }
 
 }  // namespace
 
-Result<Expired> apply_retention(const LogEnv& env, const PartitionPlace& place) {
-  // On a full disk a segment cannot end until older ones have made room.
-  const auto ended = place.ours ? end_if_expired(env, place) : Result<void>();
-  if (!ended && ended.error().code != Errc::kNoSpace) return fail(ended.error());
-  TRY_ASSIGN(const Expired whole, expire(env, place));
-  TRY_ASSIGN(const Expired cut, cap_size(env, place));
-  if (!ended && whole.segments + cut.segments == 0) return fail(ended.error());
-  if (!ended) return apply_retention(env, place);
-  return Expired{whole.segments + cut.segments, whole.bytes + cut.bytes};
+Result<void> apply_retention(const LogEnv& env, const PartitionPlace& place, RetentionReach reach,
+                             const RetentionObserver& observer) {
+  // Fails if a broker owns the directory.
+  if (place.config.retention_ms >= 0 || place.config.retention_bytes >= 0) TRY(env.locks.begin());
+  TRY_ASSIGN(const TrimResult plan, plan_retention(env, place, reach));
+  if (observer.planned) TRY(observer.planned(plan));
+  if (plan.new_start > plan.old_start || plan.bytes > 0) {
+    TRY_ASSIGN(const AppliedDeletion applied,
+               apply_deletion(env, place, plan.new_start, TrimBelowStart::kNothing));
+    if (observer.applied) observer.applied(applied.done);
+    if (applied.not_freed) return fail(*applied.not_freed);
+  }
+  return expire_local_copies(env, place);
 }
 
-Result<KeptUp> keep_up(Store& store, const TopicInfo& topic, PartitionId partition,
-                       CompactOptions options) {
+Result<Compacted> predict_upkeep(Store& store, const TopicInfo& topic, PartitionId partition,
+                                 CompactOptions options, const RetentionObserver& observer) {
   const PartitionPlace place = upkeep_place(store, topic, partition);
-  auto done = apply_configs(store.env(), topic, place, std::move(options));
+  options.end_segment = rolls_first(topic, options);
+  TRY_ASSIGN(const TrimResult plan, plan_retention(store.env(), place, reach_of(options)));
+  if (observer.planned) TRY(observer.planned(plan));
+  if (observer.applied) observer.applied(plan);
+  if (!topic.config.compacts()) return Compacted();
+  return predict_compaction(store.env(), place, compact_rules(topic), options, plan.new_start);
+}
+
+Result<Compacted> keep_up(Store& store, const TopicInfo& topic, PartitionId partition,
+                          CompactOptions options, const RetentionObserver& observer) {
+  const PartitionPlace place = upkeep_place(store, topic, partition);
+  auto done = apply_configs(store.env(), topic, place, std::move(options), observer);
   if (done || done.error().code != Errc::kCancelled)
     (void)unlink_if_there(store.env().fs, join_path(place.dir, kUpkeepDueFile));
   if (done || !topic.ours) return done;

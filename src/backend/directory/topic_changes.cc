@@ -6,6 +6,7 @@
 
 #include "kafka/messages/configs.h"
 #include "kafka/messages/topics.h"
+#include "log/deletion.h"
 
 namespace spool::client {
 
@@ -182,13 +183,19 @@ Result<void> TopicChanges::ask_remove(Connection& server, const TopicInfo& topic
 
 Result<TrimResult> TopicChanges::trim(const PartitionPlace& place, Offset target,
                                       TrimBelowStart below) {
-  return by_owner([&] { return trim_partition(store_.env(), place, target, below); },
-                  [&](Connection& server) -> Result<TrimResult> {
-                    TRY_ASSIGN(TrimResult plan, plan_trim(store_.env(), place, target, below));
-                    if (plan.new_start == plan.old_start) return plan;
-                    TRY_ASSIGN(plan.new_start, ask_trim(server, place, plan.new_start));
-                    return plan;
-                  });
+  const auto here = [&]() -> Result<TrimResult> {
+    TRY_ASSIGN(const AppliedDeletion applied, apply_deletion(store_.env(), place, target, below));
+    if (applied.not_freed)
+      store_.env().notice("warning: the records are deleted, but not all their space is freed: " +
+                          applied.not_freed->message());
+    return applied.done;
+  };
+  return by_owner(here, [&](Connection& server) -> Result<TrimResult> {
+    TRY_ASSIGN(TrimResult plan, plan_trim(store_.env(), place, target, below));
+    if (plan.new_start == plan.old_start) return plan;
+    TRY_ASSIGN(plan.new_start, ask_trim(server, place, plan.new_start));
+    return plan;
+  });
 }
 
 Result<std::string> TopicChanges::tier(const std::function<Result<std::string>()>& here,

@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "log/deletion.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
-#include "log/trim.h"
 #include "store/reserve.h"
 
 namespace spool::broker {
@@ -480,7 +480,7 @@ Result<Offset> Partition::trim(std::optional<Offset> target) {
     place = place_;
   }
   // On a full disk it may fail after it has deleted segments.
-  const auto done = trim_partition(env_, place, *target, TrimBelowStart::kNothing);
+  const auto done = trim_making_room(env_, place, *target, TrimBelowStart::kNothing);
   const Result<Offset> start = trimmed();
   if (listeners_.inform && done && done->new_start > done->old_start)
     listeners_.inform(fmt::format("{}: deleted offsets {} to {}, {} bytes", place.name(),

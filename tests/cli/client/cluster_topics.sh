@@ -43,7 +43,7 @@ spool topics create b -d "$D"
 seq 3 | spool produce a -p 2 -d "$D"
 run spool topics trim b a -o end -p 2 -y -b "$b"
 expect_status 1
-expect_err "spool: topic 'b' has no partition 2; it has 1\n"
+expect_err "spool: topic 'b' has no partition 2; it has 1\nspool: a-2: deleted 3 records before offset 3\n"
 expect_eq 'a 2 3' "$(spool topics offsets a --at start -p 2 -d "$D")" 'the start of a'
 run spool topics trim b -o end -p 2 -y -b "$b"
 expect_status 3

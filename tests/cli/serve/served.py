@@ -67,7 +67,7 @@ SAME = [
     (0, "replay b --to-topic resumed --speed max --resume RESUME -c 1000", b""),
     (0, "replay b --to-topic resumed --speed max --resume RESUME", b""),
     (0, "consume resumed -F %p/%o/%v\\n", b""),
-    (0, "topics alter b -p 5 -c retention.ms=1000000 --dry-run", b""),
+    (0, "topics alter b -p 5 -c retention.ms=1000000 --dry-run -q", b""),
     (0, "topics alter b -p 5 -c segment.bytes=2000000", b""),
     (2, "topics alter b -p 4", b""),
     (3, "topics alter missing -p 4", b""),

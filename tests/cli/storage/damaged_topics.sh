@@ -47,7 +47,7 @@ expect_ok
 expect_out 'b\n'
 printf 'c\n' | spool produce events -p 2
 run spool topics alter events -c retention.ms=3600000
-expect_ok
+expect_plan
 run spool topics verify
 expect_status 0
 run spool topics repair -y

@@ -29,7 +29,7 @@ fill t
 before=$(used)
 end=$(end_of t)
 run spool topics trim t -o -1000 -y
-expect_ok
+expect_plan
 [ "$(used)" -lt "$((before / 2))" ] || fail 'no space was freed'
 expect_eq 1000 "$(records t)" 'records that are left'
 rm "$D/spool.ballast"
@@ -38,7 +38,7 @@ rm "$D/spool.ballast"
 fill t
 end=$(end_of t)
 run spool topics trim t -o end -y
-expect_ok
+expect_plan
 expect_eq 0 "$(records t)" 'records that are left'
 rm "$D/spool.ballast"
 run spool produce t --value after --report
@@ -48,10 +48,27 @@ expect_out "0 $end\n"
 seq 1 200000 | spool produce one
 cat /dev/zero >"$D/spool.ballast" 2>cat.err || true
 run spool topics trim one -o end -y
-expect_ok
+expect_plan
 expect_eq 200000 "$(end_of one)" 'the end stays'
 expect_eq 0 "$(records one)" 'records that are left'
 rm "$D/spool.ballast"
+
+# Within the only segment: little stays, most stays, or too little goes to free any space.
+for keep in 1000 60000 79990; do
+	seq -f '%0100g' 80000 | spool produce part
+	cat /dev/zero >"$D/spool.ballast" 2>cat.err || true
+	spool topics trim part -o -$keep --dry-run 2>&1 >/dev/null | sed 's/would delete/deleted/; s/free/freed/' >plan
+	run spool topics trim part -o -$keep -y
+	expect_plan
+	cmp plan err
+	[ "$(cat "$D"/part-0/*.log | wc -c)" -lt $((keep * 110 + 1100000)) ] || fail 'no space was freed'
+	spool topics verify part >findings
+	rm "$D/spool.ballast"
+	seq -f '%0100g' 80001 80001 | spool produce part
+	spool consume part >left
+	seq -f '%0100g' $((80001 - keep)) 80001 | cmp - left
+	spool topics delete part -y
+done
 
 # delete.
 fill t
@@ -80,7 +97,12 @@ eventually 30 grep -q BROKERS address
 echo small | spool produce small
 run spool consume small
 expect_out 'small\n'
+echo last | spool produce small
 cat /dev/zero >"$D/spool.ballast" 2>cat.err || true
+run spool topics trim small -o -1 -y
+expect_plan
+expect_eq last "$(spool consume small)"
+cat /dev/zero >>"$D/spool.ballast" 2>cat.err || true
 run spool topics delete small -y
 expect_ok
 run spool topics list

@@ -21,7 +21,7 @@ capped() {
 
 seq -f '%0100g' 90000 | spool produce t --batch-bytes 16k
 run spool topics alter t -c retention.bytes=2MB
-expect_ok
+expect_plan
 capped t 90000
 expect_eq 2000000 "$(spool topics describe t | sed -n 's/.*retention.bytes=\([0-9]*\).*/\1/p')"
 seq -f '%0100g' 90001 95000 | spool produce t
@@ -31,7 +31,7 @@ spool topics delete t -y
 seq -f '%0100g' 100000 | spool produce full --batch-bytes 16k
 ! cat /dev/zero >small/filler 2>err || fail "the disk did not fill"
 run spool topics alter full -c retention.bytes=2MiB
-expect_ok
+expect_plan
 capped full 100000
 spool produce full --value more
 

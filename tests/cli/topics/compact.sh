@@ -5,10 +5,10 @@
 
 printf 'a:1\nb:1\na:2\n' | spool produce t -K: --config-topic cleanup.policy=compact
 run spool topics compact t --dry-run --format csv
-expect_ok
+expect_plan
 expect_out 'topic,partition,start_offset,dirty_from,dirty_to,end_offset,clean_bytes,dirty_bytes,dirty_percent\nt,0,0,0,0,3,0,0,0\n'
 run spool topics compact t
-expect_ok
+expect_plan
 expect_out ''
 run spool consume t -F '%o %k %v\n'
 expect_out '1 b 1\n2 a 2\n'
@@ -68,7 +68,7 @@ for ms in 10 20 40 60 100 150; do
 	lines left 5000 || fail "$(wc -l <left) keys are left after a kill"
 done
 run spool topics compact many
-expect_ok
+expect_plan
 spool consume many -F '%k %v\n' | sort >left
 seq 195001 200000 | awk '{ print "k" $1 % 5000, $1 }' | sort | cmp - left || fail 'other survivors'
 find "$SPOOL_DIR/many-0" -name '*.cleaned' -o -name '*.swap' -o -name '*.deleted' | grep . &&
@@ -88,7 +88,7 @@ spool consume data -g gone -c 1 >/dev/null
 spool groups delete gone
 spool groups describe --format csv >before
 run spool topics compact __consumer_offsets
-expect_ok
+expect_plan
 spool groups describe --format csv | cmp - before || fail 'other groups after the compaction'
 rm -f "$SPOOL_DIR/spool.offsets"
 spool groups describe --format csv | cmp - before || fail 'other groups without spool.offsets'

@@ -67,15 +67,15 @@ expect_status 2
 run spool topics trim t -o 0:100 -y
 expect_status 2
 run spool topics trim t -p 0 -o 100 --dry-run --format tsv
-expect_ok
+expect_plan
 expect_eq 0 "$(field t 0 start_offset)" 'after --dry-run'
 run spool topics trim t -p 0 -o 100 -y
-expect_ok
+expect_plan
 expect_out ''
 expect_eq 101 "$(spool consume t -p 0 -c 1)" 'the first record'
 run spool topics trim t -o 200 -y
 expect_status 1
-expect_err 'spool: t-1: offset 200 is out of range: the log spans offsets 0 to 10\nspool: t-2: offset 200 is out of range: the log spans offsets 0 to 0\n'
+expect_err 'spool: t-1: offset 200 is out of range: the log spans offsets 0 to 10\nspool: t-2: offset 200 is out of range: the log spans offsets 0 to 0\nspool: t-0: deleted 100 records before offset 200 and freed 0 bytes, because later records share the segment\n'
 expect_eq 200 "$(field t 0 start_offset)" 'the others are trimmed'
 run spool topics trim t -p 0 -o 199 -y
 expect_status 1
@@ -83,16 +83,16 @@ expect_err_has '200 to 600000'
 before=$(field t 0 bytes)
 run env TZ=EST5 spool topics trim t -p 0,1 -o @2026-01-02T12:00:00Z -y
 expect_status 0
-expect_err 'spool: the trim time is 2026-01-02 12:00:00.000 UTC (local time 2026-01-02 07:00:00.000 -0500 EST)\n'
+expect_err_has 'spool: the trim time is 2026-01-02 12:00:00.000 UTC (local time 2026-01-02 07:00:00.000 -0500 EST)'
 expect_eq 300000 "$(field t 0 start_offset)" 'trimmed to a time'
 expect_eq 10 "$(field t 1 start_offset)" 'all of it is older'
 [ "$(field t 0 bytes)" -lt "$before" ] || fail 'no space was freed'
 expect_eq 300001 "$(spool consume t -p 0 -c 1)" 'the first record'
 run spool topics trim t -p 0 -o -10 -y
-expect_ok
+expect_plan
 expect_eq 10 "$(records t)" 'the last ten'
 run spool topics trim t -o end -y
-expect_ok
+expect_plan
 expect_eq 0 "$(records t)" records
 expect_eq 0 "$(field t 0 bytes)" bytes
 run spool produce t -p 0 --value next --report
@@ -105,12 +105,13 @@ run spool topics create c -c cleanup.policy=compact
 run spool topics trim c -o end -y
 expect_status 4
 
-# Space is freed by the segment.
+# Part of a segment is freed too.
 seq -f '%0100g' 1 20000 | spool produce big
 run spool topics trim big -o -1000 -y
 expect_status 0
 expect_out ''
-expect_err 'spool: big-0: starts at 19000 now; no disk space was freed yet, because the deleted records share a segment with later ones\n'
+expect_err_has 'big-0: deleted 19000 records before offset 19000'
+[ "$(field big 0 bytes)" -lt 1200000 ] || fail 'no space was freed'
 run spool topics delete big -y
 expect_ok
 
@@ -124,7 +125,7 @@ reader=$pid
 exec 4<slow 5>&-
 dd bs=101 count=1 <&4 >first 2>dd.err
 run spool topics trim gone -o -10 -y
-expect_ok
+expect_plan
 cat <&4 >rest
 exec 4<&-
 finish "$reader" 20

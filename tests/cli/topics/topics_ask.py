@@ -63,7 +63,7 @@ def main():
             expect("topics", "t\n", spool("topics", "list"))
         status, shown, asked = on_terminal(b"y\n", "topics", "trim", "t", "-o", "2")
         expect("trim", (0, True), (status, asked))
-        expect("trim names it", True, "remove 2 offsets of 1 partition" in shown)
+        expect("trim names it", True, "remove 2 records of 1 partition" in shown)
         expect("left", "c\n", spool("consume", "t"))
         status, shown, asked = on_terminal(b"yes\n", "topics", "delete", "t")
         expect("delete", (0, True), (status, asked))

@@ -107,7 +107,7 @@ expect_eq 4 "$(records dated)" records
 run spool topics create kept -c retention.ms=7d -c segment.bytes=64M -c retention.bytes=-1
 expect_ok
 run spool topics alter kept -c retention.bytes=10G
-expect_ok
+expect_plan
 run spool topics describe kept --format jsonl
 expect_ok
 grep -qF 'retention.bytes=10737418240,retention.ms=604800000,segment.bytes=67108864' out ||
@@ -125,7 +125,7 @@ spool consume --help >reading
 spool help >out && cmp program out
 spool help consume >out && cmp reading out
 run spool topics trim --help
-expect_ok
+expect_plan
 grep -q '^usage: spool topics trim T \[OPTIONS\]$' out || fail 'no usage of trim'
 grep -q '^  -o, --offset ' out || fail 'trim lacks --offset'
 ! grep -q -e '--replication-factor' out || fail 'trim has options of create'

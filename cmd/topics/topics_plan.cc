@@ -1,0 +1,64 @@
+#include "topics/topics_plan.h"
+
+#include <fmt/format.h>
+
+namespace spool {
+
+std::string records_text(const RecordCount& records) {
+  return fmt::format("{}{} record{}", records.exact ? "" : "at most ", records.value,
+                     records.value == 1 ? "" : "s");
+}
+
+std::string records_text(const Compacted& compacted) {
+  std::string text = records_text(RecordCount{compacted.visible_removed});
+  if (compacted.keyless_removed > 0)
+    text += fmt::format(" ({} without a key)", compacted.keyless_removed);
+  return text;
+}
+
+Cell records_cell(const RecordCount& records) {
+  return records.exact ? Cell(records.value) : Cell(std::monostate());
+}
+
+bool prints_json(const TopicsCall& call) {
+  return call.args.has("dry-run") &&
+         (call.format == TableFormat::kJson || call.format == TableFormat::kJsonLines);
+}
+
+bool shows_counts(const TopicsCall& call) {
+  return !call.common.quiet || prints_json(call);
+}
+
+RecordCount records_deleted(RecordCount planned, const TrimResult& plan, const TrimResult& done) {
+  if (done.old_start != plan.old_start || done.new_start != plan.new_start) planned.exact = false;
+  planned.add_unread(done.new_start - plan.new_start);
+  return planned;
+}
+
+void report_deletion(const TopicsCall& call, const TopicPartition& at, const TrimResult& range,
+                     const RecordCount& records) {
+  const bool changes = range.new_start > range.old_start || range.bytes > 0;
+  if (call.common.quiet || (!changes && !call.common.verbose)) return;
+  const bool dry_run = call.args.has("dry-run");
+  std::string text = fmt::format("{}-{}: {} {} before offset {}", at.topic, at.partition.value(),
+                                 dry_run ? "would delete" : "deleted", records_text(records),
+                                 range.new_start.value());
+  if (!call.endpoint.cluster) {
+    text += fmt::format(" and {} {} bytes", dry_run ? "free" : "freed", range.bytes);
+    if (changes && range.bytes == 0) text += ", because later records share the segment";
+  }
+  say(text);
+}
+
+void report_compaction(const TopicsCall& call, const TopicPartition& at,
+                       const Compacted& compacted) {
+  // Noting when a tombstone expires makes its batch a little larger.
+  const auto bytes = std::max<std::int64_t>(compacted.bytes_before - compacted.bytes_after, 0);
+  if (call.common.quiet || (compacted.visible_removed == 0 && bytes == 0)) return;
+  const bool dry_run = call.args.has("dry-run");
+  say(fmt::format("{}-{}: compaction {} {} and {} {} bytes", at.topic, at.partition.value(),
+                  dry_run ? "would delete" : "deleted", records_text(compacted),
+                  dry_run ? "free" : "freed", bytes));
+}
+
+}  // namespace spool

@@ -1,0 +1,87 @@
+#include "backend/deletion/broker_defaults.h"
+
+#include "backend/directory/local_server.h"
+#include "backend/directory/server_options.h"
+#include "backend/kafka/kafka_backend.h"
+#include "base/text_file.h"
+#include "client/cluster/admin_channel.h"
+#include "kafka/errors.h"
+#include "kafka/messages/configs.h"
+#include "kafka/messages/metadata.h"
+#include "store/store.h"
+
+namespace spool {
+namespace {
+
+/// log.retention.minutes or log.retention.hours in a broker's own configs, in milliseconds.
+std::optional<std::int64_t> coarse_retention_ms(const kafka::DescribeConfigsResponse& reply) {
+  for (const auto& [name, unit_ms] : {std::pair("log.retention.minutes", std::int64_t{60'000}),
+                                      std::pair("log.retention.hours", std::int64_t{3'600'000})})
+    for (const auto& result : reply.results)
+      for (const auto& config : result.configs)
+        if (std::int32_t n = 0; config.name == name && config.value && number(*config.value, n))
+          return n < 0 ? -1 : n * unit_ms;
+  return std::nullopt;
+}
+
+/// `call(request, response)` returns a response of that type, valid until the next call.
+Result<std::optional<TopicConfig>> ask_defaults(const std::string& topic, const auto& call) {
+  constexpr std::int8_t kSetOnTopic = 1;
+  using Names = std::vector<std::string_view>;
+  kafka::DescribeConfigsRequest request;
+  request.include_synonyms = true;
+  request.resources.push_back(
+      {kafka::kTopicResource, topic, Names{"cleanup.policy", "retention.bytes", "retention.ms"}});
+  TRY_ASSIGN(const auto reply, call(request, kafka::DescribeConfigsResponse()));
+  TopicConfig out;
+  for (const auto& result : reply.results) {
+    if (result.error_code != kafka::ErrorCode::kNone)
+      return fail(kafka::local_errc_of(result.error_code),
+                  std::string(kafka::error_text(result.error_code)));
+    for (const auto& config : result.configs) {
+      if (config.config_source != kSetOnTopic && config.value) out.keep(config.name, *config.value);
+      // Synonyms come in order of precedence.
+      for (const auto& synonym : config.synonyms)
+        if (!out.is_set(config.name) && synonym.source != kSetOnTopic && synonym.value &&
+            synonym.name.ends_with(config.name))
+          out.keep(config.name, *synonym.value);
+    }
+  }
+  if (out.is_set("retention.ms")) return out;
+
+  // The synonyms omit the other units. A broker describes only itself, so all ids are asked for.
+  TRY_ASSIGN(const auto metadata, call(kafka::MetadataRequest(), kafka::MetadataResponse()));
+  std::vector<std::string> ids;
+  for (const auto& broker : metadata.brokers)
+    ids.push_back(std::to_string(broker.node_id));
+  request.resources.clear();
+  for (const std::string& id : ids)
+    request.resources.push_back(
+        {kafka::kBrokerResource, id, Names{"log.retention.minutes", "log.retention.hours"}});
+  TRY_ASSIGN(const auto brokers, call(request, kafka::DescribeConfigsResponse()));
+  if (const auto ms = coarse_retention_ms(brokers)) out.keep("retention.ms", std::to_string(*ms));
+  return out;
+}
+
+}  // namespace
+
+Result<std::optional<TopicConfig>> broker_retention_defaults(Backend& backend,
+                                                             const std::string& topic) {
+  if (const Store* const store = backend.store()) {
+    TRY_ASSIGN(const auto broker,
+               client::connect_local(store->env().fs, store->root(), server_options()));
+    if (!broker) return std::nullopt;
+    return ask_defaults(topic, [&](const auto& request, auto response) {
+      return broker->call<decltype(response)>(request);
+    });
+  }
+  auto& cluster = dynamic_cast<KafkaBackend&>(backend);
+  TRY(cluster.require_native("reading the broker's defaults"));
+  TRY_ASSIGN(auto channel,
+             remote::AdminChannel::to_cluster(cluster.options(), cluster.options().reach_ms));
+  return ask_defaults(topic, [&](const auto& request, auto response) {
+    return channel.call<decltype(response)>(request, [](const auto&) { return Result<void>(); });
+  });
+}
+
+}  // namespace spool
