@@ -743,7 +743,8 @@ int produce_at(const Endpoint& given, const Args& args) {
     run.restarts.attach(endpoint);
     options->producer.resume->fs = endpoint.common.fs;
   }
-  options->producer.notice = std::bind_front(&Restarts::say_once, &run.restarts);
+  if (!endpoint.common.quiet)
+    options->producer.notice = std::bind_front(&Restarts::say_once, &run.restarts);
   options->producer.outlasts_outages = options->follow || options->live_pipe;
   const auto not_opened = [&](const Error& error) {
     if (pending_signal() != 0) die_of(pending_signal());

@@ -246,7 +246,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     writing.on_created = (to_ ? *to_ : from_).common.on_created;
     writing.copy =
         options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;
-    writing.notice = std::bind_front(&Restarts::say_once, &run_.restarts);
+    if (!from_.common.quiet) writing.notice = std::bind_front(&Restarts::say_once, &run_.restarts);
     TRY_ASSIGN(target, ends.to->producer(writing));
     if (read.group.exec) {
       TRY_ASSIGN(program, ProgramStage::open(*target, read.group, *ends.to, from_.common));

@@ -38,7 +38,8 @@ Result<void> GroupTransaction::open() {
   ProducerOptions producing;
   producing.transactional = producing.commits_offsets = true;  // opens no partition
   producing.transactional_name = transactional_name_of(group);
-  producing.notice = [this](const std::string& text) { context_.notice(text); };
+  if (!context_.common.quiet)
+    producing.notice = [this](const std::string& text) { context_.notice(text); };
   producing.on_created = context_.common.on_created;
   TRY_ASSIGN(auto producer, backend_.producer(producing));
   if (group.to_may_be_time)

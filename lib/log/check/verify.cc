@@ -9,6 +9,7 @@
 #include "log/batch_reader.h"
 #include "log/check/refetch.h"
 #include "log/checkpoint.h"
+#include "log/expiry.h"
 #include "log/find_batch.h"
 #include "log/inventory.h"
 #include "log/records_flaw.h"
@@ -100,7 +101,7 @@ void PartitionCheck::check_names(const std::vector<DirEntry>& entries) {
     }
     if (e.name == kEpochFile || e.name == kMetadataFile || e.name == kStateFile) continue;
     if (e.name == kStableFile || e.name == kTimesFile || e.name == kUpkeepDueFile) continue;
-    if (e.name == kAbortedSumsFile) continue;
+    if (e.name == kAbortedSumsFile || e.name == kWarnedFile) continue;
     if (e.name == kSyncedFile || e.name == kInventoryFile || e.name.starts_with(kRemoteLogFile) ||
         e.name.ends_with(kCheckpointSuffix))
       continue;

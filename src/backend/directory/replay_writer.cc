@@ -13,6 +13,7 @@
 #include "base/long_wait.h"
 #include "io/posix_fs.h"
 #include "record/builder.h"
+#include "store/upkeep.h"
 
 namespace spool {
 
@@ -136,6 +137,7 @@ Result<std::unique_ptr<Producer>> ReplayWriter::open(Store& store, const Produce
 }
 
 Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
+  warn_once_of_no_age_limit(store_, topic, options_.notice);
   if (tail_) {
     TRY_ASSIGN(const std::vector<PartitionId> grown, tail_->add_target(topic));
     if (transactions_) TRY(tail_->check_for_transactions());
