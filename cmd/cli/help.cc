@@ -30,7 +30,7 @@ constexpr auto kSummaries = std::to_array<Summary>({
     {"topics", "offsets", "print offsets at the start, at the end or at a time"},
     {"topics", "verify", "check the log files and report any damage"},
     {"topics", "repair", "show a repair plan for damaged files; --yes applies it"},
-    {"topics", "compact", "keep only the latest record for each key"},
+    {"topics", "compact", "delete expired records; if compacted, superseded and keyless too"},
     {"topics", "abort", "abort a hanging transaction"},
     {"topics", "reassign", "spread replicas over a cluster's nodes, or drain a node"},
     {"topics", "dump", "print the contents of segment and index files"},

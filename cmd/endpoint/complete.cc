@@ -387,7 +387,8 @@ class Completer {
     if (equals == std::string::npos || !with_value) {
       for (const TopicConfigDef& d : topic_config_defs())
         add(fmt::format("{}{}", d.name, with_value ? "=" : ""),
-            d.preset.empty()
+            d.name == "retention.ms" ? "long, by default -1 in a directory, else the broker's"
+            : d.preset.empty()
                 ? std::string(config_type_name(d.type))
                 : fmt::format("{}, {} by default", config_type_name(d.type), d.preset));
       return;
