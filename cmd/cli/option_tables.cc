@@ -314,8 +314,8 @@ constexpr auto kTopics = std::to_array<OptionDef>({
      "create alter reassign delete trim repair compact abort restore"},
     {"if-due", '\0', kFlag, "", "compact only the partitions that a broker would compact now", "",
      "", "compact"},
-    {"yes", 'y', kFlag, "", "do not ask for confirmation; for repair, apply the plan", "", "",
-     "delete trim repair abort"},
+    {"yes", 'y', kFlag, "", "do not ask; repair: apply the plan; backup: drop lost topics", "", "",
+     "delete trim repair abort backup"},
     {"regex", '\0', kFlag, "", "treat names as extended regular expressions", "", "",
      "list describe alter reassign delete trim offsets verify repair compact offload"},
     {"long", 'l', kFlag, "", "add partitions, records by offset, size and the newest record's age",
@@ -499,7 +499,7 @@ constexpr auto kCommands = std::to_array<CommandDef>({
     {"topics",
      "list | create T... | alter T | describe [T...] | delete T... | trim T | offsets T | "
      "verify [T...] | repair [T...] | compact T... | abort T | reassign [T...] | dump FILE|T... "
-     "| tier [URL] | offload [T...] | restore URL [T...] [OPTIONS]",
+     "| backup DIR | tier [URL] | offload [T...] | restore URL [T...] [OPTIONS]",
      "create, alter, list, trim, verify, repair, compact and offload topics", kTopics},
     {"groups", "list | describe [G...] | delete G... | delete-offsets G | export G | copy G G",
      "show, copy and delete consumer groups", kGroups},

@@ -38,6 +38,7 @@ constexpr auto kTopicsActions = std::to_array<TopicsAction>({
     {"compact", nullptr, topics_compact, true},
     {"abort", topics_abort},
     {"dump", nullptr, topics_dump, true},
+    {"backup", topics_backup, nullptr, true},
     {"tier", topics_tier, nullptr, true},
     {"offload", topics_offload, nullptr, true},
     {"restore", topics_restore, nullptr, true},
@@ -171,8 +172,9 @@ int run_topics(const Args& args) {
       return action->run != nullptr ? action->run(call) : action->run_on_files(call);
     return fail(
         Errc::kUsage,
-        fmt::format("{} needs access to the log files and cannot run on a cluster: use --dir",
-                    action->name));
+        fmt::format("{} needs access to the log files and cannot run on a cluster: use --dir{}",
+                    action->name,
+                    name == "backup" ? ", or 'spool replay --verbatim --groups'" : ""));
   };
   const auto result = run();
   return result ? *result : report_topics_error(result.error());

@@ -45,6 +45,7 @@ struct TopicsCall {
 [[nodiscard]] Result<int> topics_offsets(TopicsCall& call);
 [[nodiscard]] Result<int> topics_abort(TopicsCall& call);
 // These work on segment files, so they exist only for directories.
+[[nodiscard]] Result<int> topics_backup(TopicsCall& call);
 [[nodiscard]] Result<int> topics_tier(TopicsCall& call);
 [[nodiscard]] Result<int> topics_offload(TopicsCall& call);
 [[nodiscard]] Result<int> topics_restore(TopicsCall& call);

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/long_wait.h"
+#include "io/write_pause.h"
 
 namespace spool {
 
@@ -214,6 +215,12 @@ Result<DirLocks::ByteLock> DirLocks::lock_byte(std::string_view name) {
 }
 
 Result<DirLocks::ByteLock> DirLocks::lock_append(std::string_view topic, PartitionId partition) {
+  if (pause_check_due()) {
+    std::unique_lock guard(mutex_);
+    const std::shared_ptr<File> locks = bytes_;
+    guard.unlock();
+    if (locks) wait_out_pause(*locks);
+  }
   const std::string name = append_name(topic, partition.value());
   ByteLock lock = mark(byte_of(name));
   if (const std::lock_guard guard(mutex_); alone_) lock.turn_ = ++turns_[lock.at_];

@@ -13,6 +13,7 @@
 #include "log/retention.h"
 #include "store/gaps.h"
 #include "store/log_dir.h"
+#include "store/staged_update.h"
 #include "store/upkeep.h"
 
 namespace spool {
@@ -153,6 +154,7 @@ Result<std::unique_ptr<Store>> Store::open(const Options& options, const std::st
   auto store = std::unique_ptr<Store>(new Store(options, root, *st));
   TRY_ASSIGN(const FsKind kind, options.fs.kind(root));
   store->shared_host_fs_ = kind.shared_host;
+  TRY(finish_staged_update(store->env_));
   const std::string starts = join_path(root, kLogStartCheckpoint);
   if (const auto read = read_checkpoint(options.fs, starts);
       read && read->damaged && store->env_.notice && !is_cluster_node(store->env_))

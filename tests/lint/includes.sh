@@ -60,8 +60,9 @@ BEGIN {
 	may["src/reading"] = may["src/format"] "src/format src/schema "
 	may["src/pipeline"] = may["src/reading"] "src/reading "
 	may["src/files"] = may["src/format"] "src/format "
-	may["src/mirror"] = lib "src/backend src/backend/directory "
-	cmd = may["src/pipeline"] "src/pipeline src/files src/mirror cmd cmd/endpoint cmd/files "
+	may["src/backup"] = lib "src/backend src/backend/directory src/tier "
+	may["src/mirror"] = lib "src/backend src/backend/directory src/backup "
+	cmd = may["src/pipeline"] "src/pipeline src/files src/backup src/mirror cmd cmd/endpoint cmd/files "
 	may["cmd"] = cmd
 	may["cmd/files"] = cmd "src/backend/directory src/tier "
 	may["cmd/endpoint"] = cmd "src/backend/directory src/backend/kafka src/client src/rdkafka src/net "

@@ -1,0 +1,34 @@
+/// `spool topics backup`.
+
+#include <fmt/format.h>
+
+#include "backup/backup.h"
+#include "format/human_numbers.h"
+#include "topics/topics_actions.h"
+
+namespace spool {
+
+Result<int> topics_backup(TopicsCall& call) {
+  if (call.words.size() != 1 || call.words.front().empty())
+    return fail(Errc::kUsage, "backup takes one directory, and copies all topics into it");
+  std::string dir = call.words.front();
+  if (dir.find("://") != std::string::npos)
+    return fail(Errc::kUsage, fmt::format("backup takes a directory, not the URL '{}'", dir));
+  while (dir.size() > 1 && dir.ends_with('/'))
+    dir.pop_back();
+  const Store::Options options = store_options(call.common);
+  const auto source = Store::open(options, call.common.dir);
+  if (!source) return fail(explain_open_error(source.error(), call.common.dir));
+  const auto on_loss =
+      call.args.has("yes") ? backup::OnLoss::kFollowSource : backup::OnLoss::kKeepCopy;
+  TRY_ASSIGN(const backup::Report report, backup::back_up(**source, options, dir, on_loss));
+  for (const std::string& notice : report.notices)
+    options.notice(notice);
+  for (const Error& problem : report.problems)
+    call.failed(problem);
+  if (call.common.verbose)
+    say(fmt::format("copied {} to '{}'", human_bytes(report.copied_bytes), dir));
+  return call.result;
+}
+
+}  // namespace spool

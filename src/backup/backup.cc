@@ -1,0 +1,303 @@
+#include "backup/backup.h"
+
+#include <algorithm>
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "backup/closing.h"
+#include "backup/kept_topics.h"
+#include "backup/staged_files.h"
+#include "backup/staged_partition.h"
+#include "base/crc32c.h"
+#include "log/cluster_member.h"
+#include "log/lookup.h"
+#include "log/remove_segments.h"
+#include "store/log_dir.h"
+#include "store/staged_update.h"
+#include "store/tier_file.h"
+#include "tier/owner.h"
+
+namespace spool::backup {
+namespace {
+
+constexpr int kCopyAttempts = 5;
+constexpr std::chrono::seconds kWritersWait{5};
+constexpr const char* kSecurityFile = "spool.security";
+
+Result<void> check_source(const LogEnv& source, const std::string& dir) {
+  TRY(check_log_dir(source.fs, source.root));
+  if (is_cluster_node(source) || has_metadata_log(source.fs, source.root))
+    return fail(Errc::kConflict,
+                fmt::format("'{}' belongs to a cluster node, and may have only some partitions; "
+                            "back up a cluster with 'spool replay --verbatim --groups'",
+                            source.root));
+  const auto resolved = [](const std::string& path) {
+    std::error_code error;
+    const auto full =
+        std::filesystem::weakly_canonical(std::filesystem::absolute(path, error), error);
+    return error ? path + '/' : (full / "").string();
+  };
+  if (resolved(dir).starts_with(resolved(source.root)))
+    return fail(Errc::kUsage, fmt::format("the backup '{}' must be outside the log directory '{}'",
+                                          dir, source.root));
+  return {};
+}
+
+/// Users and ACLs must not be replaced by what is left of them.
+Result<void> check_security(const Snapshot& snapshot, const std::string& root) {
+  const std::string path = join_path(root, kSecurityFile);
+  if (snapshot.files.contains(kSecurityFile)) {
+    TRY(without_checksum(snapshot.files.at(kSecurityFile), path));
+  } else if (snapshot.files.contains("spool.secured")) {
+    return fail(Errc::kCorrupt, fmt::format("'{}', with the users and ACLs, is missing", path));
+  }
+  return {};
+}
+
+/// One attempt, from one snapshot.
+class BackupUpdate {
+ public:
+  BackupUpdate(Store& source, Store& backup, OnLoss on_loss)
+      : source_(source), backup_(backup), fs_(backup.env().fs), on_loss_(on_loss) {}
+
+  Result<Report> run(const Store::Options& options);
+
+ private:
+  Result<void> check_owner();
+  Result<void> open_staging(const Store::Options& options);
+  [[nodiscard]] std::string evident_loss(const TopicInfo& saved) const;
+  void note_loss(const TopicInfo& saved, const std::string& loss);
+  Result<void> stage_topic(const TopicInfo& topic);
+  Result<void> complete_manifest();
+  Result<void> commit();
+  Result<void> report_remote_records();
+
+  Store& source_;
+  Store& backup_;
+  Fs& fs_;
+  const OnLoss on_loss_;
+  std::unique_ptr<Store> staging_;
+  Snapshot snapshot_;
+  std::optional<Manifest> previous_;
+  std::map<std::string, TopicInfo> saved_topics_;  ///< of the previous backup
+  std::map<std::string, TopicInfo> lost_topics_;   ///< among those
+  Manifest next_;
+  Report report_;
+};
+
+/// A source that was moved or restored is recognized by its topic IDs.
+Result<void> BackupUpdate::check_owner() {
+  TRY_ASSIGN(next_.source, tier::directory_identity(source_.env()));
+  if (!previous_) return {};
+  TRY_ASSIGN(const auto topics, backup_.list_topics());
+  for (const TopicInfo& topic : topics)
+    saved_topics_[topic.name] = topic;
+  const auto is_saved = [&](const TopicInfo& topic) {
+    return topic.id && saved_topics_.contains(topic.name) &&
+           saved_topics_.at(topic.name).id == topic.id;
+  };
+  if (previous_->source == next_.source || std::ranges::any_of(snapshot_.topics, is_saved))
+    return {};
+  return fail(Errc::kConflict,
+              fmt::format("'{}' is a backup of another directory, and shares no topic with '{}'; "
+                          "back up into an empty directory",
+                          backup_.root(), source_.root()));
+}
+
+Result<void> BackupUpdate::open_staging(const Store::Options& options) {
+  const std::string root = join_path(backup_.root(), kStagingFolder);
+  TRY(remove_recursively(fs_, root));
+  // Files inherit this mode, and must not be more widely readable than in the source.
+  TRY(fs_.make_dir(root, backup_.env().dir_mode & (source_.env().dir_mode | 07700U)));
+  TRY(fs_.open(join_path(root, kLocksFile), OpenMode::kCreate, 0600));
+  TRY_ASSIGN(staging_, Store::open_for_writing(options, root, /*make=*/false));
+  for (const auto& [name, text] : snapshot_.files)
+    TRY(write_new_file(fs_, join_path(root, name), text,
+                       name == kSecurityFile ? 0600U : staging_->env().file_mode));
+  return {};
+}
+
+/// What shows without reading records. Completes "topic T ..."; empty if there is none.
+std::string BackupUpdate::evident_loss(const TopicInfo& saved) const {
+  const auto topic = std::ranges::lower_bound(snapshot_.topics, saved.name, {}, &TopicInfo::name);
+  if (topic == snapshot_.topics.end() || topic->name != saved.name)
+    return "no longer exists in the source";
+  if (saved.ours && !topic->ours) return "is missing from the source's catalogue";
+  if (saved.id && topic->id != saved.id) return "was deleted and recreated in the source";
+  if (!std::ranges::includes(topic->partitions, saved.partitions))
+    return "is older in the source, where it has fewer partitions";
+  for (const PartitionId partition : saved.partitions) {
+    const std::string name = fmt::format("{}-{}", saved.name, partition.value());
+    const auto before = previous_->partitions.find(name);
+    const auto now = snapshot_.partitions.find(name);
+    const Offset end = now == snapshot_.partitions.end() ? Offset(0) : now->second.end;
+    if (before != previous_->partitions.end() && end < before->second.end)
+      return fmt::format("is older in the source, where {} ends at offset {} instead of {}", name,
+                         end.value(), before->second.end.value());
+  }
+  return {};
+}
+
+void BackupUpdate::note_loss(const TopicInfo& saved, const std::string& loss) {
+  // A backup has no open transactions, so its transaction log has nothing to lose.
+  if (saved.name == kafka::kTransactionTopic || !lost_topics_.emplace(saved.name, saved).second)
+    return;
+  const std::string text = fmt::format("topic '{}' {}; '{}'", saved.name, loss, backup_.root());
+  if (on_loss_ == OnLoss::kFollowSource) {
+    report_.notices.push_back(text + " no longer has the earlier copy");
+  } else {
+    report_.problems.push_back(
+        {Errc::kConflict, 0, text + " keeps its copy; restore it, or give -y to discard it"});
+  }
+}
+
+Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
+  const auto saved = saved_topics_.find(topic.name);
+  const bool continues = saved != saved_topics_.end() && saved->second.id == topic.id;
+  const SavedPartition none;
+  for (const PartitionId partition : topic.partitions) {
+    if (on_loss_ == OnLoss::kKeepCopy && lost_topics_.contains(topic.name) &&
+        topic.name != kOffsetsTopic)
+      break;
+    const PartitionPlace place = staging_->place(topic, partition);
+    const std::string name = place.name();
+    const auto source = snapshot_.partitions.find(name);
+    if (source == snapshot_.partitions.end()) continue;
+    const bool known = continues && previous_->partitions.contains(name);
+    TRY_ASSIGN(StagedPartition staged,
+               stage_partition(backup_.env(), staging_->env(), place, source->second,
+                               known ? previous_->partitions.at(name) : none));
+    snapshot_.partitions.erase(source);  // the source can free its deleted segments
+    next_.partitions[name] = std::move(staged.saved);
+    report_.copied_bytes += staged.copied_bytes;
+    if (staged.lost)
+      note_loss(saved->second,
+                fmt::format("has lost records in the source, where offset {} of {} is missing or "
+                            "different",
+                            staged.lost->value(), name));
+    if (staged.damage)
+      report_.problems.push_back(
+          {Errc::kCorrupt, 0,
+           fmt::format("{} is damaged at offset {} in the source; run 'spool topics verify {}'",
+                       name, staged.damage->value(), topic.name)});
+  }
+  return {};
+}
+
+/// Also drops the staged files that the backup has already, or does not need.
+Result<void> BackupUpdate::complete_manifest() {
+  TRY_ASSIGN(const SmallFiles files, read_directory_files(staging_->env()));
+  TRY_ASSIGN(const SmallFiles present, read_directory_files(backup_.env()));
+  for (const auto& [name, text] : files)
+    next_.files[name] = crc32c(as_bytes(text));
+  TRY_ASSIGN(const auto entries, fs_.list(staging_->root()));
+  for (const auto& [name, is_dir, is_link] : entries) {
+    const std::string path = join_path(staging_->root(), name);
+    if (is_dir) {
+      TRY(note_additions(fs_, path, next_.partitions[name]));
+    } else if (!files.contains(name) ||
+               (present.contains(name) && present.at(name) == files.at(name))) {
+      TRY(fs_.unlink(path));
+    }
+  }
+  return write_new_file(fs_, join_path(staging_->root(), kManifestFile), format_manifest(next_),
+                        staging_->env().file_mode);
+}
+
+Result<void> BackupUpdate::commit() {
+  const LogEnv& env = backup_.env();
+  // From here on, a command that writes to the backup waits for this process to end.
+  TRY(env.locks.take_over(kWritersWait));
+  TRY(check_untouched(env, previous_));
+  TRY_ASSIGN(const auto entries, fs_.list(env.root));
+  std::vector<std::string> obsolete;
+  for (const DirEntry& entry : entries)
+    if (!is_unmanaged(entry.name) && entry.name != kManifestFile &&
+        !next_.files.contains(entry.name) && !next_.partitions.contains(entry.name))
+      obsolete.push_back(entry.name);
+  TRY(stage_removals(env, obsolete));
+  TRY(sync_tree(fs_, staging_->root()));
+  return commit_staged_update(env);
+}
+
+Result<void> BackupUpdate::report_remote_records() {
+  TRY_ASSIGN(const auto tier, read_tier_file(backup_.env()));
+  if (!tier) return {};
+  TRY_ASSIGN(const auto topics, backup_.list_topics());
+  for (const TopicInfo& topic : topics) {
+    if (!topic.config.uses_store()) continue;
+    for (const PartitionId partition : topic.partitions) {
+      const PartitionPlace place = backup_.place(topic, partition);
+      const auto view = view_partition(backup_.env(), place);
+      if (!view) {
+        report_.problems.push_back(view.error());
+      } else if (view->log_start < view->local_start) {
+        report_.notices.push_back(fmt::format(
+            "{}: offsets {} to {} are only in the tiered store '{}', and not in the backup",
+            place.name(), view->log_start.value(), view->local_start.value() - 1, tier->url));
+      }
+    }
+  }
+  return {};
+}
+
+Result<Report> BackupUpdate::run(const Store::Options& options) {
+  TRY_ASSIGN(previous_, read_manifest(backup_.env()));
+  TRY(check_untouched(backup_.env(), previous_));
+  TRY_ASSIGN(snapshot_, take_snapshot(source_));
+  TRY(check_owner());
+  TRY(check_security(snapshot_, source_.root()));
+  TRY(open_staging(options));
+  for (const auto& [name, saved] : saved_topics_)
+    if (const std::string loss = evident_loss(saved); !loss.empty()) note_loss(saved, loss);
+  for (const TopicInfo& topic : snapshot_.topics)
+    TRY(stage_topic(topic));
+  TRY(close_staged_transactions(*staging_));
+  if (previous_ && on_loss_ == OnLoss::kKeepCopy)
+    TRY(keep_topics(backup_, *staging_, lost_topics_, *previous_, next_));
+  TRY(complete_manifest());
+  TRY(commit());
+  TRY(report_remote_records());
+  return std::move(report_);
+}
+
+Result<std::unique_ptr<Store>> open_backup(const LogEnv& source, const Store::Options& options,
+                                           const std::string& dir) {
+  // With the source's mode if that is possible; opening reports the failures.
+  (void)options.fs.make_dir(dir, source.dir_mode | 0700U);
+  TRY_ASSIGN(auto backup, Store::open_for_writing(options, dir, /*make=*/true));
+  // A directory of other things is refused before it gets lock files.
+  if (!options.fs.stat(join_path(dir, kLocksFile))) {
+    TRY_ASSIGN(auto manifest, read_manifest(backup->env()));
+    if (!manifest) TRY(check_untouched(backup->env(), manifest));
+  }
+  return backup;
+}
+
+}  // namespace
+
+Result<Report> back_up(Store& source, Store::Options options, const std::string& dir,
+                       OnLoss on_loss) {
+  TRY(check_source(source.env(), dir));
+  // Nothing here may compact, or reach a tiered store.
+  options.compact_later = nullptr;
+  options.segment_source = nullptr;
+  TRY_ASSIGN(const auto backup, open_backup(source.env(), options, dir));
+  const LogEnv& env = backup->env();
+  TRY_ASSIGN(const auto lock, env.locks.lock_byte("backup"));
+  TRY(finish_staged_update(env));  // of a run that this one has waited for
+  TRY(env.locks.begin());          // fails if a broker has the backup
+  for (int attempt = 1;; ++attempt) {
+    auto report = BackupUpdate(source, *backup, on_loss).run(options);
+    if (report) return report;
+    (void)remove_recursively(env.fs, join_path(dir, kStagingFolder));
+    if (report.error().code != Errc::kDeleted) return report;
+    if (attempt == kCopyAttempts)
+      return fail(Errc::kConflict,
+                  report.error().message() +
+                      "; raise the limit on open files above the number of segments");
+  }
+}
+
+}  // namespace spool::backup

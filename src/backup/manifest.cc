@@ -1,0 +1,177 @@
+#include "backup/manifest.h"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "backup/snapshot.h"
+#include "base/crc32c.h"
+#include "base/text_file.h"
+#include "io/atomic_file.h"
+#include "log/checkpoint.h"
+#include "log/segment.h"
+#include "log/walk.h"
+#include "store/log_dir.h"
+#include "store/staged_update.h"
+
+namespace spool::backup {
+namespace {
+
+using KindName = std::pair<SavedSegment::Kind, std::string_view>;
+constexpr auto kKindNames = std::to_array<KindName>({{SavedSegment::Kind::kCopied, "copied"},
+                                                     {SavedSegment::Kind::kDamaged, "damaged"},
+                                                     {SavedSegment::Kind::kAdded, "added"}});
+
+template <class Id>
+bool take_id(std::string_view& line, Id& out) {
+  std::int64_t value = 0;
+  const bool good = number(take_field(line), value);
+  out = Id(value);
+  return good;
+}
+
+/// `partition` is that of the last such line.
+bool parse_manifest_line(std::string_view line, Manifest& out, SavedPartition*& partition) {
+  const std::string_view word = take_field(line);
+  if (word == "source") {
+    out.source = line;
+    return true;
+  }
+  if (word == "file") {
+    const std::string name(take_field(line));
+    return number(line, out.files[name]);
+  }
+  if (word == "partition") {
+    const std::string name(take_field(line));
+    partition = &out.partitions[name];
+    return is_partition_folder(name) && take_id(line, partition->end) &&
+           number(line, partition->files_crc);
+  }
+  const auto* const kind = std::ranges::find(kKindNames, word, &KindName::second);
+  Offset base;
+  if (kind == kKindNames.end() || partition == nullptr || !take_id(line, base)) return false;
+  SavedSegment& segment = partition->segments[base] = {kind->first};
+  return number(take_field(line), segment.bytes) && take_id(line, segment.modified) &&
+         take_id(line, segment.end) && number(take_field(line), segment.last_position) &&
+         number(line, segment.source_inode);
+}
+
+tl::unexpected<Error> written_since(const LogEnv& env, const std::string& name) {
+  return fail(Errc::kConflict,
+              fmt::format("'{}' was written to since the last backup: '{}' has changed; back up "
+                          "into an empty directory",
+                          env.root, name));
+}
+
+Result<bool> is_intact(const LogEnv& env, const std::string& path, Offset base, Offset end) {
+  TRY_ASSIGN(std::shared_ptr<File> file, env.fs.open(path, OpenMode::kRead, 0));
+  BatchReader reader(std::move(file), 0, std::size_t{1} << 18);
+  const auto go_on = [&](std::int64_t, const BatchView&) { return env.go_on(); };
+  TRY_ASSIGN(const WalkEnd walked, walk_segment(reader, base, base, {}, go_on, {}));
+  return !walked.bytes_left && walked.next_offset == end;
+}
+
+Result<void> check_partition(const LogEnv& env, const std::string& name, SavedPartition& saved) {
+  const auto entries = env.fs.list(join_path(env.root, name));
+  if (!entries)
+    return entries.error().code == Errc::kNotFound ? written_since(env, name)
+                                                   : fail(entries.error());
+  std::size_t found = 0;
+  for (const DirEntry& entry : *entries) {
+    const std::string file = join_path(name, entry.name);
+    if (!is_log_file(entry.name)) return written_since(env, file);
+    const auto base = segment_base(entry.name, kLogSuffix);
+    if (!base) continue;
+    const std::string path = join_path(env.root, file);
+    TRY_ASSIGN(const FileStat stat, env.fs.stat(path));
+    if (stat.size == 0) continue;
+    const auto listed = saved.segments.find(*base);
+    if (listed == saved.segments.end() || listed->second.bytes != stat.size)
+      return written_since(env, file);
+    ++found;
+    SavedSegment& segment = listed->second;
+    if (segment.modified != stat.modified && segment.kind == SavedSegment::Kind::kCopied) {
+      TRY_ASSIGN(const bool intact, is_intact(env, path, *base, segment.end));
+      if (!intact) return written_since(env, file);
+    }
+    segment.modified = stat.modified;
+  }
+  if (found != saved.segments.size()) return written_since(env, name);
+  return {};
+}
+
+Result<void> check_small_files(const LogEnv& env, const Manifest& manifest) {
+  TRY_ASSIGN(const SmallFiles files, read_directory_files(env));
+  for (const auto& [name, crc] : manifest.files)
+    if (!files.contains(name) && name != "spool.cluster-id") return written_since(env, name);
+  for (const auto& [name, text] : files) {
+    // A broker writes these even if its clients only read.
+    if (name == "spool.cluster-id" || name == kCleanerCheckpoint) continue;
+    const auto listed = manifest.files.find(name);
+    if (listed == manifest.files.end() || listed->second != crc32c(as_bytes(text)))
+      return written_since(env, name);
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string format_manifest(const Manifest& manifest) {
+  std::string text = fmt::format("spool backup 1\nsource {}\n", manifest.source);
+  for (const auto& [name, crc] : manifest.files)
+    text += fmt::format("file {} {}\n", name, crc);
+  for (const auto& [name, partition] : manifest.partitions) {
+    text += fmt::format("partition {} {} {}\n", name, partition.end.value(), partition.files_crc);
+    for (const auto& [base, s] : partition.segments)
+      text +=
+          fmt::format("{} {} {} {} {} {} {}\n",
+                      std::ranges::find(kKindNames, s.kind, &KindName::first)->second, base.value(),
+                      s.bytes, s.modified.value(), s.end.value(), s.last_position, s.source_inode);
+  }
+  return with_checksum(std::move(text));
+}
+
+Result<std::optional<Manifest>> read_manifest(const LogEnv& env) {
+  const std::string path = join_path(env.root, kManifestFile);
+  const auto text = read_file(env.fs, path);
+  if (!text && text.error().code == Errc::kNotFound) return std::nullopt;
+  if (!text) return fail(text.error());
+  TRY_ASSIGN(std::string_view body, version_1_body(*text, "backup", path));
+  Manifest out;
+  SavedPartition* partition = nullptr;
+  for (int line = 2; !body.empty(); ++line)
+    if (!parse_manifest_line(next_line(body), out, partition))
+      return fail(Errc::kCorrupt, fmt::format("'{}' is malformed in line {}", path, line));
+  return std::optional(std::move(out));
+}
+
+bool is_unmanaged(std::string_view name) {
+  return name == ".lock" || name == kLocksFile || name == kStagingFolder || name == "lost+found";
+}
+
+Result<void> check_untouched(const LogEnv& env, std::optional<Manifest>& manifest) {
+  constexpr auto kDisposable = std::to_array<std::string_view>(
+      {kManifestFile, "spool.offsets", "spool.reserve", "spool.groups", "spool.producer-ids",
+       "spool.cluster-id", "spool.server", "spool.sock", "spool.undo.lock", kCleanerCheckpoint});
+  TRY_ASSIGN(const auto entries, env.fs.list(env.root));
+  for (const DirEntry& entry : entries) {
+    if (is_unmanaged(entry.name)) continue;
+    if (!manifest)
+      return fail(Errc::kConflict, fmt::format("'{}' is not a backup, and it is not empty: it has "
+                                               "'{}'; back up into an empty directory",
+                                               env.root, entry.name));
+    if (manifest->partitions.contains(entry.name) || manifest->files.contains(entry.name) ||
+        std::ranges::count(kDisposable, entry.name) > 0)
+      continue;
+    if (!entry.is_dir || !is_partition_folder(entry.name)) return written_since(env, entry.name);
+    SavedPartition empty;
+    TRY(check_partition(env, entry.name, empty));
+  }
+  if (!manifest) return {};
+  for (auto& [name, partition] : manifest->partitions)
+    TRY(check_partition(env, name, partition));
+  return check_small_files(env, *manifest);
+}
+
+}  // namespace spool::backup

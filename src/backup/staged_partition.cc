@@ -1,0 +1,246 @@
+#include "backup/staged_partition.h"
+
+#include <algorithm>
+#include <cerrno>
+
+#include <fmt/format.h>
+
+#include "backup/history.h"
+#include "backup/staged_files.h"
+#include "base/crc32c.h"
+#include "log/appender.h"
+#include "log/checkpoint.h"
+#include "log/lookup.h"
+
+namespace spool::backup {
+namespace {
+
+/// A smaller segment is copied again with its growth, so that frequent runs leave few files.
+constexpr std::int64_t kSmallSegmentBytes = std::int64_t{64} << 10;
+constexpr Offset kNoNextSegment{INT64_MAX};
+
+Result<bool> same_bytes(const LogEnv& env, File& a, std::int64_t a_at, File& b, std::int64_t b_at,
+                        std::int64_t bytes) {
+  constexpr std::int64_t kChunk = std::int64_t{256} << 10;
+  Buffer first;
+  Buffer second;
+  for (std::int64_t done = 0; done < bytes; done += kChunk) {
+    TRY(env.go_on());
+    const auto size = static_cast<std::size_t>(std::min(kChunk, bytes - done));
+    first.resize(size);
+    second.resize(size);
+    TRY_ASSIGN(const std::size_t got_first, a.read_at(first.mutable_bytes(), a_at + done));
+    TRY_ASSIGN(const std::size_t got_second, b.read_at(second.mutable_bytes(), b_at + done));
+    if (got_first != size || got_second != size || first.text() != second.text()) return false;
+  }
+  return true;
+}
+
+class PartitionStager {
+ public:
+  PartitionStager(const LogEnv& backup, const LogEnv& staging, const PartitionPlace& place,
+                  const SourcePartition& source, const SavedPartition& previous)
+      : backup_(backup),
+        env_(staging),
+        place_(place),
+        source_(source),
+        previous_(previous),
+        previous_dir_(join_path(backup.root, place.name())) {}
+
+  Result<StagedPartition> run();
+
+ private:
+  /// The start of a source segment that the previous backup has.
+  struct Prefix {
+    Offset end;
+    std::int64_t bytes = 0;
+    std::vector<Offset> segments = {};
+  };
+  Result<Prefix> find_prefix(Offset base, const SourceSegment& segment, Offset next_base);
+  Result<Offset> add_segment(Offset base, const SourceSegment& segment, Offset next_base);
+  Result<void> make_folder();
+  Result<void> complete_folder();
+  Result<void> sync_source();
+  Result<void> find_loss();
+
+  const LogEnv& backup_;
+  const LogEnv& env_;
+  const PartitionPlace& place_;
+  const SourcePartition& source_;
+  const SavedPartition& previous_;
+  const std::string previous_dir_;
+  StagedPartition out_;
+  std::set<Offset> shared_;
+  std::vector<Offset> empty_;
+  bool has_folder_ = false;
+};
+
+Result<PartitionStager::Prefix> PartitionStager::find_prefix(Offset base,
+                                                             const SourceSegment& segment,
+                                                             Offset next_base) {
+  Prefix prefix{base};
+  while (prefix.bytes < segment.bytes && previous_.segments.contains(prefix.end)) {
+    const SavedSegment& saved = previous_.segments.at(prefix.end);
+    const std::int64_t rest = segment.bytes - prefix.bytes - saved.bytes;
+    if (saved.kind != SavedSegment::Kind::kCopied || rest < 0) break;
+    // Where the source's segments overlap, the rest would take the name of another.
+    if (rest > 0 && (saved.bytes < kSmallSegmentBytes || saved.end >= next_base)) break;
+    TRY_ASSIGN(const auto original, segment.open(env_.fs));
+    TRY_ASSIGN(const auto copy, open_segment_log(env_.fs, previous_dir_, prefix.end));
+    // A segment file is only appended to, so its last copied batch vouches for those before.
+    const bool same_file = saved.source_inode == segment.stat.inode;
+    const std::int64_t from = same_file ? saved.last_position : 0;
+    TRY_ASSIGN(const bool same,
+               same_bytes(env_, *copy, from, *original, prefix.bytes + from,
+                          same_file ? std::int64_t{kBatchHeaderBytes} : saved.bytes));
+    if (!same) break;
+    prefix.segments.push_back(std::exchange(prefix.end, saved.end));
+    prefix.bytes += saved.bytes;
+  }
+  return prefix;
+}
+
+/// Returns the offset at which the segment ends.
+Result<Offset> PartitionStager::add_segment(Offset base, const SourceSegment& segment,
+                                            Offset next_base) {
+  if (segment.bytes == 0) empty_.push_back(base);
+  TRY_ASSIGN(const Prefix prefix, find_prefix(base, segment, next_base));
+  for (const Offset shared : prefix.segments) {
+    shared_.insert(shared);
+    SavedSegment& saved = out_.saved.segments[shared] = previous_.segments.at(shared);
+    saved.source_inode = segment.stat.inode;
+  }
+  if (prefix.bytes == segment.bytes) return prefix.end;
+  TRY(make_folder());
+  TRY_ASSIGN(const SavedSegment copy,
+             copy_segment(env_, place_, prefix.end, segment, prefix.bytes));
+  out_.saved.segments[prefix.end] = copy;
+  out_.copied_bytes += copy.bytes;
+  if (copy.kind == SavedSegment::Kind::kDamaged && !out_.damage) out_.damage = copy.end;
+  return copy.end;
+}
+
+Result<void> PartitionStager::make_folder() {
+  return std::exchange(has_folder_, true) ? Result<void>()
+                                          : env_.fs.make_dir(place_.dir, env_.dir_mode);
+}
+
+Result<void> PartitionStager::complete_folder() {
+  TRY(make_folder());
+  for (const Offset base : shared_)
+    TRY(share_segment(env_, previous_dir_, place_.dir, base));
+  for (const Offset base : empty_)
+    TRY(ensure_segment(env_, place_.dir, base));
+  SmallFiles files = source_.files;
+  if (!source_.stable_file.empty()) files[kStableFile] = source_.stable_file;
+  for (const auto& [name, text] : files)
+    TRY(write_new_file(env_.fs, join_path(place_.dir, name), text, env_.file_mode));
+  TRY_ASSIGN(const FileStat folder, env_.fs.stat(place_.dir));
+  return write_state(env_.fs, place_.dir,
+                     {env_.boot_id, folder.device, folder.inode,
+                      std::max(source_.end, source_.recovery_point), source_.plain},
+                     env_.file_mode, Durability::kNone);
+}
+
+/// Otherwise a power failure could leave the source older than its backup.
+Result<void> PartitionStager::sync_source() {
+  if (out_.copied_bytes == 0 || source_.recovery_point >= source_.end) return {};
+  TRY_ASSIGN(const auto active, source_.segments.rbegin()->second.open(env_.fs));
+  auto synced = active->sync();
+  const bool read_only =
+      !synced && (synced.error().sys_errno == EROFS || synced.error().sys_errno == EINVAL);
+  return read_only ? Result<void>() : synced;
+}
+
+/// Accounts for every batch of the segments that the backup is about to drop.
+Result<void> PartitionStager::find_loss() {
+  if (source_.segments.empty()) return {};
+  TRY_ASSIGN(const auto trimmed, checkpoint_offset(env_, kLogStartCheckpoint, place_));
+  const Offset start = std::max(source_.segments.begin()->first, trimmed.value_or(Offset(0)));
+  PartitionPlace older = place_;
+  older.dir = previous_dir_;
+  for (const auto& [base, saved] : previous_.segments) {
+    if (shared_.contains(base) || saved.kind == SavedSegment::Kind::kAdded) continue;
+    const auto next = previous_.segments.upper_bound(base);
+    const Offset end = next == previous_.segments.end() ? previous_.end : next->first;
+    TRY_ASSIGN(out_.lost,
+               first_lost_offset(backup_, older, env_, place_, std::max(base, start), end));
+    if (out_.lost) break;
+  }
+  return {};
+}
+
+Result<StagedPartition> PartitionStager::run() {
+  std::string names;
+  std::optional<Offset> end;
+  Offset swapped_end(0);  // the output of a compaction replaces the segments that begin below
+  for (const auto& [base, segment] : source_.segments) {
+    if (base < swapped_end) continue;
+    if (place_.dense && end && base > *end && !out_.damage) out_.damage = end;
+    const auto next = source_.segments.upper_bound(base);
+    TRY_ASSIGN(
+        const Offset reached,
+        add_segment(base, segment, next == source_.segments.end() ? kNoNextSegment : next->first));
+    end = std::max(reached, end.value_or(reached));
+    if (segment.path.ends_with(kLogSwapSuffix)) swapped_end = reached;
+    names += fmt::format("{}\n", base.value());
+  }
+  if (source_.end < source_.recovery_point && !out_.damage) out_.damage = source_.end;
+  for (const auto& [name, text] : source_.files)
+    names += name + text;
+  out_.saved.end = source_.end;
+  out_.saved.files_crc = crc32c(as_bytes(names));
+  if (!has_folder_ && out_.saved == previous_ && !source_.segments.empty() &&
+      !is_internal_topic(place_.topic))
+    return out_;
+  TRY(complete_folder());
+  TRY(sync_source());
+  TRY(find_loss());
+  return out_;
+}
+
+}  // namespace
+
+Result<StagedPartition> stage_partition(const LogEnv& backup, const LogEnv& staging,
+                                        const PartitionPlace& place, const SourcePartition& source,
+                                        const SavedPartition& previous) {
+  return PartitionStager(backup, staging, place, source, previous).run();
+}
+
+Result<void> stage_previous(const LogEnv& backup, const LogEnv& staging, const std::string& name,
+                            const SavedPartition& previous) {
+  const std::string from = join_path(backup.root, name);
+  const std::string to = join_path(staging.root, name);
+  TRY(staging.fs.make_dir(to, staging.dir_mode));
+  TRY_ASSIGN(const PartitionFiles files, list_partition(staging.fs, from));
+  for (const Offset base : files.segments)
+    TRY(previous.segments.contains(base) ? share_segment(staging, from, to, base)
+                                         : ensure_segment(staging, to, base));
+  for (const char* file : {kMetadataFile, kEpochFile}) {
+    const auto text = read_file(staging.fs, join_path(from, file));
+    if (!text && text.error().code != Errc::kNotFound) return fail(text.error());
+    if (text) TRY(write_new_file(staging.fs, join_path(to, file), *text, staging.file_mode));
+  }
+  TRY_ASSIGN(const FileStat folder, staging.fs.stat(to));
+  return write_state(staging.fs, to, {staging.boot_id, folder.device, folder.inode, previous.end},
+                     staging.file_mode, Durability::kNone);
+}
+
+Result<void> begin_additions(const LogEnv& staging, const PartitionPlace& place) {
+  TRY_ASSIGN(const PartitionView view, view_partition(staging, place));
+  if (view.files.segments.empty()) return {};
+  return ensure_segment(staging, place.dir, view.log_end);
+}
+
+Result<void> note_additions(Fs& fs, const std::string& dir, SavedPartition& saved) {
+  TRY_ASSIGN(const PartitionFiles files, list_partition(fs, dir));
+  for (const Offset base : files.segments) {
+    if (saved.segments.contains(base)) continue;
+    TRY_ASSIGN(const FileStat stat, stat_segment_log(fs, dir, base));
+    if (stat.size > 0)
+      saved.segments[base] = {SavedSegment::Kind::kAdded, stat.size, stat.modified};
+  }
+  return {};
+}
+
+}  // namespace spool::backup

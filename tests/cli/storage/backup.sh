@@ -1,0 +1,157 @@
+#!/bin/sh
+# topics backup: what a backup has, what a rerun copies, and what it keeps or refuses.
+. "$(dirname "$0")/../common.sh"
+
+backup() {
+	run spool topics backup bak "$@"
+}
+# same PARTITION..: the segments have the bytes of the source's.
+same() {
+	for name in "$@"; do
+		expect_eq "$(cat "$D/$name"/*.log | cksum)" "$(cat "bak/$name"/*.log | cksum)" "$name"
+	done
+	spool topics verify --internal -d bak >verified 2>&1 || fail "$(cat verified)"
+}
+saved() {
+	spool consume -d bak "$@" | paste -sd,
+}
+
+spool topics create big -c segment.bytes=1048576
+spool topics create keys -c cleanup.policy=compact
+spool topics create empty -p 2
+seq 300000 | spool produce big --batch-bytes 16k
+printf 'a:1\nb:1\n' | spool produce keys -K:
+seq 5 >input
+spool produce t input --resume load --transaction
+spool consume t -g g -c 2 >/dev/null
+echo password | spool serve users create alice
+chmod 700 "$D"
+backup
+expect_ok
+expect_out ''
+same big-0 keys-0 t-0 __consumer_offsets-0
+for file in "$D/spool.topics" "$D/spool.security" "$D"/spool.commits-*; do
+	cmp "$file" "bak/${file##*/}"
+done
+expect_eq '700 600' "$(stat -c %a bak bak/spool.security | xargs)" modes
+cp -r bak first
+cp load load.copy
+spool produce -d first t input --resume load.copy --transaction
+expect_eq 5 "$(spool consume -d first t | wc -l)" 'records after resuming'
+
+# A rerun leaves the copied segments alone, and follows compaction, trimming and configs.
+stat -c '%n %i %s' bak/big-0/*.log >before
+echo more | spool produce big
+echo a:2 | spool produce keys -K:
+spool topics compact keys >/dev/null
+spool topics alter t -c retention.ms=30d >/dev/null
+backup
+expect_ok
+same big-0 keys-0
+stat -c '%n %i %s' bak/big-0/*.log | sed '$d' | cmp - before
+cmp "$D/spool.topics" bak/spool.topics
+spool topics trim big -o 100000 -y
+backup
+expect_ok
+same big-0
+expect_eq 100001 "$(saved big -c 1)"
+
+# Refused, even with -y.
+refused() {
+	run spool topics backup "$1" -y
+	expect_status 4
+	expect_err_has "$2"
+}
+mkdir other
+touch other/notes
+refused other 'not a backup'
+expect_eq notes "$(ls -A other)"
+echo 1 | spool produce -d stranger t
+refused stranger 'not a backup'
+spool topics backup -d stranger strangers
+refused strangers 'another directory'
+for change in 'produce t --value x' 'produce empty --value x' 'consume t -g g' 'topics create new' \
+	'topics trim t -o 1 -y' 'topics delete t -y'; do
+	rm -rf used
+	cp -r bak used
+	spool topics backup used
+	# shellcheck disable=SC2086  # several words
+	spool -d used $change >/dev/null
+	refused used 'written to since'
+done
+run spool topics backup "$D/inside"
+expect_status 2
+mkdir fixture
+cp "$(dirname "$script")/backup_v1.manifest" fixture/spool.backup
+refused fixture "'__transaction_state-0' has changed"
+
+# A lost or recreated topic is kept with its offsets, while the others go on.
+kept() {
+	echo "$1" | spool produce big
+	spool consume big -g g >/dev/null
+	backup
+	expect_status 4
+	expect_err_has "$1"
+	same big-0
+	expect_eq "$2" "$(saved t)"
+	expect_eq "$(spool groups export g | grep ^big) $3" "$(spool groups export g -d bak | xargs)"
+}
+spool topics delete t -y
+kept 'no longer exists' 1,2,3,4,5 t,0,2
+echo new | spool produce t
+spool consume t -g g >/dev/null
+kept recreated 1,2,3,4,5 t,0,2
+backup -y
+expect_status 0
+same t-0 __consumer_offsets-0
+
+# So is an older one, also after it has grown past the backup.
+cp -r bak older
+echo newer | spool produce t
+spool consume t -g g >/dev/null
+backup
+expect_ok
+rm -r "$D"
+cp -r older "$D"
+kept 'is older' new,newer t,0,2
+seq 3 | spool produce t
+kept 'offset 1 of t-0' new,newer t,0,2
+backup -y
+expect_status 0
+same t-0 __consumer_offsets-0
+
+# Damage in the source does not replace a good copy, nor does its repair.
+printf X | dd of="$D/t-0/00000000000000000000.log" bs=1 seek=68 conv=notrunc status=none
+echo 4 | spool produce t
+backup
+expect_status 6
+expect_eq new,1,2,3 "$(saved t)"
+run spool topics repair t -y
+kept 'offset 0 of t-0' new,1,2,3 t,0,1
+spool topics delete t -y
+backup -y
+expect_status 0
+[ ! -e bak/t-0 ] || fail 'the discarded topic is left'
+
+# A torn batch is left out, and an interrupted compaction is completed.
+echo b:2 | spool produce keys -K:
+mv "$D/keys-0/00000000000000000000.log" "$D/keys-0/00000000000000000000.log.swap"
+for active in "$D"/big-0/*.log; do :; done
+printf '\0\0\0' >>"$active"
+backup
+expect_ok
+same
+expect_eq b:1,a:2,b:2 "$(saved keys -K:)"
+
+# Offloaded records are named, and not even deleting them in a backup changes the store.
+spool topics tier "file://$T/store"
+spool topics create cold -c remote.storage.enable=true -c local.retention.bytes=0
+seq 3 | spool produce cold
+spool topics offload cold --roll
+find store -type f -exec cksum {} + | sort >before
+backup
+expect_status 0
+expect_err_has 'cold-0: offsets 0 to 2 are only in the tiered store'
+expect_eq 1,2,3 "$(saved cold)"
+spool topics delete cold -y -d bak
+find store -type f -exec cksum {} + | sort | cmp - before
