@@ -68,12 +68,12 @@ Result<std::unique_ptr<GroupMover>> GroupMover::open(Backend& from, Backend& to,
   return out;
 }
 
-Result<bool> GroupMover::move(const std::vector<CopiedPartition>& copies, Notes& notes) {
+Result<bool> GroupMover::move(const GroupOffsets& offsets,
+                              const std::vector<CopiedPartition>& copies, Notes& notes) {
   bool changed = false;
-  for (const std::string& name : options_.groups) {
+  for (const auto& [name, record] : offsets) {
     Group& group = groups_[name];
     if (steady_ms() < group.retry_ms) continue;
-    TRY_ASSIGN(const auto record, source_->fetch_offsets(name));
     std::vector<Due> due;
     for (const CopiedPartition& copy : copies) {
       const TopicPartition at{copy.source->name, copy.partition};

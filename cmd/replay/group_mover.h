@@ -10,6 +10,7 @@
 #include "backend/admin.h"
 #include "backend/backend.h"
 #include "mirror/offset_translator.h"
+#include "mirror/source_moment.h"
 #include "replay/replay_options.h"
 
 namespace spool {
@@ -25,7 +26,9 @@ class GroupMover {
   using Notes = std::map<std::string, std::string>;
   /// Does nothing on the target for a group whose position and copy have not changed. True if it
   /// has changed the notes.
-  [[nodiscard]] Result<bool> move(const std::vector<CopiedPartition>& copies, Notes& notes);
+  [[nodiscard]] Result<bool> move(const GroupOffsets& offsets,
+                                  const std::vector<CopiedPartition>& copies, Notes& notes);
+  [[nodiscard]] Admin& source() { return *source_; }
 
  private:
   /// What was last translated for a partition.

@@ -318,68 +318,6 @@ Result<void> Replayer::replay() {
   return {};
 }
 
-Result<void> Replayer::copy() {
-  ReplaySource* source = nullptr;
-  VerbatimCopy* now_copying = nullptr;
-  const std::int64_t records_before = run_.records;
-  const std::int64_t bytes_before = run_.bytes;
-  VerbatimCopy copy(consumer_, *ends_.store, *ends_.writer, [&]() -> Result<bool> {
-    if (now_copying->end() > source->done) {
-      source->done = now_copying->end();
-      const std::int64_t more = records_before + now_copying->records() - run_.records;
-      run_.records += more;
-      account().take(more);
-      account().write(more);
-      run_.bytes = bytes_before + ends_.writer->bytes();
-      changed_ = true;
-      ends_.writer->note_copied({source->target->name(), source->at().partition}, source->done);
-    }
-    TRY(look_after(Pacer::now_ns()));
-    return pending_signal() == 0;
-  });
-  now_copying = &copy;
-  const bool follow = options_.read.follow;
-  for (bool first = true;; first = false) {
-    if (follow) TRY(load_source_ends());
-    for (ReplaySource& s : sources_) {
-      source = &s;
-      if (follow) s.end = s.fetcher->last_stable;
-      if ((!first && s.start >= s.end) || refused_.contains(s.at().topic)) continue;
-      auto all = copy_source(copy, s, first);
-      if (!all && follow && all.error().code == Errc::kDeleted) return drop_deleted(s.at().topic);
-      if (!all && options_.read.include && all.error().code == Errc::kConflict) {
-        all.error().context += "; if the topic was created again, delete its copy and start again";
-        if (follow) consumer_.options.notice(all.error().message() + "; the other topics continue");
-        refused_.emplace(s.at().topic, all.error());
-        s.fetcher->close();
-        continue;
-      }
-      TRY(all);
-      if (!*all) return {};
-    }
-    if (!follow) {
-      phase_ = Phase::kDone;
-      return {};
-    }
-    TRY_ASSIGN(const Flow flow, await_records());
-    if (flow == Flow::kStop) return {};
-  }
-}
-
-/// False if a signal ended it.
-Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool first) {
-  TRY(consumer_.load_offsets({s.fetcher.get()}, {}));
-  const TopicInfo& to = s.target->info();
-  const bool rewritten = ends_.clone && s.info->id && to.id == s.info->id && to.config.compacts();
-  TRY_ASSIGN(const bool all, copy.copy(s, to, rewritten || !first));
-  s.fetcher->close();
-  if (!all) return false;
-  s.finish();
-  s.done = std::max(s.done, copy.end());
-  if (options_.read.follow) s.start = std::max({s.start, s.end, s.done});
-  return true;
-}
-
 /// Stores what was taken.
 Result<void> Replayer::store_rest() {
   if (file_ != nullptr) file_->ended = phase_ == Phase::kDone;
@@ -436,7 +374,7 @@ Replayer::Outcome Replayer::run() {
   if (!stored && run_.restarts.absorb_refusal(*downstream_, stored.error())) return out;
   if (!done && (stored || !target_failed)) out.errors.push_back(done.error());
   if (!options_.read.follow)
-    for (const auto& [topic, error] : refused_)
+    for (const auto& [topic, error] : ends_.refused)
       out.errors.push_back(error);
   if (!stored) out.errors.push_back(with_first_unstored(stored.error()));
   if (stored) explain();

@@ -88,7 +88,7 @@ Result<void> Replayer::tend(bool caught_up) {
     TRY(load_source_ends());
   }
   TRY(look_after(now));
-  const bool groups_due = groups_ && now >= next_groups_ns_;
+  const bool groups_due = groups_ && now >= next_groups_ns_ && (moment_ || !options_.verbatim);
   if (groups_due && changed_) TRY(checkpoint());
   if (groups_due || (unsettled_ && !changed_ && now >= synced_ns_ + kSyncEveryNs)) {
     unsettled_ = false;

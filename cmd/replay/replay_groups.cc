@@ -93,10 +93,13 @@ void Replayer::note_ranges() {
 Result<void> Replayer::move_groups() {
   std::vector<CopiedPartition> copies;
   for (const ReplaySource& s : sources_)
-    if (!refused_.contains(s.at().topic))
+    if (!ends_.refused.contains(s.at().topic))
       copies.push_back({s.info, &s.target->info(), s.at().partition, s.done,
                         s.ranges ? &*s.ranges : nullptr, !s.resumed && !options_.verbatim});
-  TRY_ASSIGN(const bool moved, groups_->move(copies, notes_));
+  TRY_ASSIGN(const GroupOffsets offsets,
+             options_.verbatim ? covered_offsets()
+                               : read_group_offsets(groups_->source(), options_.groups));
+  TRY_ASSIGN(const bool moved, groups_->move(offsets, copies, notes_));
   changed_ = changed_ || (moved && file_ != nullptr);
   return {};
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "backend/resume_file.h"
+#include "cli/options.h"
 #include "reading/consume_options.h"
 
 namespace spool {

@@ -100,11 +100,13 @@ class ReplayCommand {
   struct Source {
     std::unique_ptr<Backend> backend;
     std::unique_ptr<Consumer> consumer;
+    ConsumeOptions selection;  ///< the finder borrows it
     std::optional<TopicFinder> finder;
     ReplayEnds ends;
   };
   Result<void> follow_leaders();
   Result<void> open(Source& source);
+  Result<void> discover_readable(Source& source) const;
   Result<std::unique_ptr<Backend>> open_destination(const ReplayEnds& source);
   Result<Replayer::Outcome> attempt();
   Result<std::vector<Backlog>> backlog();
@@ -197,10 +199,37 @@ Result<void> ReplayCommand::open(Source& source) {
     source.ends.topics.push_back(std::move(topic));
     return {};
   };
+  source.selection = options_.read;
   source.ends = {source.backend.get(), source.consumer.get(),
-                 &source.finder.emplace(*source.consumer, options_.read, found)};
-  source.ends.clone = options_.verbatim && from_.cluster;
-  return source.finder->discover();
+                 &source.finder.emplace(*source.consumer, source.selection, found)};
+  if (!options_.verbatim || options_.backlog || options_.read.follow || options_.read.retry)
+    return source.finder->discover();
+  return discover_readable(source);
+}
+
+/// For a verbatim copy, which leaves out the topics that it cannot open, unless that is all.
+Result<void> ReplayCommand::discover_readable(Source& source) const {
+  ReplayEnds& ends = source.ends;
+  if (options_.read.topics.size() == 1 && !options_.read.include) return source.finder->discover();
+  const auto refuse = [&](const std::string& topic, const auto& result) -> Result<void> {
+    if (!result && !concerns_one_topic(result.error())) return fail(result.error());
+    if (!result) ends.refused.emplace(topic, result.error());
+    return {};
+  };
+  for (const std::string& name : options_.read.topics)
+    TRY(refuse(name, source.consumer->find_topic(name)));
+  std::erase_if(source.selection.topics, [&](const auto& t) { return ends.refused.contains(t); });
+  TRY(source.finder->discover());
+  if (!from_.cluster)
+    for (const TopicInfo& topic : ends.topics) {
+      TRY_ASSIGN(const auto partitions, choose_partitions(topic, options_.read));
+      for (const PartitionId partition : partitions)
+        TRY(refuse(topic.name, source.consumer->load_offsets(
+                                   {source.consumer->fetcher(topic, partition).get()}, {})));
+    }
+  std::erase_if(ends.topics, [&](const TopicInfo& t) { return ends.refused.contains(t.name); });
+  if (ends.topics.empty() && !ends.refused.empty()) return fail(ends.refused.begin()->second);
+  return {};
 }
 
 Result<std::unique_ptr<Backend>> ReplayCommand::open_destination(const ReplayEnds& source) {
@@ -230,7 +259,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
       run_.first_ranges[r.at()] = {r.start, r.until};
   }
   reached_source_ = true;
-  if (!options_.groups.empty())
+  if (!options_.groups.empty() && ends.refused.empty())
     TRY(check_groups(*ends.from, ends.topics, options_, ends.consumer->options));
   std::unique_ptr<Backend> destination;
   if (to_) {
@@ -329,8 +358,10 @@ int replay_at(const Endpoint& from, const Args& args) {
   auto options = read_replay_options(args, SystemClock().now());
   if (!options) return usage_error("replay", options.error());
   begin_account(*from.common.account, args);
-  // A clone of a cluster ends before an open transaction, which may still be aborted.
-  options->read.read_committed = options->verbatim ? from.cluster.has_value() : from.read_committed;
+  // A clone of a cluster ends before an open transaction, which may still be aborted. The offsets
+  // of groups may cover results after it, so with them the copy goes on and ends the transaction.
+  options->read.read_committed =
+      options->verbatim ? from.cluster && options->groups.empty() : from.read_committed;
   const auto printer = Printer::make(options->read, say);
   if (!printer) return usage_error("replay", printer.error());
   ReplayCommand command(args, from, *options, *printer);

@@ -267,7 +267,10 @@ Result<void> Replayer::add_targets() {
     const std::string name = target_name(topic.name);
     if (rules_.contains(name)) continue;
     TRY_ASSIGN(TopicInfo made, find_or_create(name));
-    if (ends_.clone && topic.id) {
+    if (options_.verbatim) {
+      TRY_ASSIGN(made, lift_limits(topic, made));
+    }
+    if (options_.verbatim && topic.id) {
       TRY_ASSIGN(made, share_topic_id(*ends_.store, made, *topic.id));
     }
     TRY_ASSIGN(PartitionRule rule, rule_for(made));

@@ -1,8 +1,8 @@
 #pragma once
 /// The work of `spool replay`: replay_sources.cc finds what is replayed and where to, replay.cc
-/// does it, replay_refused.cc deals with records that the target does not take, and
-/// replay_follow.cc waits for more. A Replayer has a fixed set of partitions and fails in an
-/// outage; replay_run.cc may then start another, which resumes.
+/// does it (replay_copy.cc for --verbatim), replay_refused.cc deals with records that the target
+/// does not take, and replay_follow.cc waits for more. A Replayer has a fixed set of partitions and
+/// fails in an outage; replay_run.cc may then start another, which resumes.
 
 #include <array>
 #include <cstdint>
@@ -56,6 +56,8 @@ struct ReplaySource : PartitionReader {
   bool resumed = false;                 ///< the resume file knew it
   std::optional<OffsetRanges> ranges;   ///< of its copy, if that has a partition of its own
   bool after_commit = true;             ///< a checkpoint has come since the last of them
+  std::optional<Offset> copied_to;      ///< the limit of the last complete verbatim round
+  bool in_doubt = false;                ///< the copy has aborted a transaction of unknown outcome
 };
 
 /// The headers that --origin-headers adds.
@@ -99,13 +101,16 @@ struct ReplayEnds {
   std::vector<TopicInfo> topics = {};
   bool outdated = false;  ///< topics or partitions have come or gone since
   Backend* to = nullptr;
-  bool clone = false;               ///< a verbatim copy that keeps the topic ids
   Producer* target = nullptr;       ///< null: records are printed
   ProgramStage* program = nullptr;  ///< with --exec or --pipe: in front of the target
   // Set where the target is a directory, and for the writer if there is no program.
   ReplayWriter* writer = nullptr;
-  Store* store = nullptr;  ///< the writer's
+  Store* store = nullptr;                     ///< the writer's
+  std::map<std::string, Error> refused = {};  ///< topics that a verbatim copy leaves out
 };
+
+/// Whether a verbatim copy of other topics can go on after this error.
+[[nodiscard]] bool concerns_one_topic(const Error& error);
 
 /// A reader for each selected partition, with the range that the options give it now.
 [[nodiscard]] Result<std::list<PartitionReader>> selected_ranges(const ReplayEnds& ends,
@@ -167,6 +172,14 @@ class Replayer {
   [[nodiscard]] Result<void> announce_pace();
   [[nodiscard]] Result<void> replay();
   [[nodiscard]] Result<void> copy();
+  [[nodiscard]] Result<void> copy_rounds();
+  [[nodiscard]] Result<void> choose_ends();
+  [[nodiscard]] Result<void> leave_out(const std::string& topic, Error error);
+  [[nodiscard]] Result<TopicInfo> lift_limits(const TopicInfo& source, TopicInfo copy);
+  [[nodiscard]] Result<void> follow_limits(const ReplaySource& source);
+  [[nodiscard]] Result<void> close_transactions();
+  [[nodiscard]] std::string missing_results(const GroupRecord& group) const;
+  [[nodiscard]] Result<GroupOffsets> covered_offsets();
   [[nodiscard]] Result<bool> copy_source(VerbatimCopy& copy, ReplaySource& source, bool first);
   [[nodiscard]] bool needs_merge() const;
   [[nodiscard]] Result<PartitionReader*> next_in_order();
@@ -216,8 +229,9 @@ class Replayer {
   std::unique_ptr<Admin> admin_;                ///< of the target
   std::unique_ptr<Producer> dead_letters_;      ///< at the source
   std::unique_ptr<GroupMover> groups_;
-  GroupMover::Notes notes_;               ///< of the resume file, but for the ranges of `sources_`
-  std::map<std::string, Error> refused_;  ///< topics that a verbatim copy leaves out
+  GroupMover::Notes notes_;             ///< of the resume file, but for the ranges of `sources_`
+  std::optional<SourceMoment> moment_;  ///< with --verbatim: the offsets that are to be saved next
+  bool committed_late_ = false;         ///< a provisional marker has committed a transaction
   std::list<ReplaySource>::iterator turn_;
   std::int64_t turn_end_ = -1;  ///< in PartitionReader::bytes(); -1: the turn has not begun
   OriginHeaders origin_headers_;

@@ -6,19 +6,9 @@
 
 #include "backend/group_start.h"
 #include "log/checkpoint.h"
+#include "mirror/provisional_markers.h"
 
 namespace spool {
-
-namespace {
-
-/// Whether both are the same, but for the leader epoch: that is the log's, and not the batch's.
-bool same_batch(Bytes a, Bytes b) {
-  using batch_field::kLeaderEpoch, batch_field::kMagic;
-  return a.size() == b.size() && std::equal(a.begin(), a.begin() + kLeaderEpoch, b.begin()) &&
-         std::equal(a.begin() + kMagic, a.end(), b.begin() + kMagic);
-}
-
-}  // namespace
 
 Result<void> VerbatimCopy::open(PartitionId partition, const TopicInfo& to) {
   appender_.reset();
@@ -28,9 +18,27 @@ Result<void> VerbatimCopy::open(PartitionId partition, const TopicInfo& to) {
   return {};
 }
 
+/// By the first batch from `from` on in which compaction has left both sides a common offset.
+Result<backup::Kinship> VerbatimCopy::compare_from(PartitionReader& source, Offset from) {
+  source.fetcher->close();
+  TRY(source.fetcher->seek(from, Access::kStored, 1));
+  for (;;) {
+    TRY_ASSIGN(const auto original, source.fetcher->next_stored(from));
+    if (!original || original->header.base_offset >= end_) return backup::Kinship::kGone;
+    Cursor copy(store_.env(), appender_->place(), std::max(from, original->header.base_offset));
+    TRY_ASSIGN(const Cursor::Step step, copy.next());
+    if (step == Cursor::Step::kEnd) return backup::Kinship::kGone;
+    if (copy.batch().header.base_offset >= original->header.next_offset()) continue;
+    auto kinship = backup::compare_batches(copy.batch(), *original);
+    if (kinship != backup::Kinship::kGone) return kinship;
+  }
+}
+
 /// A target that has something must be a beginning of this very source.
-Result<void> VerbatimCopy::check_continues(PartitionReader& source, const PartitionPlace& place,
-                                           const PartitionView& target, bool rewritten) {
+Result<void> VerbatimCopy::check_continues(PartitionReader& source, const TopicInfo& topic,
+                                           const PartitionView& target, Proof proof) {
+  using backup::Kinship;
+  const PartitionPlace& place = appender_->place();
   const auto refuse = [&](const std::string& why) {
     return fail(Errc::kConflict,
                 fmt::format("{} in '{}' ends at offset {}, {}: a verbatim copy needs an empty "
@@ -43,19 +51,22 @@ Result<void> VerbatimCopy::check_continues(PartitionReader& source, const Partit
     return refuse(fmt::format("but the source starts at {}", source.fetcher->log_start.value()));
   TRY(retained_from(consumer_, *source.fetcher, end_));
   // There may be nothing left to compare with.
-  if (end_ <= source.fetcher->log_start || rewritten || target.log_start == end_) return {};
-  Cursor theirs(store_.env(), place, end_ - 1);
-  TRY_ASSIGN(const Cursor::Step copied, theirs.next());
-  TRY(source.fetcher->seek(end_ - 1, Access::kStored, 1));
-  TRY_ASSIGN(const auto original, source.fetcher->next_stored(end_ - 1));
-  if (copied == Cursor::Step::kEnd || !original)
-    return refuse("which is not a batch boundary in the source");
-  if (!same_batch(theirs.batch().bytes, original->bytes))
-    return refuse("but its last batch differs from the source");
+  if (end_ <= source.fetcher->log_start || proof == Proof::kGiven || target.log_start == end_)
+    return {};
+  TRY_ASSIGN(Kinship kinship, compare_from(source, end_ - 1));
+  if (kinship == Kinship::kGone) {
+    if (topic.id && topic.id == place.topic_id) return {};
+    // Older releases gave the copy of a directory its own topic ID.
+    TRY_ASSIGN(kinship,
+               compare_from(source, std::max(target.log_start, source.fetcher->log_start)));
+  }
+  if (kinship == Kinship::kGone) return refuse("but it has no record in common with the source");
+  if (kinship == Kinship::kDifferent) return refuse("but its last batch differs from the source");
   return {};
 }
 
-Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& to, bool rewritten) {
+Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& topic,
+                                const TopicInfo& to, Proof proof) {
   TRY(open(source.at().partition, to));
   const PartitionPlace place = appender_->place();
   TRY_ASSIGN(const PartitionView view, view_partition(store_.env(), place));
@@ -67,7 +78,11 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& to, bo
   empty_ = view.log_start == view.log_end && end_ <= source.start;
   Offset from = source.start;
   if (!empty_) {
-    TRY(check_continues(source, place, view, rewritten));
+    if (proof == Proof::kNeeded) {
+      TRY_ASSIGN(end_, end_of_copied(store_.env(), place, view));
+    }
+    TRY(check_continues(source, topic, view, proof));
+    TRY(remove_provisional_markers(store_.env(), appender_->appender(), end_));
     writer_.note_appended(appender_, 0);  // an earlier run may have been killed before it synced
     from = std::max(end_, source.fetcher->log_start);
   }

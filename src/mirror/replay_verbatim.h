@@ -7,6 +7,7 @@
 
 #include "backend/directory/replay_writer.h"
 #include "backend/partition_reader.h"
+#include "backup/history.h"
 #include "log/cursor.h"
 
 namespace spool {
@@ -20,19 +21,24 @@ class VerbatimCopy {
                std::function<Result<bool>()> go_on)
       : consumer_(consumer), store_(target), writer_(writer), go_on_(std::move(go_on)) {}
 
+  /// That the target is a copy of this source. An earlier round may have given it.
+  enum class Proof : std::uint8_t { kNeeded, kGiven };
+
   /// Copies the batches of a source to the same partition of the writer's topic `to`. That must
   /// be empty or end where a batch of the source ends, with the very batch that ends there:
   /// Errc::kConflict. Where there is nothing to copy, an empty one begins where the source's window
-  /// ends. `rewritten`: compaction may have changed that batch since. False when `go_on` ended it.
-  [[nodiscard]] Result<bool> copy(PartitionReader& source, const TopicInfo& to, bool rewritten);
+  /// ends. Compaction may have changed that batch since. False when `go_on` ended it.
+  [[nodiscard]] Result<bool> copy(PartitionReader& source, const TopicInfo& topic,
+                                  const TopicInfo& to, Proof proof);
   /// Where the target ends, behind the last batch of the source that copy() was called for.
   [[nodiscard]] Offset end() const { return end_; }
   [[nodiscard]] std::int64_t records() const { return records_; }
 
  private:
   [[nodiscard]] Result<void> open(PartitionId partition, const TopicInfo& to);
-  [[nodiscard]] Result<void> check_continues(PartitionReader& source, const PartitionPlace& place,
-                                             const PartitionView& target, bool rewritten);
+  [[nodiscard]] Result<void> check_continues(PartitionReader& source, const TopicInfo& topic,
+                                             const PartitionView& target, Proof proof);
+  [[nodiscard]] Result<backup::Kinship> compare_from(PartitionReader& source, Offset from);
   [[nodiscard]] Result<bool> copy_batches(PartitionReader& source, Offset from);
   [[nodiscard]] Result<void> append(const PartitionReader& source, const BatchView& batch);
 
