@@ -1,4 +1,5 @@
 #!/bin/sh
+# ctest: long
 # Kills at each step: of a backup, which leaves the previous state or the new one, and of a
 # pipeline's transaction, which both kinds of backup then have in full or not at all.
 . "$(dirname "$0")/../common.sh"
@@ -46,6 +47,7 @@ done
 case $seen in *old*new*) ;; *) fail "the kills left only:$seen" ;; esac
 
 # exact DIR: the record after the transaction is visible, and the job ends with each result once.
+# With -u after DIR, results may repeat.
 exact() {
 	rm -rf restored
 	cp -r "$1" restored
@@ -54,7 +56,8 @@ exact() {
 	rm -rf restored/__transaction_state-0
 	spool consume -d restored out | grep -q after || fail "$1 hides a record after write $n"
 	spool consume -d restored in -g job --to out
-	expect_eq '1 2 3 4 after' "$(spool consume -d restored out | sort | xargs)" "$1 after write $n"
+	expect_eq '1 2 3 4 after' "$(spool consume -d restored out | sort ${2:+"$2"} | xargs)" \
+		"$1 after write $n"
 }
 spool topics create -d base in -p 2
 for p in 0 1; do echo $((p + 1)) | spool produce -d base in -p $p; done
@@ -72,7 +75,7 @@ while n=$((n + 1)) && rm -rf "$D" bak replayed && cp -r base "$D" &&
 		run spool replay in out --verbatim --groups job --to-dir replayed
 		expect_status 0
 		if grep -q 'may repeat' err; then
-			expect_eq 5 "$(spool consume -d replayed out | wc -l)" "results after write $n"
+			exact replayed -u
 		else
 			exact replayed
 		fi
