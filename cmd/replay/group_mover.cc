@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
-#include "backend/commit_witness.h"
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "group/commit_witness.h"
 
 namespace spool {
 namespace {

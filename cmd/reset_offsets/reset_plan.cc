@@ -6,10 +6,10 @@
 
 #include <fmt/format.h>
 
-#include "backend/commit_witness.h"
 #include "backend/undo_point.h"
 #include "cli/hints.h"
 #include "format/values.h"
+#include "group/commit_witness.h"
 
 namespace spool {
 

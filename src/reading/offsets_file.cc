@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "backend/commit_witness.h"
 #include "base/decode_text.h"
 #include "base/text_file.h"
+#include "group/commit_witness.h"
 #include "io/atomic_file.h"
 #include "store/store.h"
 

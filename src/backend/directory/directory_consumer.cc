@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "backend/commit_witness.h"
 #include "backend/directory/directory_backend.h"
 #include "backend/directory/directory_batches.h"
 #include "backend/directory/directory_fetcher.h"
@@ -15,6 +14,7 @@
 #include "backend/producer.h"
 #include "base/long_wait.h"
 #include "base/text_file.h"
+#include "group/commit_witness.h"
 #include "group/data_sync.h"
 #include "log/appender.h"
 

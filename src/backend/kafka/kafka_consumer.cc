@@ -7,11 +7,11 @@
 
 #include <fmt/format.h>
 
-#include "backend/commit_witness.h"
 #include "backend/kafka/kafka_fetcher.h"
 #include "backend/producer.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
+#include "group/commit_witness.h"
 #include "rdkafka/admin.h"
 #include "rdkafka/group_reader.h"
 #include "rdkafka/transactions.h"

@@ -8,6 +8,7 @@
 #include "broker/group/group_service.h"
 #include "broker/handlers/handlers.h"
 #include "broker/security/access.h"
+#include "group/commit_witness.h"
 #include "kafka/messages/consumer_protocol.h"
 
 namespace spool::broker {
@@ -124,7 +125,9 @@ FetchPartition committed(const std::optional<GroupRecord>& record, const std::st
   if (at == record->offsets.end()) return out;
   out.committed_offset = at->second.offset.value();
   out.committed_leader_epoch = at->second.leader_epoch.value();
-  out.metadata = at->second.metadata;
+  // Kafka Streams would fail to decode the witness of a local commit.
+  const std::string_view metadata = at->second.metadata;
+  out.metadata = metadata.substr(0, without_witness(at->second.metadata).size());
   return out;
 }
 
