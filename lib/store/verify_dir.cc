@@ -11,6 +11,7 @@
 #include "log/checkpoint.h"
 #include "store/log_dir.h"
 #include "store/producer_ids.h"
+#include "store/staged_update.h"
 
 namespace spool {
 
@@ -64,6 +65,12 @@ Result<void> DirectoryCheck::run() {
     if (put_aside(e.name)) {
       findings_.push_back(note_on(join_path(env_.root, e.name),
                                   "a directory that a broker moved aside; not checked"));
+    } else if (e.name == kStagingFolder) {
+      const std::string folder = join_path(env_.root, e.name);
+      findings_.push_back(
+          topics_.empty()
+              ? damage_in(folder, "an unfinished backup, and there is no earlier one; run it again")
+              : note_on(folder, "an unfinished backup; the topics are those of the previous one"));
     } else if (!is_partition_folder(e.name)) {
       findings_.push_back(note_on(join_path(env_.root, e.name),
                                   "an unknown directory; a Kafka broker would not start"));

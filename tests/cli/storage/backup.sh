@@ -155,3 +155,12 @@ expect_err_has 'cold-0: offsets 0 to 2 are only in the tiered store'
 expect_eq 1,2,3 "$(saved cold)"
 spool topics delete cold -y -d bak
 find store -type f -exec cksum {} + | sort | cmp - before
+
+# What a killed run leaves is harmless beside an earlier backup, and no backup without one.
+mkdir -p first/spool.staging never/spool.staging
+: >never/spool.locks
+run spool topics verify -d first
+expect_status 0
+run spool topics verify -d never
+expect_status 6
+spool topics verify -d never 2>&1 | grep -q 'an unfinished backup' || fail 'the cause is not named'
