@@ -6,7 +6,7 @@
 /// By size: the oldest goes while what is left without it is still retention.bytes, and while the
 /// log would grow beyond kSizeSlack over that before its segment ends. So a log is never much
 /// larger than asked for, also with few large batches. But a large segment, which began before
-/// there was such a limit, stays as long as a part of it is needed; see cap_size.h.
+/// there was such a limit, stays as long as a part of it is needed; see deletion.h.
 /// By age: the oldest goes when its newest record is older than retention.ms. What the time index
 /// says is a hint: a segment goes only when all its headers were looked at. Where no record has a
 /// time, its file's last change counts.
