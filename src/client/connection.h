@@ -95,12 +95,13 @@ class Connection {
     TRY(kafka::write_request(header, request, out_));
     return send_frame(header);
   }
-  /// The reply to the oldest request that has none yet.
+  /// The reply to the oldest request that has none yet. Like Kafka's own clients, it ignores bytes
+  /// after the last field.
   template <class Response>
   [[nodiscard]] Result<Response> receive() {
     std::int16_t version = 0;
     TRY_ASSIGN(const Bytes body, receive_frame(version));
-    return wire::read<Response>(body, version);
+    return wire::read<Response>(body, version, wire::Rest::kIgnored);
   }
   /// The memory that the last response borrows.
   [[nodiscard]] Buffer take_response_buffer();

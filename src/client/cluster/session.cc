@@ -111,6 +111,13 @@ Result<client::Connection*> Session::any_server() {
   return bootstrap_.get();
 }
 
+Result<bool> Session::supports(kafka::ApiKey key) {
+  for (const auto& [id, broker] : brokers_)
+    if (broker.connection) return broker.connection->version_of(key) >= 0;
+  if (!bootstrap_) TRY(retry([&] { return any_server(); }));
+  return bootstrap_->version_of(key) >= 0;
+}
+
 void Session::drop(const client::Connection* connection) {
   if (bootstrap_.get() == connection) bootstrap_.reset();
   for (auto& [id, broker] : brokers_)

@@ -59,6 +59,9 @@ class Session {
   void add_node(std::int32_t id, std::string_view host, int port);
   /// For connections that are opened from now on.
   void set_timeout(std::int64_t ms) { connecting_.timeout_ms = ms; }
+  /// Whether a broker offers the API in a version that spool knows. A connection's ApiVersions
+  /// response says so, so this waits only if none is open. A failure is retried as by retry().
+  [[nodiscard]] Result<bool> supports(kafka::ApiKey key);
   /// One try, which also adds the brokers that it finds.
   [[nodiscard]] Result<kafka::MetadataResponse> ask_metadata(const std::vector<std::string>& names);
   /// Asks for its metadata. Errc::kNotFound; Errc::kDeleted for one that was found before.
