@@ -15,7 +15,15 @@ export CCACHE_SLOPPINESS=pch_defines,time_macros
 export CCACHE_PCH_EXTSUM=1
 case " $* " in
 *" -emit-pch "*) ;;
-*) exec ccache "$@" ;;
+*)
+	# ccache makes other paths relative, but not the one after `-Xclang -include -Xclang`.
+	for word; do
+		shift
+		case $word in "$PWD"/*/cmake_pch.hxx) word=${word#"$PWD"/} ;; esac
+		set -- "$@" "$word"
+	done
+	exec ccache "$@"
+	;;
 esac
 unset CCACHE_BASEDIR CCACHE_IGNOREOPTIONS
 ccache "$@" || exit
