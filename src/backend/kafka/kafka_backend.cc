@@ -18,22 +18,20 @@ KafkaBackend::KafkaBackend(remote::Client::Options options, NativeClient native,
                            std::string scratch_dir, std::string undo_dir,
                            std::optional<std::int64_t> idle_timeout_ms)
     : options_(std::move(options)),
+      native_mode_(native),
       scratch_dir_(std::move(scratch_dir)),
       undo_dir_(std::move(undo_dir)),
-      idle_timeout_ms_(idle_timeout_ms) {
-  if (native == NativeClient::kOff) {
-    capabilities_.no_native = "SPOOL_NATIVE_CLIENT is off";
-  } else if (const auto property = remote::unsupported_security(options_.settings)) {
-    capabilities_.no_native =
-        fmt::format("spool's native client does not support the property '{}'", *property);
-  }
-  capabilities_.fast_paths =
-      native == NativeClient::kAuto && remote::suits_own_connections(options_.settings);
-  if (options_.log && options_.tell)
-    options_.tell(!capabilities_.native() ? "using librdkafka only: " + capabilities_.no_native
-                  : capabilities_.fast_paths
-                      ? "using librdkafka and the native client, fast paths on"
-                      : "using librdkafka and the native client, fast paths off");
+      idle_timeout_ms_(idle_timeout_ms),
+      capabilities_{native_obstacle(options_.settings, native)} {}
+
+ClientChoice KafkaBackend::choice(ClientRole role, const SendNeeds& needs) {
+  ClientChoice out = choose_client(role, options_.settings, native_mode_, needs);
+  if (!options_.log || !options_.tell) return out;
+  const std::string text = fmt::format(
+      "{} with {}", role == ClientRole::kSend ? "sending" : "fetching",
+      out.client == ClientKind::kNative ? "the native client" : "librdkafka: " + out.reason);
+  if (warned_.insert(text).second) options_.tell(text);
+  return out;
 }
 
 Result<void> KafkaBackend::require_native(std::string_view feature) const {
@@ -101,7 +99,8 @@ Result<remote::RawTopic> KafkaBackend::native_topic(const std::string& name) {
 }
 
 std::optional<Result<TopicInfo>> KafkaBackend::native_metadata(const std::string& name) {
-  if (!capabilities_.fast_paths || steady_ms() < native_retry_ms_) return std::nullopt;
+  if (choice(ClientRole::kFetch).client != ClientKind::kNative || steady_ms() < native_retry_ms_)
+    return std::nullopt;
   set_native_optional();
   if (session()) {
     const auto topic = session_->find_topic(name);

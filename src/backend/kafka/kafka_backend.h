@@ -14,23 +14,15 @@
 #include <string>
 
 #include "backend/backend.h"
+#include "backend/kafka/client_choice.h"
 #include "client/cluster/raw_topic.h"
 #include "rdkafka/client.h"
 
 namespace spool {
 
-/// SPOOL_NATIVE_CLIENT.
-enum class NativeClient : std::uint8_t {
-  kAuto,
-  kMinimal,  ///< only for what librdkafka cannot do
-  kOff,
-};
-
 struct Capabilities {
   /// Why the native client cannot connect; empty if it can.
   std::string no_native;
-  /// The native client honours every property, so it may replace librdkafka for bulk transfers.
-  bool fast_paths = false;
 
   [[nodiscard]] bool native() const { return no_native.empty(); }
 };
@@ -61,6 +53,7 @@ class KafkaBackend final : public Backend {
   /// How long to wait for the next acknowledgement, if there is a limit.
   [[nodiscard]] std::optional<std::int64_t> idle_timeout_ms() const { return idle_timeout_ms_; }
   [[nodiscard]] const Capabilities& capabilities() const { return capabilities_; }
+  [[nodiscard]] ClientChoice choice(ClientRole role, const SendNeeds& needs = {});
   /// Errc::kUsage, naming `feature`, if the native client cannot connect.
   [[nodiscard]] Result<void> require_native(std::string_view feature) const;
   /// False if the native client cannot connect; then warns once of the `consequence`.
@@ -89,13 +82,14 @@ class KafkaBackend final : public Backend {
 
  private:
   const remote::Client::Options options_;
+  const NativeClient native_mode_;
   const std::string scratch_dir_;
   const std::string undo_dir_;
   const std::optional<std::int64_t> idle_timeout_ms_;
   Capabilities capabilities_;
   std::array<std::unique_ptr<remote::Client>, 2> clients_;  ///< by read_committed
   std::shared_ptr<remote::Session> session_;
-  std::set<std::string> warned_;
+  std::set<std::string> warned_;                      ///< or said with -v
   std::atomic<std::int64_t> native_deadline_ms_ = 0;  ///< threads that connect read it
   std::int64_t native_retry_ms_ = 0;  ///< after a failure, librdkafka is asked until then
   bool native_required_ = false;

@@ -324,7 +324,8 @@ Result<std::unique_ptr<Consumer>> KafkaBackend::consumer(const ConsumerOptions& 
                 "--control is for directories, not for a cluster: librdkafka does not show "
                 "transaction markers");
   if (options.stored) TRY(require_native("replay --verbatim"));
-  if (const auto names = remote::librdkafka_only_properties(options_.settings);
+  if (const auto names =
+          remote::librdkafka_only_properties(options_.settings, remote::PropertyRole::kFetch);
       options.stored && !names.empty() && options_.tell)
     options_.tell("replay --verbatim fetches with the native client, which ignores: " + names);
   if (options.batch_headers)

@@ -50,7 +50,7 @@ KafkaReads::KafkaReads(KafkaBackend& backend, const ConsumerOptions& options)
     : watch(backend.options(), backend.capabilities().native()),
       backend_(backend),
       options_(options),
-      fast_path_(backend.capabilities().fast_paths) {}
+      fast_path_(backend.choice(ClientRole::kFetch).client == ClientKind::kNative) {}
 
 Result<remote::Reader*> KafkaReads::open(std::unique_ptr<remote::Reader>& reader, std::size_t peers,
                                          int wait_ms) {
@@ -305,7 +305,7 @@ Result<void> KafkaFetcher::start_librdkafka() {
 
 bool KafkaFetcher::probe_due() const {
   return reader_ != nullptr && !at_eof_ && fetched_ < last_stable &&
-         reads_.backend_.capabilities().fast_paths &&
+         reads_.backend_.choice(ClientRole::kFetch).client == ClientKind::kNative &&
          steady_ms() >= std::max(active_ms_ + kProbeMs, reads_.next_probe_ms_);
 }
 

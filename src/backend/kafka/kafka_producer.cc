@@ -413,7 +413,11 @@ Result<TopicInfo> KafkaProducer::create_topic(const std::string& name, const Top
 }
 
 bool KafkaProducer::may_send_natively() const {
-  return backend_.capabilities().fast_paths && !config_.report &&
+  for (const char* const name :
+       {"acks", "batch.size", "compression.level", "compression.type", "enable.idempotence",
+        "linger.ms", "max.in.flight", "retries", "retry.backoff.ms"})
+    if (config_.client.settings.find(name) != nullptr) return false;
+  return backend_.choice(ClientRole::kSend).client == ClientKind::kNative && !config_.report &&
          config_.acks.value_or("all") == "all";
 }
 

@@ -111,7 +111,8 @@ Result<void> ResumingProducer::open() {
                                 remote::kTransactionTimeoutMs));
   if (!native_only_ && options.traces_refusal) {
     native_only_ = true;
-    if (const auto names = remote::librdkafka_only_properties(config_.client.settings);
+    if (const auto names = remote::librdkafka_only_properties(config_.client.settings,
+                                                              remote::PropertyRole::kProduce);
         !names.empty() && options_.notice)
       options_.notice(
           "a broker has refused a batch; sending it again in parts, ignoring the properties " +

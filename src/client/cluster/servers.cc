@@ -6,9 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "base/text_file.h"
 #include "client/cluster/bootstrap.h"
-#include "client/config/java_config.h"
 #include "client/config/oauth_config.h"
 #include "net/openssl.h"
 
@@ -17,28 +15,6 @@ namespace spool::remote {
 namespace {
 
 constexpr std::string_view kDefaultPort = ":9092";
-/// Group members and their transactions always use librdkafka, and spool itself chooses offsets and
-/// transactional ids.
-constexpr auto kPropertiesOfNoClient = std::to_array<std::string_view>(
-    {"auto.offset.reset", "client.id", "group.instance.id", "group.protocol",
-     "heartbeat.interval.ms", "max.poll.interval.ms", "partition.assignment.strategy",
-     "session.timeout.ms", "transactional.id"});
-/// With librdkafka's ranges, so that it reports any other value.
-struct NumberProperty {
-  std::string_view name;
-  std::int64_t least;
-  std::int64_t most;
-};
-constexpr auto kNumberProperties = std::to_array<NumberProperty>({
-    {"connections.max.idle.ms", 0, INT32_MAX},
-    {"message.max.bytes", 1000, 1'000'000'000},
-    {"message.timeout.ms", 0, INT32_MAX},
-    {"metadata.max.age.ms", 1, 86'400'000},
-    {"request.timeout.ms", 1, 900'000},
-    {"socket.connection.setup.timeout.ms", 1000, INT32_MAX},
-    {"socket.timeout.ms", 10, 300'000},
-    {"transaction.timeout.ms", 1000, INT32_MAX},
-});
 
 /// What the properties say of how a server is spoken to, with librdkafka's defaults.
 struct Security {
@@ -218,33 +194,17 @@ bool needs_native_connections(const Settings& settings) {
          tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");
 }
 
-std::optional<std::int64_t> number_property(const Settings& settings, std::string_view name) {
-  const auto* const known = std::ranges::find(kNumberProperties, name, &NumberProperty::name);
-  const std::string* const text = settings.find(name);
-  std::int64_t value = 0;
-  if (known == kNumberProperties.end() || text == nullptr || !number(*text, value) ||
-      value < known->least || value > known->most)
-    return std::nullopt;
-  return value;
-}
-
-std::string librdkafka_only_properties(const Settings& settings) {
-  Security ignored;
+std::string librdkafka_only_properties(const Settings& settings, PropertyRole role) {
   std::string out;
   for (const auto& [name, value] : settings.properties) {
-    if (std::ranges::count(kPropertiesOfNoClient, name) > 0 || number_property(settings, name) ||
-        (name == "socket.keepalive.enable" && (is_false(value) || lower(value) == "true")) ||
-        (name == "acks" && value == "all") ||
-        (name == "partitioner" && configured_partitioner(settings)) ||
+    Security ignored;
+    const PropertyUse use = property_use(name, value);
+    if (use.native || (use.role != role && use.role != PropertyRole::kConnect) ||
         take_property(name, value, ignored).value_or(false))
       continue;
     out += (out.empty() ? "" : ", ") + name;
   }
   return out;
-}
-
-bool suits_own_connections(const Settings& settings) {
-  return read_security(settings) && librdkafka_only_properties(settings).empty();
 }
 
 Result<std::unique_ptr<client::Connection>> connect_any(const Settings& settings,

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "client/config/client_options.h"
+#include "client/config/property_roles.h"
 #include "client/connection.h"
 
 namespace spool::remote {
@@ -16,12 +17,9 @@ namespace spool::remote {
 [[nodiscard]] Result<client::Connection::Options> own_connections(const ClientOptions& options,
                                                                   std::string_view what);
 
-/// Whether our own requests do just what librdkafka would, so that the faster ones can take over:
-/// no property says anything that they do not heed.
-[[nodiscard]] bool suits_own_connections(const Settings& settings);
-
-/// The names of the properties that only librdkafka applies, separated by commas.
-[[nodiscard]] std::string librdkafka_only_properties(const Settings& settings);
+/// The names of the properties for `role`, or for every connection, that only librdkafka honours,
+/// separated by commas.
+[[nodiscard]] std::string librdkafka_only_properties(const Settings& settings, PropertyRole role);
 /// Whether librdkafka needs the native client to connect: for a token, a route, an inline
 /// certificate chain, IANA cipher names or a minimum TLS version.
 [[nodiscard]] bool needs_native_connections(const Settings& settings);
@@ -38,10 +36,6 @@ namespace spool::remote {
 
 /// Whether a property is about who is let in, and who is trusted.
 [[nodiscard]] bool is_of_security(std::string_view name);
-
-/// The value of a property in milliseconds that both clients honour.
-[[nodiscard]] std::optional<std::int64_t> number_property(const Settings& settings,
-                                                          std::string_view name);
 
 /// As connect_first(), with the settings' servers and then `others`.
 [[nodiscard]] Result<std::unique_ptr<client::Connection>> connect_any(
