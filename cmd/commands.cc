@@ -113,7 +113,8 @@ int run_program(int argc, char** argv) {
     const auto parsed = parse_options(CommandDef{}, line.rest);
     if (!parsed) return usage_error("", parsed.error());
     if (parsed->has("version")) return print_out(version_text(parsed->has("verbose")));
-    if (parsed->has("help")) return print_out(program_help());
+    if (parsed->has("--help")) return print_out(program_help());
+    if (parsed->has("help")) return print_out(brief_program_help());
     if (asks_for_properties(*parsed)) return print_properties();
     const int result = usage_error("", Error{Errc::kUsage, 0, "no command"});
     (void)write_all(STDERR_FILENO, '\n' + command_list());
@@ -137,7 +138,8 @@ int run_program(int argc, char** argv) {
                                                        action_hint(*command, line.rest.front()))});
   if (!parsed) return usage_error(command->name, parsed.error());
   set_color(parsed->value("color").value_or("auto"));
-  if (parsed->has("help")) return print_out(help_text(*command, parsed->words()));
+  if (parsed->has("--help")) return print_out(help_text(*command, parsed->words()));
+  if (parsed->has("help")) return print_out(brief_help(*command, parsed->words()));
   if (parsed->has("version")) return print_out(version_text(parsed->has("verbose")));
   if (!parsed->has("quiet") && command->name != "serve")
     LongWait::report_by([](const std::string& message) { say(message); });

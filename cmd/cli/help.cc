@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "cli/hints.h"
 #include "cli/subcommands.h"
 
@@ -14,6 +15,9 @@ namespace {
 
 constexpr std::size_t kHelpColumn = 30;
 constexpr std::size_t kHelpWidth = 80;
+constexpr std::string_view kProgramUsage = "usage: spool COMMAND [OPTIONS]\n";
+constexpr std::string_view kProgramSummary =
+    "Read and write Kafka topics in a local directory, or on a cluster with -b.\n";
 
 struct Summary {
   std::string_view command;
@@ -30,7 +34,8 @@ constexpr auto kSummaries = std::to_array<Summary>({
     {"topics", "offsets", "print offsets at the start, at the end or at a time"},
     {"topics", "verify", "check the log files and report any damage"},
     {"topics", "repair", "show a repair plan for damaged files; --yes applies it"},
-    {"topics", "compact", "delete expired records; if compacted, superseded and keyless too"},
+    {"topics", "compact",
+     "delete expired records; with compaction, also superseded and keyless ones"},
     {"topics", "abort", "abort a hanging transaction"},
     {"topics", "reassign", "spread replicas over a cluster's nodes, or drain a node"},
     {"topics", "dump", "print the contents of segment and index files"},
@@ -56,52 +61,63 @@ constexpr auto kSummaries = std::to_array<Summary>({
     {"serve quotas", "delete", "delete all quotas of a user or client id"},
 });
 
-/// A heading in --help. Both lists are separated by spaces.
+/// A heading in --help. Both lists are separated by spaces. Every option of the option table must
+/// be under one heading, and appears there in the order of this list.
 struct HelpSection {
   std::string_view commands;
   std::string_view heading;
   std::string_view options;
 };
 constexpr auto kHelpSections = std::to_array<HelpSection>({
+    {"produce", "topic options", "topic partitions no-create config-topic"},
     {"produce", "input options",
-     "value delimiter null whole lines key-delimiter format json null-marker on-bad count "
-     "max-record-bytes input separator columns no-header skip-lines record-start encoding"},
+     "lines delimiter null whole record-start key-delimiter null-marker format json value "
+     "encoding skip-lines count"},
+    {"produce", "JSON and CSV options", "input columns no-header separator"},
     {"produce", "file options",
-     "resume resend-doubtful skip-doubtful at-least-once complete settle follow source-header "
-     "source-key after skip-existing exclude"},
+     "resume follow exclude skip-existing settle complete after source-header source-key "
+     "resend-doubtful skip-doubtful at-least-once"},
     {"produce", "record options",
      "key key-from header tombstone timestamp timestamp-from partition partitioner"},
-    {"produce", "delivery options", "compression acks fsync linger batch-bytes transaction rate"},
-    {"produce", "topic options", "topic partitions no-create config-topic"},
-    {"produce", "output options", "tee report"},
-    {"consume replay", "source options",
-     "topic partition offset from until from-beginning tail count isolation-level skip-damaged "
-     "include fail-empty exact-times last-per-key"},
+    {"consume replay", "source options", "topic include partition isolation-level"},
+    {"consume replay", "position options",
+     "tail count offset from until exact-times from-beginning last-per-key"},
     {"consume", "follow options", "follow retry pid exit"},
-    {"consume", "consumer group options", "group reset commit offsets-file"},
-    {"consume", "processing options",
-     "pipe exec batch linger stream jobs to to-value-schema keep-metadata grace ack-fd"},
+    {"replay", "pacing options", "speed"},
     {"replay", "target options",
      "to-topic to-dir to-bootstrap-server to-profile to-command-config timestamps partitions "
      "origin-headers verbatim"},
     {"replay", "forwarding options",
-     "follow resume resend-doubtful skip-doubtful at-least-once dead-letter groups backlog"},
-    {"replay", "pacing options", "speed"},
+     "follow resume groups backlog dead-letter resend-doubtful skip-doubtful at-least-once"},
     {"produce", "filter options", "grep where"},
     {"consume replay", "filter options",
      "key header grep ignore-case fixed-strings invert-match where"},
-    {"produce consume replay", "accounting options", "strict summary"},
     {"consume", "output options",
      "format json embed-json pretty csv no-formula-guard delimiter null key-delimiter null-marker "
-     "control "
-     "unbuffered raw"},
+     "control unbuffered raw"},
     {"replay", "output options (without a target)",
      "format json embed-json delimiter null key-delimiter null-marker unbuffered raw"},
+    {"consume", "consumer group options", "group reset commit offsets-file offsets-from ack-fd"},
+    {"produce", "program options", "pipe exec run batch stream tagged jobs keep-metadata"},
+    {"consume replay", "program options",
+     "pipe exec run batch linger stream tagged jobs rate to state keep-metadata"},
+    {"produce replay", "retry and timeout options",
+     "retries retry-delay retry-on reject-on max-failures exec-timeout grace joblog"},
+    {"consume", "retry and timeout options",
+     "retries retry-delay retry-on reject-on dead-letter max-failures exec-timeout grace joblog"},
+    {"produce consume replay", "Avro and Protobuf options",
+     "value-schema key-schema to-value-schema schema-registry subject schema-id register "
+     "proto-path proto-defaults proto-names skip-undecodable"},
+    {"produce", "delivery options", "transaction compression acks fsync linger batch-bytes rate"},
+    {"produce", "bad record options", "on-bad dead-letter max-record-bytes strict"},
+    {"produce", "output options", "tee report summary"},
+    {"consume replay", "error and reporting options", "strict skip-damaged fail-empty summary"},
     {"topics", "topic options", "partitions replication-factor config delete-config"},
     {"topics", "selection options",
      "topic regex internal cluster offset start-offset at if-exists if-not-exists if-due"},
     {"topics", "reassignment options", "drain leaders-only from-file status cancel throttle"},
     {"topics", "histogram options", "histogram from until"},
+    {"topics", "tiered storage options", "roll owner take-over"},
     {"groups reset-offsets", "selection options", "group topic all-groups all-topics regex"},
     {"groups", "monitoring options", "watch max-lag max-lag-time until-caught-up"},
     {"reset-offsets", "new offset options",
@@ -119,114 +135,280 @@ constexpr auto kHelpSections = std::to_array<HelpSection>({
      "members state offsets export export-current long format json print-data-log"},
     {"serve", "broker options", "listen advertise config properties"},
     {"serve", "security options", "tls-cert tls-key tls-client-ca sasl"},
-    {"serve", "cluster options",
-     "node-id peers join peer-listen rack new-cluster remove-node transfer-leader"},
+    {"serve", "cluster options", "node-id peers join peer-listen rack"},
+    {"serve", "cluster maintenance options",
+     "transfer-leader remove-node force leave-cluster new-cluster"},
     {"serve", "peer TLS options", "peer-cert peer-key peer-ca peer-plaintext"},
     {"serve", "monitoring options", "metrics health ready-fd print-address stdin-eof-exits"},
 });
 
-/// tests/cli/help_examples.py runs every example.
-struct HelpExamples {
-  std::string_view subject;  ///< "COMMAND" or "COMMAND ACTION"; empty for the program
-  std::array<std::string_view, 3> lines;
+/// What the help of one subject adds to the option table. tests/cli/usage/help_examples.py runs
+/// every example, and checks that each -h fits one screen.
+struct HelpPage {
+  std::string_view subject;   ///< "COMMAND" or "COMMAND ACTION"; empty for the program
+  std::string_view everyday;  ///< the options that -h shows, separated by spaces
+  std::array<std::string_view, 3> examples;
+  std::string_view actions{};  ///< the actions that -h explains, if not all; it names the rest
 };
-constexpr auto kHelpExamples = std::to_array<HelpExamples>({
+constexpr auto kHelpPages = std::to_array<HelpPage>({
     {"",
-     {"echo hello | spool produce events", "spool consume events -n 10 -f", "spool topics list"}},
+     "dir bootstrap-server quiet version",
+     {"echo hello | spool produce events", "spool consume events -n 10 -f",
+      "spool consume events -g billing --pipe 'wc -l'"}},
     {"produce",
+     "key-delimiter key-from header input follow resume pipe transaction compression partitions "
+     "dir bootstrap-server",
      {"echo hello | spool produce events", "echo 'alice:login' | spool produce events -K :",
-      "spool produce events app.log -z zstd --transaction"}},
+      "spool produce errors '*.log' --resume state --pipe 'grep ERROR'"}},
     {"consume",
-     {"spool consume events --from 10m -f", "spool consume events -n 5 -J",
-      "spool consume events -g billing"}},
+     "follow tail from grep where format json group pipe exec to dir bootstrap-server",
+     {"spool consume events -n 10 -f", "spool consume events --from 10m --grep 42 -J",
+      "spool consume events -g billing --pipe 'grep 7' --to sevens"}},
     {"topics",
+     "dir bootstrap-server",
      {"spool topics create orders -p 3", "spool topics describe events",
-      "spool topics alter events -c retention.ms=7d"}},
-    {"topics list", {"spool topics list", "spool topics list --regex 'event.*' --format json"}},
+      "spool topics alter events -c retention.ms=7d"},
+     "list create alter describe delete trim backup"},
+    {"topics list",
+     "long regex internal format json dir bootstrap-server",
+     {"spool topics list", "spool topics list --long",
+      "spool topics list --regex 'event.*' --format json"}},
     {"topics create",
-     {"spool topics create orders -p 3", "spool topics create profiles -c cleanup.policy=compact"}},
+     "partitions replication-factor config if-not-exists dry-run dir bootstrap-server",
+     {"spool topics create orders -p 3",
+      "spool topics create logs -c retention.ms=7d --if-not-exists",
+      "spool topics create profiles -c cleanup.policy=compact"}},
     {"topics alter",
-     {"spool topics alter events -c retention.bytes=1G", "spool topics alter events -p 6"}},
-    {"topics describe", {"spool topics describe events", "spool topics describe --cluster"}},
+     "config delete-config partitions replication-factor regex dry-run dir bootstrap-server",
+     {"spool topics alter events -c retention.ms=7d --dry-run",
+      "spool topics alter events -c retention.bytes=1G", "spool topics alter events -p 6"}},
+    {"topics describe",
+     "cluster histogram from until regex format json dir bootstrap-server",
+     {"spool topics describe events", "spool topics describe events --histogram --from 1h",
+      "spool topics describe --cluster"}},
     {"topics delete",
-     {"spool topics delete --regex 'event.*' --dry-run", "spool topics delete events --yes"}},
+     "yes dry-run regex if-exists dir bootstrap-server",
+     {"spool topics delete --regex 'event.*' --dry-run", "spool topics delete events --yes",
+      "spool topics delete scratch --if-exists --yes"}},
     {"topics trim",
-     {"spool topics trim events -o @yesterday --dry-run", "spool topics trim events -o 100 --yes"}},
+     "offset partitions yes dry-run regex dir bootstrap-server",
+     {"spool topics trim events -o @yesterday --dry-run", "spool topics trim events -o 100 --yes",
+      "spool topics trim events -o -10 --yes"}},
     {"topics offsets",
-     {"spool topics offsets events", "spool topics offsets events --at yesterday"}},
-    {"topics verify", {"spool topics verify", "spool topics verify events --format json"}},
-    {"topics reassign",
-     {"spool topics reassign -b 127.0.0.1:9092",
-      "spool topics reassign -b 127.0.0.1:9092 events --throttle 50M --execute"}},
-    {"topics repair", {"spool topics repair events", "spool topics repair events --yes"}},
-    {"topics compact", {"spool topics compact users --dry-run", "spool topics compact users"}},
+     "at partitions regex format json dir bootstrap-server",
+     {"spool topics offsets events", "spool topics offsets events --at start -p 0",
+      "spool topics offsets events --at yesterday"}},
+    {"topics verify",
+     "regex format json dir",
+     {"spool topics verify", "spool topics verify events",
+      "spool topics verify --regex 'event.*' --format json"}},
+    {"topics repair",
+     "yes regex format json dir",
+     {"spool topics repair", "spool topics repair events", "spool topics repair events --yes"}},
+    {"topics compact",
+     "dry-run if-due partitions regex dir",
+     {"spool topics compact users --dry-run", "spool topics compact users",
+      "spool topics compact --regex '.*' --if-due"}},
     {"topics abort",
-     {"spool topics abort events --dry-run", "spool topics abort events -p 0 --yes"}},
-    {"topics backup", {"spool topics backup nightly", "spool topics backup nightly --yes"}},
-    {"topics dump", {"spool topics dump events", "spool topics dump events-0 --print-data-log"}},
-    {"topics tier", {"spool topics tier s3://my-bucket/spool", "spool topics tier"}},
-    {"topics offload", {"spool topics offload", "spool topics offload events --roll"}},
+     "partitions start-offset yes dry-run dir bootstrap-server",
+     {"spool topics abort events --dry-run", "spool topics abort events --yes",
+      "spool topics abort events -p 0 --yes"}},
+    {"topics reassign",
+     "execute throttle drain leaders-only replication-factor status cancel from-file export "
+     "bootstrap-server",
+     {"spool topics reassign -b 127.0.0.1:9092",
+      "spool topics reassign -b 127.0.0.1:9092 events --throttle 50M --execute",
+      "spool topics reassign -b 127.0.0.1:9092 --status"}},
+    {"topics dump",
+     "print-data-log format json dir",
+     {"spool topics dump events", "spool topics dump events-0 --print-data-log",
+      "spool topics dump users --format jsonl"}},
+    {"topics backup",
+     "yes verbose dir",
+     {"spool topics backup nightly", "spool topics backup nightly --verbose",
+      "spool topics backup nightly --yes"}},
+    {"topics tier",
+     "take-over format json dir",
+     {"spool topics tier s3://my-bucket/spool", "spool topics tier",
+      "spool topics tier --format json"}},
+    {"topics offload",
+     "roll partitions regex dir",
+     {"spool topics offload", "spool topics offload events", "spool topics offload events --roll"}},
     {"topics restore",
+     "dry-run owner take-over format json dir",
      {"spool topics restore s3://my-bucket/spool --dry-run",
+      "spool topics restore -d new s3://my-bucket/spool",
       "spool topics restore -d new s3://my-bucket/spool events"}},
-    {"groups", {"spool groups list", "spool groups describe billing"}},
-    {"groups list", {"spool groups list", "spool groups list --state"}},
+    {"groups",
+     "dir bootstrap-server",
+     {"spool groups list", "spool groups describe billing",
+      "spool groups export billing > offsets.csv"}},
+    {"groups list",
+     "state topic regex format json dir bootstrap-server",
+     {"spool groups list", "spool groups list --state", "spool groups list -t events"}},
     {"groups describe",
+     "long members topic watch max-lag until-caught-up json dir bootstrap-server",
      {"spool groups describe billing", "spool groups describe billing --members",
       "spool groups describe billing --max-lag 1000"}},
-    {"groups delete", {"spool groups delete billing", "spool groups delete billing audit"}},
+    {"groups delete",
+     "dir bootstrap-server",
+     {"spool groups delete billing", "spool groups delete billing audit",
+      "spool groups delete billing -b 127.0.0.1:9092"}},
     {"groups delete-offsets",
+     "topic dir bootstrap-server",
      {"spool groups delete-offsets billing -t events",
-      "spool groups delete-offsets billing -t events:0"}},
+      "spool groups delete-offsets billing -t events:0",
+      "spool groups delete-offsets billing -t events -b 127.0.0.1:9092"}},
     {"groups export",
-     {"spool groups export billing > offsets.csv", "spool groups export billing -t events"}},
+     "topic dir bootstrap-server",
+     {"spool groups export billing", "spool groups export billing > offsets.csv",
+      "spool groups export billing -t events"}},
     {"groups copy",
-     {"spool groups copy billing billing-v2", "spool groups copy billing billing-v2 -t events"}},
+     "topic dir bootstrap-server",
+     {"spool groups copy billing billing-v2", "spool groups copy billing billing-v2 -t events",
+      "spool groups copy billing billing-v2 -b 127.0.0.1:9092"}},
     {"reset-offsets",
+     "group topic all-topics to-earliest to-latest to shift-by from-file undo execute dir "
+     "bootstrap-server",
      {"spool reset-offsets -g billing -t events --to-earliest",
       "spool reset-offsets -g billing --all-topics --to yesterday --execute",
       "spool reset-offsets -g billing --undo --execute"}},
     {"replay",
+     "speed from until to-topic to-dir to-bootstrap-server resume follow pipe verbatim dir "
+     "bootstrap-server",
      {"spool replay events --from 1h --speed 10",
       "spool replay events --speed max --to-dir copy --resume copy.state",
       "spool replay events --to-dir backup --verbatim"}},
     {"serve",
+     "listen advertise config tls-cert tls-key sasl metrics dir",
      {"spool serve --listen 127.0.0.1:9092",
-      "spool serve -d ./data --listen 127.0.0.1:9092 -c num.partitions=3"}},
+      "spool serve -d ./data --listen 127.0.0.1:9092 -c num.partitions=3",
+      "spool serve --listen 127.0.0.1:9092 --sasl"}},
     {"serve users",
-     {"spool serve users create carol --password-file password.txt", "spool serve users list"}},
-    {"serve users list", {"spool serve users list", "spool serve users list alice --format json"}},
+     "password-file dir bootstrap-server",
+     {"spool serve users create carol --password-file password.txt", "spool serve users list",
+      "spool serve users delete alice --yes"}},
+    {"serve users list",
+     "format json dir bootstrap-server",
+     {"spool serve users list", "spool serve users list alice",
+      "spool serve users list --format json"}},
     {"serve users create",
+     "password-file mechanism iterations if-not-exists dir bootstrap-server",
      {"spool serve users create carol --password-file password.txt",
-      "spool serve users create carol --mechanism SCRAM-SHA-512 < password.txt"}},
+      "spool serve users create carol --mechanism SCRAM-SHA-512 < password.txt",
+      "spool serve users create alice --if-not-exists < password.txt"}},
     {"serve users alter",
+     "password-file mechanism iterations if-exists dir bootstrap-server",
      {"spool serve users alter alice --password-file password.txt",
-      "spool serve users alter alice --iterations 8192 < password.txt"}},
+      "spool serve users alter alice --iterations 8192 < password.txt",
+      "spool serve users alter alice --mechanism SCRAM-SHA-512 < password.txt"}},
     {"serve users delete",
-     {"spool serve users delete alice --dry-run", "spool serve users delete alice --yes"}},
+     "yes dry-run if-exists dir bootstrap-server",
+     {"spool serve users delete alice --dry-run", "spool serve users delete alice --yes",
+      "spool serve users delete carol --if-exists --yes"}},
     {"serve acls",
+     "allow-principal topic group consumer producer operation dir bootstrap-server",
      {"spool serve acls create --allow-principal bob --consumer -t events -g audit",
-      "spool serve acls list"}},
+      "spool serve acls list", "spool serve acls delete --principal alice --yes"}},
     {"serve acls list",
-     {"spool serve acls list --principal alice",
+     "principal topic group operation resource-pattern-type json dir bootstrap-server",
+     {"spool serve acls list", "spool serve acls list --principal alice",
       "spool serve acls list -t events --resource-pattern-type match"}},
     {"serve acls create",
+     "allow-principal deny-principal topic group transactional-id cluster consumer producer "
+     "operation dry-run dir bootstrap-server",
      {"spool serve acls create --allow-principal alice --producer -t events",
+      "spool serve acls create --allow-principal bob --consumer -t events -g audit",
       "spool serve acls create --deny-principal '*' --operation delete -t '*'"}},
     {"serve acls delete",
+     "principal topic group operation yes dry-run if-exists dir bootstrap-server",
      {"spool serve acls delete -t events --dry-run",
-      "spool serve acls delete --principal alice --yes"}},
+      "spool serve acls delete --principal alice --yes",
+      "spool serve acls delete --principal bob --if-exists --yes"}},
     {"serve quotas",
-     {"spool serve quotas alter --user alice -c consumer_byte_rate=10M",
-      "spool serve quotas list"}},
+     "user user-defaults client-id config dir bootstrap-server",
+     {"spool serve quotas alter --user alice -c consumer_byte_rate=10M", "spool serve quotas list",
+      "spool serve quotas delete --user alice --yes"}},
     {"serve quotas list",
-     {"spool serve quotas list", "spool serve quotas list --user alice --format json"}},
+     "user user-defaults client-id client-defaults format json dir bootstrap-server",
+     {"spool serve quotas list", "spool serve quotas list --user-defaults",
+      "spool serve quotas list --user alice --format json"}},
     {"serve quotas alter",
+     "user user-defaults client-id client-defaults config delete-config dry-run dir "
+     "bootstrap-server",
      {"spool serve quotas alter --user-defaults -c producer_byte_rate=1M",
+      "spool serve quotas alter --client-id backfill -c consumer_byte_rate=10M",
       "spool serve quotas alter --user alice --delete-config consumer_byte_rate"}},
     {"serve quotas delete",
+     "user user-defaults client-id client-defaults yes dry-run if-exists dir bootstrap-server",
      {"spool serve quotas delete --user alice --dry-run",
-      "spool serve quotas delete --user alice --yes"}},
+      "spool serve quotas delete --user alice --yes",
+      "spool serve quotas delete --client-id backfill --if-exists --yes"}},
+});
+
+/// The text of an option in -h, where that of the option table is too long or covers other actions.
+/// An entry also applies to the actions of its subject, and the first one that applies is used.
+struct BriefText {
+  std::string_view subject;
+  std::string_view option;
+  std::string_view text;
+};
+constexpr auto kBriefTexts = std::to_array<BriefText>({
+    {"produce", "resume", "store each record once, across kills and reruns"},
+    {"produce", "key-delimiter", "split each line into key and value at S"},
+    {"produce", "key-from", "take the key from a JSON field, such as .user.id"},
+    {"produce", "header", "add a header to every record"},
+    {"produce", "input", "read json, csv or tsv, and store JSON values"},
+    {"produce", "transaction", "store all of the input or none of it"},
+    {"produce", "compression", "compress with gzip, snappy, lz4 or zstd"},
+    {"produce", "pipe", "store what CMD prints when given the input"},
+    {"consume", "tail", "print the last N records"},
+    {"consume", "grep", "only records whose value matches the regex"},
+    {"consume", "where", "only JSON values for which EXPR is true"},
+    {"consume", "group", "continue where consumer group G stopped"},
+    {"consume", "pipe", "pipe all new records through one run of CMD"},
+    {"consume", "exec", "run CMD once for each record"},
+    {"consume", "to", "with -g: store the output in TOPIC exactly once"},
+    {"replay", "speed", "multiple of the original pace, or max"},
+    {"replay", "to-topic", "copy to this topic instead of printing"},
+    {"replay", "to-dir", "copy to this log directory"},
+    {"replay", "to-bootstrap-server", "copy to this Kafka cluster: HOST:PORT,..."},
+    {"replay", "follow", "keep forwarding new records, through outages"},
+    {"replay", "resume", "copy each record once, across kills and reruns"},
+    {"replay", "pipe", "pipe the records through CMD on the way"},
+    {"replay", "verbatim", "copy batches unchanged, with their offsets"},
+    {"topics list", "long", "add partitions, records, size and age"},
+    {"topics create", "partitions", "number of partitions (default 1)"},
+    {"topics alter", "partitions", "raise the number of partitions to N"},
+    {"topics describe", "from", "start the histogram at TIME, such as 1h"},
+    {"topics describe", "until", "end the histogram before TIME"},
+    {"topics repair", "yes", "apply the plan"},
+    {"topics backup", "verbose", "print how much was copied"},
+    {"topics backup", "yes", "discard the copies of topics that the source has lost"},
+    {"topics", "partitions", "only these partitions, such as 0,2-4"},
+    {"topics", "config", "set a topic config, such as retention.ms=7d"},
+    {"topics", "yes", "do not ask for confirmation"},
+    {"topics", "throttle", "copy at most SIZE bytes a second on each node"},
+    {"groups", "topic", "only this topic, or these partitions of it"},
+    {"reset-offsets", "topic", "topic to reset, optionally with partitions"},
+    {"reset-offsets", "all-topics", "every topic in which the group has offsets"},
+    {"reset-offsets", "to", "an offset or a time; 1h means an hour ago"},
+    {"reset-offsets", "shift-by", "move by N offsets; a negative N rewinds"},
+    {"reset-offsets", "from-file", "the offsets in a file from 'groups export'"},
+    {"reset-offsets", "undo", "the offsets from before the last reset"},
+    {"reset-offsets", "execute", "apply the reset instead of showing the plan"},
+    {"serve acls", "allow-principal", "principal to allow, such as User:alice"},
+    {"serve acls", "principal", "principal, whether allowed or denied"},
+    {"serve acls", "consumer", "the operations that a consumer needs"},
+    {"serve acls", "producer", "the operations that a producer needs"},
+    {"serve acls", "operation", "operation, such as read, write or all"},
+    {"serve quotas", "config", "set a quota, such as producer_byte_rate=10M"},
+    {"serve", "listen", "address for clients (default 127.0.0.1:9092)"},
+    {"serve", "config", "set a broker config, such as num.partitions=3"},
+    {"", "from", "start at an offset or a time, such as 1h"},
+    {"", "until", "stop before an offset or a time"},
+    {"", "dir", "log directory (default ~/.local/state/spool)"},
+    {"", "bootstrap-server", "use a Kafka cluster instead: HOST:PORT,..."},
 });
 
 std::string_view summary_of(std::string_view command, std::string_view action) {
@@ -250,7 +432,8 @@ std::string line(std::string left, std::string_view right) {
   return fmt::format("{:<{}}{}", left, kHelpColumn, wrapped(right, kHelpColumn));
 }
 
-std::string option_line(const OptionDef& o) {
+/// "  -n, --tail N"
+std::string option_term(const OptionDef& o) {
   std::string left = o.letter != '\0' ? fmt::format("  -{}, ", o.letter) : "      ";
   left += fmt::format("--{}", o.name);
   if (o.kind == OptionKind::kOptional) {
@@ -258,6 +441,10 @@ std::string option_line(const OptionDef& o) {
   } else if (!o.value.empty()) {
     left += fmt::format(" {}", o.value);
   }
+  return left;
+}
+
+std::string option_line(const OptionDef& o) {
   std::string right(o.help);
   if (!o.aliases.empty()) {
     std::string aliases;
@@ -265,7 +452,7 @@ std::string option_line(const OptionDef& o) {
       aliases += fmt::format("{}--{}", aliases.empty() ? "" : ", ", a);
     right += fmt::format(" (also {})", aliases);
   }
-  return line(std::move(left), right);
+  return line(option_term(o), right);
 }
 
 std::string common_lines() {
@@ -275,50 +462,167 @@ std::string common_lines() {
   return out;
 }
 
-std::string manual_line(const CommandDef& command) {
-  std::string page(command.name);
+/// "spool topics create", or "spool" for the empty subject.
+std::string invocation(std::string_view subject) {
+  return subject.empty() ? "spool" : fmt::format("spool {}", subject);
+}
+
+std::string manual_page(const CommandDef& command) {
+  std::string page = invocation(command.name);
   std::ranges::replace(page, ' ', '-');
-  return fmt::format("\nSee spool-{}({}) for the full manual.\n", page,
-                     page.starts_with("serve") ? 8 : 1);
+  return page;
+}
+
+std::string manual_line(const CommandDef& command) {
+  return fmt::format("\nSee {}({}) for the full manual.\n", manual_page(command),
+                     command.name.starts_with("serve") ? 8 : 1);
 }
 
 bool lists_word(std::string_view list, std::string_view word) {
   return std::ranges::count(split(list, ' '), word) > 0;
 }
 
+/// Whether the action takes the option. The empty action stands for the whole command.
+bool action_takes(std::string_view action, const OptionDef& o) {
+  return action.empty() || o.actions.empty() || lists_word(o.actions, action);
+}
+
+const OptionDef* option_named(std::span<const OptionDef> options, std::string_view name) {
+  const auto found = std::ranges::find(options, name, &OptionDef::name);
+  return found == options.end() ? nullptr : &*found;
+}
+
 /// The options of `action`, or of the whole command if it is empty, under their headings.
 std::string option_sections(const CommandDef& command, std::string_view action) {
-  std::array<std::string, kHelpSections.size() + 1> bodies;
-  for (const OptionDef& o : command.options) {
-    if (!action.empty() && !o.actions.empty() && !lists_word(o.actions, action)) continue;
-    const auto section = std::ranges::find_if(kHelpSections, [&](const HelpSection& s) {
-      return lists_word(s.commands, last_word(command)) && lists_word(s.options, o.name);
-    });
-    bodies.at(static_cast<std::size_t>(section - kHelpSections.begin())) += option_line(o);
-  }
   std::string out;
-  for (std::size_t i = 0; i < bodies.size(); ++i)
-    if (!bodies[i].empty())
-      out += fmt::format("\n{}:\n{}",
-                         i < kHelpSections.size() ? kHelpSections[i].heading : "other options",
-                         bodies[i]);
+  std::size_t with_heading = 0;
+  for (const HelpSection& section : kHelpSections) {
+    if (!lists_word(section.commands, last_word(command))) continue;
+    std::string body;
+    for (const std::string_view name : split(section.options, ' ')) {
+      const OptionDef* const o = option_named(command.options, name);
+      if (o == nullptr) continue;  // only another command of this section has it
+      ++with_heading;
+      if (action_takes(action, *o)) body += option_line(*o);
+    }
+    if (!body.empty()) out += fmt::format("\n{}:\n{}", section.heading, body);
+  }
+  CHECK(with_heading == command.options.size());
   return out + common_lines();
 }
 
+std::string subject_of(const CommandDef& command, std::string_view action) {
+  return action.empty() ? std::string(command.name) : fmt::format("{} {}", command.name, action);
+}
+
+const HelpPage& help_page(std::string_view subject) {
+  const auto page = std::ranges::find(kHelpPages, subject, &HelpPage::subject);
+  CHECK(page != kHelpPages.end());
+  return *page;
+}
+
 std::string example_lines(std::string_view subject) {
-  std::string out = "\nexamples:\n";
-  for (const HelpExamples& examples : kHelpExamples)
-    for (const std::string_view example : examples.lines)
-      if (examples.subject == subject && !example.empty()) out += fmt::format("  $ {}\n", example);
+  std::string out;
+  for (const std::string_view example : help_page(subject).examples)
+    out += fmt::format("  $ {}\n", example);
   return out;
 }
 
+std::string examples_section(std::string_view subject) {
+  return "\nexamples:\n" + example_lines(subject);
+}
+
+/// "create T..."
+std::string action_term(const ActionDef& a) {
+  return fmt::format("{}{}{}", a.name, a.synopsis.empty() ? "" : " ", a.synopsis);
+}
+
+std::string action_usage(const CommandDef& command, const ActionDef& action) {
+  return fmt::format("usage: spool {} {} [OPTIONS]\n", command.name, action_term(action));
+}
+
+std::string command_usage(const CommandDef& command) {
+  const std::string usage = fmt::format("usage: spool {} ", command.name);
+  return usage +
+         wrapped(actions_of(command).empty() ? command.synopsis : "ACTION [OPTIONS]", usage.size());
+}
+
 std::string action_help(const CommandDef& command, const ActionDef& action) {
-  std::string out =
-      fmt::format("usage: spool {} {}{}{} [OPTIONS]\n\n{}.\n", command.name, action.name,
-                  action.synopsis.empty() ? "" : " ", action.synopsis, action.summary);
-  return out + option_sections(command, action.name) + manual_line(command) +
-         example_lines(fmt::format("{} {}", command.name, action.name));
+  return fmt::format("{}\n{}.\n", action_usage(command, action), action.summary) +
+         option_sections(command, action.name) + manual_line(command) +
+         examples_section(subject_of(command, action.name));
+}
+
+/// The action that the first word names, if any.
+std::optional<ActionDef> action_named(const CommandDef& command,
+                                      const std::vector<std::string>& words) {
+  for (const ActionDef& a : actions_of(command))
+    if (!words.empty() && a.name == words.front()) return a;
+  return std::nullopt;
+}
+
+struct HelpRow {
+  std::string term;
+  std::string text;
+};
+
+/// A section of -h, whose texts start right after the widest term. Empty if it has no rows.
+std::string brief_section(std::string_view heading, const std::vector<HelpRow>& rows) {
+  if (rows.empty()) return {};
+  std::size_t column = 0;
+  for (const HelpRow& row : rows)
+    column = std::max(column, row.term.size() + 2);
+  std::string out = fmt::format("\n{}:\n", heading);
+  for (const HelpRow& row : rows)
+    out += fmt::format("{:<{}}{}", row.term, column, wrapped(row.text, column));
+  return out;
+}
+
+std::string_view brief_text(std::string_view subject, const OptionDef& o) {
+  for (const BriefText& brief : kBriefTexts)
+    if (brief.option == o.name && subject.starts_with(brief.subject)) return brief.text;
+  return o.help;
+}
+
+std::string everyday_options(const CommandDef& command, std::string_view action) {
+  const std::string subject = subject_of(command, action);
+  std::vector<HelpRow> rows;
+  for (const std::string_view name : split(help_page(subject).everyday, ' ')) {
+    const OptionDef* o = option_named(command.options, name);
+    if (o == nullptr) o = option_named(common_options(), name);
+    CHECK(o != nullptr && action_takes(action, *o));
+    rows.push_back({option_term(*o), std::string(brief_text(subject, *o))});
+  }
+  return brief_section("options", rows);
+}
+
+std::string everyday_actions(const CommandDef& command) {
+  const std::string_view explained = help_page(command.name).actions;
+  std::vector<HelpRow> rows;
+  std::string rest;
+  for (const ActionDef& a : actions_of(command)) {
+    if (explained.empty() || lists_word(explained, a.name)) {
+      rows.push_back({"  " + action_term(a), std::string(a.summary)});
+    } else {
+      rest += fmt::format("{}{}", rest.empty() ? "" : ", ", a.name);
+    }
+  }
+  if (!rest.empty()) rows.push_back({"  (and also)", rest});
+  return brief_section("actions", rows);
+}
+
+std::string brief_commands(std::span<const CommandDef> listed) {
+  std::vector<HelpRow> rows;
+  for (const CommandDef& c : listed)
+    rows.push_back({fmt::format("  {}", last_word(c)), std::string(c.summary)});
+  return brief_section("commands", rows);
+}
+
+/// The last line of -h. `placeholder` stands for a command or action that is still to be chosen.
+std::string more_help_line(const CommandDef& command, std::string_view action,
+                           std::string_view placeholder) {
+  return fmt::format("\nAll options: {}{} --help   Manual: man {}\n",
+                     invocation(subject_of(command, action)), placeholder, manual_page(command));
 }
 
 }  // namespace
@@ -345,22 +649,17 @@ std::vector<ActionDef> actions_of(const CommandDef& command) {
 
 std::string command_help(const CommandDef& command) {
   const auto actions = actions_of(command);
-  const std::string usage = fmt::format("usage: spool {} ", command.name);
-  std::string out =
-      fmt::format("{}{}\n{}.\n", usage,
-                  wrapped(actions.empty() ? command.synopsis : "ACTION [OPTIONS]", usage.size()),
-                  command.summary);
+  std::string out = fmt::format("{}\n{}.\n", command_usage(command), command.summary);
   if (!actions.empty()) out += "\nactions:\n";
   for (const ActionDef& a : actions)
-    out +=
-        line(fmt::format("  {}{}{}", a.name, a.synopsis.empty() ? "" : " ", a.synopsis), a.summary);
+    out += line("  " + action_term(a), a.summary);
   if (!subcommands_of(command.name).empty()) out += "\ncommands:\n";
   for (const CommandDef& c : subcommands_of(command.name))
     out += line(fmt::format("  {} ACTION", last_word(c)), c.summary);
   out += option_sections(command, "");
   if (!actions.empty())
     out += fmt::format("\n'spool {} ACTION --help' lists the options of an action.", command.name);
-  return out + manual_line(command) + example_lines(command.name);
+  return out + manual_line(command) + examples_section(command.name);
 }
 
 std::string command_list() {
@@ -373,18 +672,31 @@ std::string command_list() {
 }
 
 std::string program_help() {
-  return "usage: spool COMMAND [OPTIONS]\n\n"
-         "Read and write Kafka topics in a local directory, or on a cluster with -b.\n\n" +
-         command_list() + common_lines() +
+  return fmt::format("{}\n{}\n", kProgramUsage, kProgramSummary) + command_list() + common_lines() +
          "\n'spool COMMAND --help' lists a command's options; the manual is spool(1).\n" +
-         example_lines("");
+         examples_section("");
+}
+
+std::string brief_program_help() {
+  return fmt::format("{}{}\n", kProgramUsage, kProgramSummary) + example_lines("") +
+         brief_commands(commands()) + everyday_options(CommandDef{}, "") +
+         more_help_line(CommandDef{}, "", " COMMAND");
+}
+
+std::string brief_help(const CommandDef& command, const std::vector<std::string>& words) {
+  if (const auto action = action_named(command, words))
+    return fmt::format("{}{}.\n\n", action_usage(command, *action), action->summary) +
+           example_lines(subject_of(command, action->name)) +
+           everyday_options(command, action->name) + more_help_line(command, action->name, "");
+  return fmt::format("{}{}.\n\n", command_usage(command), command.summary) +
+         example_lines(command.name) + everyday_actions(command) +
+         brief_commands(subcommands_of(command.name)) + everyday_options(command, "") +
+         more_help_line(command, "", actions_of(command).empty() ? "" : " ACTION");
 }
 
 std::string help_text(const CommandDef& command, const std::vector<std::string>& words) {
-  if (!words.empty())
-    for (const ActionDef& a : actions_of(command))
-      if (a.name == words.front()) return action_help(command, a);
-  return command_help(command);
+  const auto action = action_named(command, words);
+  return action ? action_help(command, *action) : command_help(command);
 }
 
 Result<std::string> help_about(const std::vector<std::string>& words) {

@@ -1,5 +1,5 @@
 #pragma once
-/// Texts of --help; those of commands and of the program are declared in options.h.
+/// Texts of -h and --help; the --help of commands and of the program is declared in options.h.
 
 #include <string>
 #include <string_view>
@@ -23,6 +23,11 @@ struct ActionDef {
 /// whole command.
 [[nodiscard]] std::string help_text(const CommandDef& command,
                                     const std::vector<std::string>& words);
+
+/// The text of -h for the same subject: one screen of 24 by 80, with a line left for the prompt.
+[[nodiscard]] std::string brief_help(const CommandDef& command,
+                                     const std::vector<std::string>& words);
+[[nodiscard]] std::string brief_program_help();
 
 /// `spool help [COMMAND [ACTION]]`. Errc::kUsage for a command that there is not.
 [[nodiscard]] Result<std::string> help_about(const std::vector<std::string>& words);

@@ -1,5 +1,5 @@
-/// The tables themselves. A new option is one line here, its code in the command, and a line in the
-/// manual and the completions, which a test compares with this.
+/// The tables themselves. A new option is one line here, its name under a heading in help.cc, its
+/// code in the command, and an entry in the command's manual page, which a lint compares with this.
 
 #include <algorithm>
 #include <array>
@@ -24,13 +24,13 @@ constexpr auto kCommon = std::to_array<OptionDef>({
      "reach the broker that advertises address A at B; repeatable"},
     {"profile", '\0', kValue, "NAME",
      "use the [NAME] section of those properties (default $SPOOL_PROFILE)"},
-    {"quiet", 'q', kFlag, "", "suppress warnings"},
+    {"quiet", 'q', kFlag, "", "suppress notices and routine warnings"},
     {"verbose", 'v', kFlag, "", "print more detail on stderr"},
     {"color", '\0', kValue, "WHEN", "colour: auto, always, never", "auto,always,never"},
     {"progress", '\0', kValue, "WHEN", "progress on stderr: auto, always, never",
      "auto,always,never"},
     {"timeout", '\0', kValue, "DUR", "exit with status 124 after DUR without progress"},
-    {"help", 'h', kFlag, "", "show this help"},
+    {"help", 'h', kFlag, "", "show help: -h fits one screen, --help lists every option"},
     {"version", 'V', kFlag, "", "show the version"},
 });
 
@@ -500,13 +500,13 @@ constexpr auto kCommands = std::to_array<CommandDef>({
      "list | create T... | alter T | describe [T...] | delete T... | trim T | offsets T | "
      "verify [T...] | repair [T...] | compact T... | abort T | reassign [T...] | dump FILE|T... "
      "| backup DIR | tier [URL] | offload [T...] | restore URL [T...] [OPTIONS]",
-     "create, alter, list, trim, verify, repair, compact and offload topics", kTopics},
+     "create, list, configure, trim, repair and delete topics", kTopics},
     {"groups", "list | describe [G...] | delete G... | delete-offsets G | export G | copy G G",
      "show, copy and delete consumer groups", kGroups},
     {"reset-offsets", "-g G (-t T | --all-topics) [OPTIONS]",
      "reset a consumer group's committed offsets", kResetOffsets},
     {"replay", "TOPIC... [--to-topic T2] [--to-dir DIR | --to-bootstrap-server LIST] [OPTIONS]",
-     "replay records at their original pace, or copy and forward topics", kAllReplay},
+     "replay records at their original pace, or copy and forward them", kAllReplay},
     {"serve", "[--listen HOST:PORT] [OPTIONS]",
      "run a broker that serves the directory to Kafka clients", kServe},
 });

@@ -186,6 +186,8 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
         break;
       }
       used.insert(used.end(), seen.defs.begin(), seen.defs.end());
+      // Help is the one option whose spelling matters: has("--help") asks for the full text.
+      if (word == "--help") out.values_[word] = {};
       if (seen.is_long && seen.attached) {
         const std::string name = word.substr(0, word.find('='));
         if (seen.defs.back()->kind == OptionKind::kFlag)

@@ -1,7 +1,7 @@
 #!/bin/sh
 # The options of --help and those of the manual are the same: letters, long names, aliases, values.
 # Common ones stand in spool(1), those of a command in its own page; and each command has a page.
-# The processing options are in spool-pipelines(7).
+# spool-pipelines(7) explains some of consume's options at length, and must spell them the same.
 set -eu
 . tests/lint/common.sh
 : "${SPOOL:?the path of the program}"
@@ -98,18 +98,15 @@ compare() {
 		fi
 		"$SPOOL" "$command" --help >"$dir/text"
 		of_help own <"$dir/text" >"$dir/help"
-		case $command in
-		consume) of_manual "$page" man/spool-pipelines.7.md ;;
-		produce | replay)
-			{ of_manual "$page"; of_manual man/spool-pipelines.7.md | grep -Fxf "$dir/help"; } | sort -u
-			;;
-		*) of_manual "$page" ;;
-		esac >"$dir/manual"
+		of_manual "$page" >"$dir/manual"
 		compare "$page"
 		of_help common <"$dir/text" >"$dir/help"
 		of_manual man/spool.1.md >"$dir/manual"
 		compare man/spool.1.md
 	done
+	"$SPOOL" consume --help | of_help own >"$dir/help"
+	of_manual man/spool-pipelines.7.md | comm -23 - "$dir/help" |
+		sed 's|^|man/spool-pipelines.7.md: not in --help: |'
 	for command in $("$SPOOL" serve --help | sed -n 's/^  \([a-z]*\) ACTION .*/\1/p'); do
 		"$SPOOL" serve "$command" --help | of_help own >"$dir/help"
 		of_manual "man/spool-serve-$command.8.md" >"$dir/manual"

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every --help lists its options under headings and ends with two or three working examples."""
+"""Every -h fits one screen, every --help groups its options by task, and their examples work."""
 
 import os
 import re
@@ -7,6 +7,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+MANUAL = Path(__file__).resolve().parents[3] / "man"
 SETUP = """
 seq 200 >app.log
 spool produce events app.log
@@ -64,13 +65,40 @@ def run_example(example, fixture):
         assert first, f"no output: {example}"
 
 
+def option_terms(text):
+    """Such as "-n, --tail N"."""
+    return re.findall(r"^  +((?:-., )?--\S+(?: \S+)?)(?:  |$)", text, re.M)
+
+
+def check_brief(command, full, examples, fixture):
+    """-h is an extract of `full` that leaves a line of a 24 by 80 screen for the prompt."""
+    text = output(command + " -h", fixture)
+    lines = text.splitlines()
+    assert len(lines) <= 23 and max(map(len, lines)) <= 80, text
+    assert lines[0] == full.splitlines()[0], text
+    summary = lines[lines.index("") - 1]
+    assert summary.endswith(".") and summary in full.splitlines(), text
+    assert [line for line in lines if line.startswith("  $ ")] == examples, text
+    options = option_terms(text)
+    assert 1 <= len(options) <= 13 and set(options) <= set(option_terms(full)), text
+    for word in re.findall(r"^  ([a-z][a-z-]*) ", full, re.M):
+        assert re.search(rf" {word}\b", text), f"{command} -h does not name {word}"
+    more = re.fullmatch(rf"All options: {command}(?: [A-Z]+)? --help +Manual: man (\S+)", lines[-1])
+    assert more and list(MANUAL.glob(more[1] + ".[18].md")), text
+
+
 def check_help(command, fixture):
     """Checks `command` and its subcommands, and returns their names."""
     text = output(command + " --help", fixture)
-    for heading in re.findall(r"^(.*)\n  (?:-., |    )--", text, re.M):
-        assert heading.startswith(" ") or re.match(r"\w.* options.*:$", heading), (command, heading)
+    assert max(map(len, text.splitlines())) <= 80, text
+    headings = re.findall(r"^(\S.*)\n  (?:-., |    )--", text, re.M)
+    assert headings and len(headings) == len(set(headings)), (command, headings)
+    for heading in headings:
+        assert re.fullmatch(r"\w.* options.*:", heading), (command, heading)
+        assert not re.search("other|misc", heading, re.I), (command, heading)
     examples = text.partition("\nexamples:\n")[2].splitlines()
-    assert len(examples) in (2, 3), (command, examples)
+    assert len(examples) == len(set(examples)) == 3, (command, examples)
+    check_brief(command, text, examples, fixture)
     for example in examples:
         assert example.startswith("  $ ") and command in example, (command, example)
         run_example(example[4:], fixture)
@@ -89,6 +117,12 @@ def main():
         checked = check_help("spool", fixture)
         assert {"spool serve", "spool topics trim", "spool groups copy"} <= set(checked), checked
         assert "\nconsumer group options:\n  -g, " in output("spool consume --help", fixture)
+        for command in ("produce", "consume", "replay"):
+            brief = output(f"spool {command} -h", fixture)
+            assert "--pipe CMD" in option_terms(brief), brief
+            assert output(f"spool -qh {command}", fixture) == brief
+            assert output(f"spool {command} -h --help", fixture) == output(
+                f"spool help {command}", fixture)
 
 
 if __name__ == "__main__":
