@@ -353,6 +353,7 @@ struct BriefText {
   std::string_view option;
   std::string_view text;
 };
+constexpr std::string_view kTableFormats = "print text (default), json, jsonl, tsv or csv";
 constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"produce", "resume", "store each record once, across kills and reruns"},
     {"produce", "key-delimiter", "split each line into key and value at S"},
@@ -382,6 +383,8 @@ constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"topics alter", "partitions", "raise the number of partitions to N"},
     {"topics describe", "from", "start the histogram at TIME, such as 1h"},
     {"topics describe", "until", "end the histogram before TIME"},
+    {"topics trim", "offset", "keep from offset N, @TIME or end; -N: the last N"},
+    {"topics dump", "format", "print text (default), json or jsonl"},
     {"topics repair", "yes", "apply the plan"},
     {"topics backup", "verbose", "print how much was copied"},
     {"topics backup", "yes", "discard the copies of topics that the source has lost"},
@@ -389,6 +392,8 @@ constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"topics", "config", "set a topic config, such as retention.ms=7d"},
     {"topics", "yes", "do not ask for confirmation"},
     {"topics", "throttle", "copy at most SIZE bytes a second on each node"},
+    {"topics", "format", kTableFormats},
+    {"groups", "format", kTableFormats},
     {"groups", "topic", "only this topic, or these partitions of it"},
     {"reset-offsets", "topic", "topic to reset, optionally with partitions"},
     {"reset-offsets", "all-topics", "every topic in which the group has offsets"},
@@ -403,6 +408,7 @@ constexpr auto kBriefTexts = std::to_array<BriefText>({
     {"serve acls", "producer", "the operations that a producer needs"},
     {"serve acls", "operation", "operation, such as read, write or all"},
     {"serve quotas", "config", "set a quota, such as producer_byte_rate=10M"},
+    {"serve", "format", kTableFormats},
     {"serve", "listen", "address for clients (default 127.0.0.1:9092)"},
     {"serve", "config", "set a broker config, such as num.partitions=3"},
     {"", "from", "start at an offset or a time, such as 1h"},
