@@ -12,9 +12,8 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/text_file.h"
 #include "client/cluster/native_producer.h"
-#include "client/config/java_config.h"
+#include "client/config/delivery.h"
 #include "kafka/api.h"
 #include "rdkafka/record_tag.h"
 
@@ -55,44 +54,6 @@ rd_kafka_vu_t field(rd_kafka_vtype_t type) {
   return out;
 }
 
-/// Makes acks, idempotence and transactions consistent, whichever source each comes from.
-void configure_delivery(const Producer::Options& o, Client::Options& client) {
-  auto& forced = client.overrides;
-  const std::string in_flight = "max.in.flight.requests.per.connection";
-  const auto given = [&](std::string_view name) {
-    const std::string* const text = client.settings.find(name);
-    int value = 0;
-    return text != nullptr && number(*text, value) ? value : -1;
-  };
-  const auto limit_in_flight = [&] {
-    if (given(in_flight) > 5)
-      forced.push_back({in_flight, "5", "brokers keep records in order for at most 5 requests"});
-  };
-  if (!o.transactional_id.empty()) {
-    limit_in_flight();
-    if (given("retries") == 0) forced.push_back({"retries", "", "transactions need retries"});
-    // This is librdkafka's default; as a preset it grows with delivery.timeout.ms.
-    client.presets.emplace(client.presets.begin(), "transaction.timeout.ms", "60000");
-    forced.push_back({"transactional.id", o.transactional_id, "spool chooses its own"});
-    forced.push_back({"acks", o.acks.value_or("all"), "transactions need acks=all"});
-    forced.push_back({"enable.idempotence", "true", "transactions need idempotence"});
-    return;
-  }
-  if (o.acks) forced.push_back({"acks", *o.acks});
-  if (given("retries") == 0) client.presets.emplace_back("enable.idempotence", "false");
-  const Settings chosen = resolve(client.presets, client.settings, forced).settings;
-  const std::string acks = lower(*chosen.find("acks"));
-  const bool all = acks == "all" || acks == "-1";
-  if (!all) forced.push_back({"enable.idempotence", "false", "idempotence needs acks=all"});
-  if (all && !is_false(*chosen.find("enable.idempotence"))) {
-    limit_in_flight();
-    forced.push_back(
-        {"enable.gapless.guarantee", "true", "a refused batch is sent again in order"});
-  } else if (acks != "0") {
-    forced.push_back({in_flight, "1", "without idempotence a retry would reorder records"});
-  }
-}
-
 Client::Options configure_producer(const Producer::Options& o) {
   const std::size_t message_max = std::clamp<std::size_t>(o.message_bytes_max, 1000, 1'000'000'000);
   const std::size_t queued = std::max(kQueuedKiB, 2 * message_max / 1024);
@@ -106,26 +67,18 @@ Client::Options configure_producer(const Producer::Options& o) {
       {"queue.buffering.max.messages", std::to_string(kMessagesMax)},
       {"queue.buffering.max.kbytes", std::to_string(queued)},
       {"batch.num.messages", "100000"},
-      {"acks", "all"},
-      {"enable.idempotence", "true"},
       {"compression.type", "zstd"},
   };
   if (!o.codec) out.presets.emplace_back("compression.level", "1");
   out.presets.insert(out.presets.end(), o.client.presets.begin(), o.client.presets.end());
-  out.overrides = {
-      {"queuing.strategy", "fifo", "records are stored in input order"},
-      {"partitioner", "",
-       configured_partitioner(o.client.settings)
-           ? ""
-           : "spool has no such partitioner (see produce --partitioner)"},
-  };
+  out.overrides = {{"queuing.strategy", "fifo", "records are stored in input order"}};
   if (o.codec) out.overrides.push_back({"compression.type", std::string(codec_name(*o.codec))});
   if (o.level)
     out.overrides.push_back(
         {"compression.level", std::to_string(Producer::nearest_level(*o.level))});
   if (o.linger_ms) out.overrides.push_back({"linger.ms", std::to_string(*o.linger_ms)});
   if (o.batch_bytes) out.overrides.push_back({"batch.size", batch_size});
-  configure_delivery(o, out);
+  configure_delivery(o.transactional_id, o.acks, out);
   out.overrides.push_back(
       {"delivery.report.only.error", o.report ? "false" : "true", "--report controls reports"});
   return out;

@@ -38,6 +38,8 @@ KCAT_CONSUME = ["-C", "-e", "-Xqueued.min.messages=10000000", "-Xqueued.max.mess
 KCAT_READ_BYTES = 1024
 # spool's own defaults.
 KCAT_PRODUCE = ["-P", "-zzstd", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random"]
+EVERYDAY = ["-Xcompression.type=zstd", "-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
+            "-Xretries=10", "-Xacks=all", "-Xfetch.max.bytes=52428800"]
 
 
 @functools.cache
@@ -216,6 +218,15 @@ class Links(run.Bench):
         yield from self.keyed_produce(name, self.bulk_records)
 
     @on_cluster
+    def everyday_cpu(self, name):
+        """Everyday options against none. Each pair has the same codec, which is most of the work."""
+        def cpu(*how):
+            return self.cpu_seconds(self.ours("produce", self.topic(1), self.keyed(self.bulk_records), *how), 0)
+
+        for row, how in ("properties", EVERYDAY), ("transaction", ["--transaction"]):
+            yield self.ratio(f"{name}-{row}", self.runs, lambda how=how: cpu(*how), cpu, 1.3)
+
+    @on_cluster
     def follow_cpu(self, name):
         records = self.bulk_records
         argv = self.ours("consume", self.filled(records))
@@ -312,6 +323,7 @@ class Links(run.Bench):
     CASES = (("distant-produce", distant_produce), ("distant-resume", distant_resume),
              ("distant-consume", distant_consume), ("distant-tail", distant_tail), ("distant-from", distant_from),
              ("distant-reset", distant_reset), ("keyed-zstd", keyed_zstd), ("follow-cpu", follow_cpu),
+             ("everyday-cpu", everyday_cpu),
              ("topics-groups", topics_groups), ("topics-json", topics_json), ("memory-replay", memory_replay),
              ("memory-stream", memory_stream), ("one-line", one_line), ("worker-delay", worker_delay))
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/kafka/sender.h"
 #include "client/cluster/fetch_group.h"
 #include "client/cluster/offset_finder.h"
 #include "client/cluster/servers.h"
@@ -31,6 +32,23 @@ ClientChoice KafkaBackend::choice(ClientRole role, const SendNeeds& needs) {
       "{} with {}", role == ClientRole::kSend ? "sending" : "fetching",
       out.client == ClientKind::kNative ? "the native client" : "librdkafka: " + out.reason);
   if (warned_.insert(text).second) options_.tell(text);
+  return out;
+}
+
+Result<std::unique_ptr<Sender>> KafkaBackend::sender(const ProducerOptions& options,
+                                                     std::string transactional_id) {
+  const ClientChoice chosen = choice(
+      ClientRole::kSend, {.group_offsets = options.commits_offsets,
+                          .no_acknowledgements = options.acks == "0",
+                          .traces_refusal = options.resume && options.resume->traces_refusal});
+  if (!chosen.ignored.empty() && options.notice)
+    options.notice(
+        "a broker has refused a batch; sending it again in parts, ignoring the properties " +
+        chosen.ignored);
+  const auto make =
+      chosen.client == ClientKind::kNative ? make_native_sender : make_librdkafka_sender;
+  std::unique_ptr<Sender> out = make(*this, options, std::move(transactional_id));
+  TRY(out->open());
   return out;
 }
 

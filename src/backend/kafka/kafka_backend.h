@@ -20,6 +20,8 @@
 
 namespace spool {
 
+class Sender;
+
 struct Capabilities {
   /// Why the native client cannot connect; empty if it can.
   std::string no_native;
@@ -54,6 +56,9 @@ class KafkaBackend final : public Backend {
   [[nodiscard]] std::optional<std::int64_t> idle_timeout_ms() const { return idle_timeout_ms_; }
   [[nodiscard]] const Capabilities& capabilities() const { return capabilities_; }
   [[nodiscard]] ClientChoice choice(ClientRole role, const SendNeeds& needs = {});
+  /// Opens the Sender of a producer. `transactional_id` may be empty.
+  [[nodiscard]] Result<std::unique_ptr<Sender>> sender(const ProducerOptions& options,
+                                                       std::string transactional_id);
   /// Errc::kUsage, naming `feature`, if the native client cannot connect.
   [[nodiscard]] Result<void> require_native(std::string_view feature) const;
   /// False if the native client cannot connect; then warns once of the `consequence`.

@@ -245,6 +245,15 @@ Result<void> ResumeChecks::check_newest() {
   return {};
 }
 
+Result<void> ResumeChecks::prepare_to_count() {
+  if (latest_ && latest_->timeout_ms != timeout_after(0)) return {};
+  TRY(coordinator_->fence());
+  if (latest_) {
+    TRY_ASSIGN(latest_, describe());
+  }
+  return {};
+}
+
 Result<void> ResumeChecks::check_overtaken(const kafka::TxnProducer& taken) {
   if (latest_ && !file_.state.legacy) {
     // Aborting a transaction takes an epoch too.

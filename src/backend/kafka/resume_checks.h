@@ -4,18 +4,17 @@
 ///
 /// The coordinator keeps only an id's latest epoch, and with it the transaction timeout that was
 /// asked for. That timeout therefore carries the number of commits before the epoch, so that a
-/// client which may only write can still tell a kill from an outdated file.
+/// client which may only write can still tell a kill from an outdated file. The protocol does not
+/// promise that, so a file gets a count only after the coordinator was seen to replace a timeout.
 
 #include <optional>
 
+#include "backend/kafka/sender.h"
 #include "backend/kafka/target_log.h"
 #include "backend/resume_file.h"
 #include "client/cluster/native_transactions.h"
 
 namespace spool {
-
-/// In a resume file. No coordinator gives this one to a producer.
-inline constexpr std::int16_t kUnknownEpoch = INT16_MAX;
 
 /// The transaction timeout of the epoch that follows so many commits.
 [[nodiscard]] std::int32_t timeout_after(std::int64_t commits);
@@ -43,6 +42,8 @@ class ResumeChecks {
   /// epoch has changed. `sent_under` is the oldest epoch that may have taken the latter.
   [[nodiscard]] Result<bool> survived(const TopicPartition& at, const ResumePoint::End& committed,
                                       const ResumePoint::End& sent, Epoch sent_under);
+  /// Before a first count of commits: makes sure that its timeout differs from the coordinator's.
+  [[nodiscard]] Result<void> prepare_to_count();
   /// Whether a later check_newest() can detect another process with a copy of the file.
   [[nodiscard]] bool detects_copies() const { return described_; }
   [[nodiscard]] Result<std::optional<remote::NativeTransactions::Latest>> describe();

@@ -6,9 +6,9 @@
 ///   4. save it as done, and only then take the next epoch.
 ///
 /// A run that finds a pending checkpoint repeats step 3. No other transaction has that epoch, so
-/// neither the repeat nor a delayed request can commit a part of another one. librdkafka keeps one
-/// epoch for many transactions; its pending transaction is aborted instead, if it is still open,
-/// and it is replaced after it has repeated a commit.
+/// neither the repeat nor a delayed request can commit a part of another one. If the sender keeps
+/// one epoch for many transactions, the file has no count of commits, and its pending transaction
+/// is aborted instead, if it is still open. So either sender settles what the other has left.
 ///
 /// With ProducerOptions::transactional, the records are held until their checkpoint is asked for.
 ///
@@ -21,7 +21,7 @@
 #include "backend/kafka/resume_checks.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "client/cluster/servers.h"
+#include "client/config/property_roles.h"
 
 namespace spool {
 namespace {
@@ -55,16 +55,18 @@ class ResumingProducer final : public KafkaProducer {
 
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override;
   bool begin_record() override;
-  [[nodiscard]] bool transacts() const { return !config_.transactional_id.empty(); }
-  /// librdkafka keeps one epoch, and with it one timeout, for many transactions.
-  [[nodiscard]] bool counts_commits() const { return native_only_ && !given_timeout_ms_; }
+  [[nodiscard]] bool transacts() const { return !resume_->options.at_least_once; }
+  [[nodiscard]] bool may_count_commits() const {
+    return sender_->has_epoch_per_transaction() && !given_timeout_ms_;
+  }
   [[nodiscard]] std::int32_t next_timeout_ms() const {
-    return given_timeout_ms_ ? *given_timeout_ms_ : timeout_after(*resume_->state.commits);
+    const auto& commits = resume_->state.commits;
+    return given_timeout_ms_.value_or(commits ? timeout_after(*commits)
+                                              : remote::kTransactionTimeoutMs);
   }
   Result<void> settle_pending();
   Result<void> take_first_epoch();
-  Result<void> take_epoch(std::optional<kafka::TxnProducer> last);
-  Result<void> init_librdkafka();
+  Result<void> take_next_epoch();
   Result<void> note_stored();
   Result<void> commit(Save save);
   Result<void> save_checkpoint(Save save);
@@ -82,7 +84,6 @@ class ResumingProducer final : public KafkaProducer {
   /// A transaction.timeout.ms that cannot count the commits: a short one, or a long one for files
   /// that must fit into one transaction.
   std::optional<std::int32_t> given_timeout_ms_;
-  std::vector<Stored> reported_;  ///< by librdkafka, record by record
 };
 
 Result<void> ResumingProducer::open() {
@@ -94,45 +95,21 @@ Result<void> ResumingProducer::open() {
     return fail(Errc::kConflict,
                 fmt::format("'{}' has an unfinished transaction: run once without --at-least-once",
                             options.path));
-  if (!options.at_least_once)
-    config_.transactional_id =
-        moves ? moved_transactional_id(*resume_) : resume_->state.transactional_id;
-  config_.client.write_patience_ms =
-      backend_.idle_timeout_ms().value_or(config_.client.write_patience_ms);
-  const auto given = remote::number_property(config_.client.settings, "transaction.timeout.ms");
+  std::string id;
+  if (transacts()) id = moves ? moved_transactional_id(*resume_) : resume_->state.transactional_id;
+  TRY_ASSIGN(sender_, backend_.sender(options_, std::move(id)));
+  const auto given = remote::number_property(backend_.options().settings, "transaction.timeout.ms");
   const std::int64_t timeout_ms = given && transacts() ? *given : remote::kTransactionTimeoutMs;
   if (timeout_ms < remote::kTransactionTimeoutMs ||
       (timeout_ms > remote::kTransactionTimeoutMs && options_.transactional))
     given_timeout_ms_ = static_cast<std::int32_t>(timeout_ms);
-  native_only_ = may_send_natively();
-  if (native_only_ && timeout_ms > remote::kTransactionTimeoutMs && !given_timeout_ms_ &&
-      options_.notice)
+  if (may_count_commits() && timeout_ms > remote::kTransactionTimeoutMs && options_.notice)
     options_.notice(fmt::format("warning: --resume lowers transaction.timeout.ms to at most {}",
                                 remote::kTransactionTimeoutMs));
-  if (!native_only_ && options.traces_refusal) {
-    native_only_ = true;
-    if (const auto names = remote::librdkafka_only_properties(config_.client.settings,
-                                                              remote::PropertyRole::kProduce);
-        !names.empty() && options_.notice)
-      options_.notice(
-          "a broker has refused a batch; sending it again in parts, ignoring the properties " +
-          names);
-  }
   // Older releases counted no commits, so any that the coordinator has counted are later ones.
-  if (resume_->state.legacy && counts_commits()) resume_->state.commits = 0;
-  if (backend_.capabilities().native()) TRY(connect_natively());
-  config_.report = true;
-  config_.on_delivered = [this](const remote::Delivered* d) {
-    if (d == nullptr) return;
-    Stored* const last = reported_.empty() ? nullptr : &reported_.back();
-    if (last == nullptr || last->at.partition != d->partition || last->at.topic != d->topic ||
-        last->base + last->records != d->offset)
-      reported_.push_back({{std::string(d->topic), d->partition}, d->offset, 0, {}});
-    ++reported_.back().records;
-    reported_.back().last = d->mark;
-  };
-  log_.emplace(backend_, native_ ? native_->session() : nullptr);
-  checks_.emplace(*resume_, *log_, native_ && transacts() ? &native_->transactions() : nullptr);
+  if (resume_->state.legacy && may_count_commits()) resume_->state.commits = 0;
+  log_.emplace(backend_, sender_->session());
+  checks_.emplace(*resume_, *log_, transacts() ? sender_->coordinator() : nullptr);
   if (moves) {
     TRY_ASSIGN(const auto targets,
                resume_->check_moved([this](const std::string& name) { return find_topic(name); }));
@@ -158,13 +135,8 @@ Result<void> ResumingProducer::settle_pending() {
       if (!topic && topic.error().code != Errc::kNotFound) return fail(topic.error());
       TRY(resume_->check_target(name, topic ? &*topic : nullptr));
     }
-    if (native_ && (!state.commits || state.producer_id < 0)) {
-      TRY(native_->transactions().fence());
-    } else if (!native_) {
-      TRY(connect());
-      TRY(remote::Transactions(*rdkafka_).init());
-      rdkafka_.reset();
-    }
+    if (sender_->coordinator() == nullptr || !state.commits || state.producer_id < 0)
+      TRY(sender_->fence());
     TRY_ASSIGN(committed, checks_->read_outcome());
   }
   if (*committed) state.done = std::move(*state.pending);
@@ -188,27 +160,25 @@ Result<void> ResumingProducer::take_first_epoch() {
   ResumeState& state = resume_->state;
   CHECK(phase_ == Phase::kChecking && !state.pending);
   if (!transacts()) {
-    if (!native_only_ && !rdkafka_) TRY(connect());
     phase_ = Phase::kIdle;
     return checks_->check_overtaken(producer_);
   }
   TRY(checks_->check_newest());
-  if (counts_commits()) {
-    state.commits = state.commits.value_or(0);
-  } else if (std::exchange(state.commits, std::nullopt)) {
-    TRY(resume_->save(state));
+  if (!may_count_commits() && std::exchange(state.commits, std::nullopt)) TRY(resume_->save(state));
+  const bool begins_counting = may_count_commits() && !state.commits;
+  if (begins_counting) {
+    TRY(checks_->prepare_to_count());
+    state.commits = 0;
   }
-  if (native_only_) {
-    TRY(take_epoch(std::nullopt));
-    if (!checks_->detects_copies()) TRY(checks_->describe());
-  } else {
-    if (!rdkafka_) TRY(connect());
-    TRY(init_librdkafka());
+  TRY(take_next_epoch());
+  if (begins_counting || !checks_->detects_copies()) {
+    TRY_ASSIGN(const auto latest, checks_->describe());
+    if (begins_counting && latest && latest->timeout_ms != next_timeout_ms()) state.commits.reset();
   }
   if (auto newest = checks_->check_overtaken(producer_); !newest) {
     // Restores the evidence for the next run with this file.
-    if (counts_commits() && newest.error().code == Errc::kConflict)
-      (void)native_->transactions().init(timeout_after(*state.commits + 1));
+    if (state.commits && newest.error().code == Errc::kConflict)
+      (void)sender_->coordinator()->init(timeout_after(*state.commits + 1));
     return newest;
   }
   state.producer_id = producer_.id;
@@ -217,22 +187,9 @@ Result<void> ResumingProducer::take_first_epoch() {
   return {};
 }
 
-Result<void> ResumingProducer::take_epoch(std::optional<kafka::TxnProducer> last) {
+Result<void> ResumingProducer::take_next_epoch() {
   CHECK(!resume_->state.pending);
-  TRY_ASSIGN(const kafka::TxnProducer next, native_->transactions().init(next_timeout_ms(), last));
-  native_->begin(producer_ = next);
-  return {};
-}
-
-Result<void> ResumingProducer::init_librdkafka() {
-  // librdkafka does not tell its producer id, nor does a coordinator before Kafka 3.0.
-  if (native_ && !checks_->detects_copies()) {
-    TRY_ASSIGN(const kafka::TxnProducer before, native_->transactions().fence());
-    producer_ = {before.id, kUnknownEpoch};
-  }
-  TRY(remote::Transactions(*rdkafka_).init());
-  TRY_ASSIGN(const auto latest, checks_->describe());
-  if (latest) producer_ = latest->producer;
+  TRY_ASSIGN(producer_, sender_->take_epoch(next_timeout_ms()));
   return {};
 }
 
@@ -242,7 +199,7 @@ bool ResumingProducer::begin_record() {
   CHECK(phase_ == Phase::kIdle);
   phase_ = Phase::kOpen;
   opened_ = SystemClock().now();
-  if (!native_only_ && transacts()) status_ = remote::Transactions(*rdkafka_).begin();
+  if (transacts()) status_ = sender_->begin();
   return status_.has_value();
 }
 
@@ -252,12 +209,11 @@ Result<void> ResumingProducer::note_stored() {
   const auto lost = [](const TopicPartition& at, std::string_view why) {
     return fail(Errc::kProducerLost, fmt::format("{}: {}", remote::name_of(at), why));
   };
-  const std::vector<Stored> stored =
-      native_only_ ? native_->take_stored() : std::exchange(reported_, {});
+  const std::vector<remote::Stored> stored = sender_->take_stored();
   CHECK(!stored.empty());
   ResumePoint& next = resume_->next;
   std::map<TopicPartition, Epoch> sent_under;  // the oldest leader epoch that was known then
-  for (const Stored& s : stored) {
+  for (const remote::Stored& s : stored) {
     ResumePoint::End& end = next.ends.at(s.at);
     if (s.base < Offset(0)) return lost(s.at, "the broker did not report an offset");
     if (s.base < end.offset) return lost(s.at, "the log has become shorter");
@@ -312,20 +268,14 @@ Result<void> ResumingProducer::commit(Save save) {
   TRY(resume_->save(state));
   phase_ = Phase::kCommitting;
   // The commit point.
-  TRY(native_only_ ? native_->transactions().end(producer_, true)
-                   : remote::Transactions(*rdkafka_).commit());
+  TRY(sender_->commit());
   committed_ = true;
   state.done = *std::exchange(state.pending, std::nullopt);
   if (state.commits) ++*state.commits;
   TRY(resume_->save(state));
   phase_ = Phase::kEnded;
   if (save == Save::kLast) return {};
-  if (native_only_) {
-    TRY(take_epoch(producer_));
-  } else {
-    TRY_ASSIGN(const bool replaced, replace_if_unsafe());
-    if (replaced) TRY(init_librdkafka());
-  }
+  TRY(take_next_epoch());
   phase_ = Phase::kIdle;
   return {};
 }
@@ -388,21 +338,11 @@ Result<void> ResumingProducer::close() {
   const Errc why = failed() ? KafkaProducer::finish().error().code : Errc::kCancelled;
   const bool ours = why != Errc::kFenced && why != Errc::kUnreachable && why != Errc::kTimeout;
   const Phase phase = std::exchange(phase_, Phase::kEnded);
-  if (native_) native_->stop();
-  if (ours && transacts() && (phase == Phase::kOpen || phase == Phase::kPrepared)) {
-    if (!native_only_) {
-      (void)remote::Transactions(*rdkafka_).abort();
-    } else if (phase == Phase::kPrepared) {
-      (void)native_->transactions().end(producer_, false);
-    } else {
-      // By a new epoch, so that a batch that is still on its way cannot open a transaction for
-      // ever.
-      (void)native_->transactions().init(next_timeout_ms(), producer_);
-    }
-  } else if (committed_ && status_ && native_) {
-    native_->transactions().wait_until_visible([&] {
-      if (native_only_) (void)native_->transactions().end(producer_, true);
-    });
+  if (!transacts()) return {};
+  if (ours && (phase == Phase::kOpen || phase == Phase::kPrepared)) {
+    sender_->abort();
+  } else if (committed_ && status_) {
+    sender_->await_visible();
   }
   return {};
 }

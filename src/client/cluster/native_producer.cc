@@ -9,7 +9,8 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "client/cluster/servers.h"
+#include "client/cluster/retry.h"
+#include "client/config/property_roles.h"
 #include "kafka/messages/produce.h"
 #include "kafka/messages/producers.h"
 #include "log/producers.h"
@@ -27,6 +28,7 @@ constexpr std::size_t kSpareBuildersMax = 8;
 /// A delimited piece has at most this fraction of max.message.bytes.
 constexpr std::size_t kPieceShare = 8;
 constexpr std::int16_t kAllReplicas = -1;
+constexpr std::int16_t kLeaderOnly = 1;
 constexpr std::int32_t kReplicasMs = 30'000;
 /// After this long without a write, the broker may have expired the producer's state.
 constexpr std::int64_t kProducerStateMs = 10'000;
@@ -35,6 +37,11 @@ constexpr std::int16_t kLastVersionByName = 12;
 /// A later one asks for the transaction protocol in which a commit raises the epoch.
 constexpr std::int16_t kLastVersionOfPlainTransactions = 11;
 constexpr std::int16_t kFirstVersionWithZstd = 7;  // KIP-110
+
+bool means_leader_moved(ErrorCode code) {
+  return code == ErrorCode::kNotLeaderOrFollower || code == ErrorCode::kLeaderNotAvailable ||
+         code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kUnknownTopicId;
+}
 
 }  // namespace
 
@@ -50,6 +57,23 @@ bool refuses_size(ErrorCode code) {
 bool refuses_contents(ErrorCode code) {
   return refuses_codec(code) || refuses_size(code) || code == ErrorCode::kInvalidRecord ||
          code == ErrorCode::kInvalidTimestamp;
+}
+
+Compressor make_compressor(Codec codec, std::optional<int> level) {
+  if (const CodecLevels levels = codec_levels(codec); level && !levels.allows(*level))
+    level = std::clamp(*level, levels.min, levels.max);
+  return Compressor(codec, level);
+}
+
+Result<void> NativeProducer::Batch::unpack() {
+  if (!builder->empty()) return {};
+  Decompressor decompressor;
+  Buffer scratch;
+  const BatchView batch{BatchHeader::decode(given.data()), given.bytes()};
+  TRY_ASSIGN(RecordIterator all, open_records(batch, decompressor, kBlockBytesMax, scratch));
+  while (const RecordView* const r = all.next())
+    builder->add(r->timestamp, r->key, r->value, *r->headers);
+  return {};
 }
 
 class NativeProducer::Topic {
@@ -75,7 +99,7 @@ NativeProducer::NativeProducer(Options options, std::shared_ptr<std::atomic<bool
 
 void NativeProducer::use_codec(Codec codec) {
   codec_ = codec;
-  if (codec != Codec::kNone) compressor_.emplace(codec, options_.codec ? options_.level : 1);
+  if (codec != Codec::kNone) compressor_ = make_compressor(codec, options_.level);
 }
 
 Result<std::unique_ptr<NativeProducer>> NativeProducer::open(Options options) {
@@ -194,6 +218,26 @@ bool NativeProducer::add(Topic& topic, PartitionId partition, TimestampMs timest
   return hand_over(to);
 }
 
+bool NativeProducer::add_sealed(Topic& topic, PartitionId partition, Bytes batch) {
+  Partition& to = partition_of(topic, partition);
+  if (!hand_over(to) || !await_room()) return false;
+  Batch added{&to, std::make_unique<BatchBuilder>(), {}, batch.size()};
+  added.marks.add(0, {});
+  added.given.append(batch);
+  added.sealed = added.given.mutable_bytes();
+  added.codec = BatchHeader::decode(batch.data()).codec();
+  if (!options_.transactional_id.empty()) set_transactional(added.sealed);
+  const std::lock_guard guard(mutex_);
+  if (failure_) return false;
+  added_ += added.records();
+  topic.added += added.records();
+  queued_bytes_ += added.bytes;
+  queue_.push_back(std::move(added));
+  sending_ = true;
+  to_send_.notify_one();
+  return true;
+}
+
 /// Waits up to `ms` until `done`, which is called under the mutex, or a failure.
 bool NativeProducer::wait(std::int64_t ms, const std::function<bool()>& done) {
   std::unique_lock guard(mutex_);
@@ -208,11 +252,17 @@ bool NativeProducer::wait(std::int64_t ms, const std::function<bool()>& done) {
                             [&] { return failure_ || done(); });
 }
 
+/// False when `give_up` says so.
+bool NativeProducer::await_room() {
+  while (!wait(kNativeTickMs, [&] { return queued_bytes_ < window_.bytes() / 2; }))
+    if (options_.give_up()) return false;
+  return true;
+}
+
 /// Queues the open batch. False after a failure, or when `give_up` says so: it then stays open.
 bool NativeProducer::hand_over(Partition& partition) {
   if (!partition.open || partition.open->empty()) return true;
-  while (!wait(kNativeTickMs, [&] { return queued_bytes_ < window_.bytes() / 2; }))
-    if (options_.give_up()) return false;
+  if (!await_room()) return false;
   const std::lock_guard guard(mutex_);
   if (failure_) return false;
   enqueue(partition);
@@ -271,7 +321,7 @@ std::int64_t NativeProducer::under_way() {
   return added_ - acknowledged_;
 }
 
-std::vector<NativeProducer::Stored> NativeProducer::take_stored() {
+std::vector<Stored> NativeProducer::take_stored() {
   const std::lock_guard guard(mutex_);
   return std::exchange(stored_, {});
 }
@@ -337,10 +387,34 @@ void NativeProducer::drain() {
       }
     }
     done = step();
-    if (done) continue;
-    take_back();
-    done = session_->recover(done.error());
+    if (!done) done = recover(done.error());
   }
+}
+
+/// Prepares to send the batches in flight again, if the error and the options allow it.
+Result<void> NativeProducer::recover(Error why) {
+  const bool resends = why.code == Errc::kUnreachable && !in_flight_.empty();
+  const bool allowed = !resends || count_retries();
+  take_back();
+  if (!allowed) {
+    why.context += fmt::format("; giving up because of retries={}", *options_.retries);
+    return fail(std::move(why));
+  }
+  TRY(session_->recover(why));
+  return back_off(resends ? options_.retry_backoff_ms : 0, session_->options().give_up);
+}
+
+/// False if a batch in flight has no retry left.
+bool NativeProducer::count_retries() {
+  std::set<const Partition*> moved;
+  for (Request& request : in_flight_)
+    for (Batch& batch : request.batches) {
+      if (means_leader_moved(batch.error)) moved.insert(batch.partition);
+      if (!moved.contains(batch.partition) &&
+          ++batch.retries > options_.retries.value_or(INT64_MAX))
+        return false;
+    }
+  return true;
 }
 
 Result<void> NativeProducer::step() {
@@ -354,7 +428,7 @@ Result<void> NativeProducer::step() {
 /// Gets a producer id, or adds the partitions of the ready batches to the transaction.
 Result<void> NativeProducer::prepare() {
   if (options_.transactional_id.empty()) {
-    if (producer_.id >= 0) return {};
+    if (producer_.id >= 0 || !options_.idempotent) return {};
     kafka::InitProducerIdRequest request;
     request.transactional_id.reset();
     request.transaction_timeout_ms = kTransactionTimeoutMs;
@@ -391,9 +465,10 @@ Result<bool> NativeProducer::send_request() {
     // A broker accepts any sequence number from a producer that it does not know, so a second batch
     // could overtake a refused first one.
     const bool known = p.acknowledged_ms && steady_ms() - *p.acknowledged_ms < kProducerStateMs;
-    if (p.in_flight > 0 && !known) continue;
+    if (p.in_flight > 0 && !(known && options_.idempotent)) continue;
     TRY_ASSIGN(client::Connection* const leader, session_->leader(p.at));
-    if (leader->under_way() >= Producers::kBatchesMax) continue;
+    if (leader->under_way() >= std::min<std::size_t>(options_.requests_max, Producers::kBatchesMax))
+      continue;
     if (!chosen.empty() && leader != request.leader) continue;
     if (codec_ == Codec::kZstd &&
         leader->version_of(kafka::ApiKey::kProduce) < kFirstVersionWithZstd)
@@ -406,7 +481,7 @@ Result<bool> NativeProducer::send_request() {
   }
   if (chosen.empty()) return false;
   kafka::ProduceRequest message;
-  message.acks = kAllReplicas;
+  message.acks = options_.leader_acks ? kLeaderOnly : kAllReplicas;
   message.timeout_ms = static_cast<std::int32_t>(
       number_property(options_.client.settings, "request.timeout.ms").value_or(kReplicasMs));
   std::int16_t version = client::kNewest;
@@ -421,6 +496,7 @@ Result<bool> NativeProducer::send_request() {
     topic.topic_id = id.value_or(Uuid());
     topic.partition_data.push_back({p.at.partition.value(), Bytes(batch->sealed)});
     ++p.in_flight;
+    batch->error = ErrorCode::kNone;
     request.batches.push_back(std::move(*batch));
   }
   std::erase_if(ready_, [](const Batch& batch) { return !batch.builder; });
@@ -435,8 +511,9 @@ Result<bool> NativeProducer::send_request() {
 }
 
 Result<void> NativeProducer::seal(Batch& batch) {
+  if (batch.sequence < 0 && options_.idempotent) number(batch);
   if (!batch.sealed.empty() && batch.codec == codec_) return {};
-  if (batch.sequence < 0) number(batch);
+  TRY(batch.unpack());
   batch.codec = codec_;
   TRY_ASSIGN(batch.sealed, batch.builder->seal(codec_, compressor_ ? &*compressor_ : nullptr));
   if (!options_.transactional_id.empty()) set_transactional(batch.sealed);
@@ -452,7 +529,7 @@ void NativeProducer::number(Batch& batch) {
   }
   batch.builder->set_producer(producer_.id, p.epoch, batch.sequence = p.sequence);
   if (!batch.sealed.empty()) set_producer(batch.sealed, producer_.id, p.epoch, p.sequence);
-  p.sequence = Producers::sequence_after(p.sequence, batch.builder->count());
+  p.sequence = Producers::sequence_after(p.sequence, batch.records());
 }
 
 /// Batches that the response refuses stay in the request, with their errors.
@@ -474,7 +551,8 @@ Result<void> NativeProducer::take_response(Request& request) {
       Batch& batch = *by_index.extract(found).mapped();
       const ErrorCode code = batch.error = told.error_code;
       if (code == ErrorCode::kNone || code == ErrorCode::kDuplicateSequenceNumber)
-        acknowledge(std::move(batch), Offset(code == ErrorCode::kNone ? told.base_offset : -1));
+        acknowledge(std::move(batch), Offset(code == ErrorCode::kNone ? told.base_offset : -1),
+                    TimestampMs(told.log_append_time_ms));
     }
   std::erase_if(request.batches, [](const Batch& batch) { return !batch.builder; });
   if (!by_index.empty()) return fail(Errc::kIo, "the broker's response is for the wrong partition");
@@ -491,7 +569,7 @@ Result<void> NativeProducer::receive() {
   if (std::ranges::any_of(request.batches, refuses_contents, &Batch::error)) return rework();
   Result<void> out;
   for (const Batch& batch : request.batches) {
-    if (batch.error == ErrorCode::kUnknownProducerId && !batch.repeated &&
+    if (batch.error == ErrorCode::kUnknownProducerId && !batch.repeated && options_.idempotent &&
         options_.transactional_id.empty())
       return restart_sequence(*batch.partition);
     if (out || out.error().code == Errc::kUnreachable)
@@ -524,12 +602,13 @@ Result<void> NativeProducer::rework() {
             fmt::format("; try a compression other than {}", codec_name(codec_));
       return done;
     }
-    if (batch.builder->count() == 1) {
+    if (batch.records() == 1) {
       TRY(refuse(batch, done.error()));
       continue;
     }
     auto& accepted = batch.partition->topic->accepted_bytes;
     if (refuses_size(code)) accepted = std::min(accepted.load(), batch.bytes / 2);
+    TRY(batch.unpack());
     halve(i);
   }
   return {};
@@ -551,8 +630,10 @@ void NativeProducer::halve(std::size_t index) {
     Batch& half = halves[i < count / 2 ? 0 : 1];
     if (!half.builder) {
       half = {whole.partition, std::make_unique<BatchBuilder>(), {}};
-      half.sequence = Producers::sequence_after(whole.sequence, i);
-      half.builder->set_producer(producer_.id, whole.partition->epoch, half.sequence);
+      if (options_.idempotent) {
+        half.sequence = Producers::sequence_after(whole.sequence, i);
+        half.builder->set_producer(producer_.id, whole.partition->epoch, half.sequence);
+      }
     }
     half.marks.add(half.builder->count(), whole.marks.at(i));
     half.builder->add(r->timestamp, r->key, r->value, *r->headers);
@@ -589,9 +670,9 @@ Result<void> NativeProducer::restart_sequence(Partition& partition) {
   return fail(Errc::kUnreachable, name_of(partition.at) + ": the broker forgot the producer");
 }
 
-void NativeProducer::acknowledge(Batch batch, Offset base) {
+void NativeProducer::acknowledge(Batch batch, Offset base, TimestampMs append_time) {
   Partition& p = *batch.partition;
-  const std::int32_t records = batch.builder->count();
+  const std::int32_t records = batch.records();
   --p.in_flight;
   p.acknowledged_ms = steady_ms();
   acknowledged_bytes_ += batch.bytes;
@@ -604,7 +685,9 @@ void NativeProducer::acknowledge(Batch batch, Offset base) {
   queued_bytes_ -= batch.bytes;
   if (options_.keeps_stored)
     stored_.push_back({p.at, base, records, batch.marks.at(records - 1),
-                       session_->topic(p.at.topic).leader_epochs.at(p.at.partition)});
+                       session_->topic(p.at.topic).leader_epochs.at(p.at.partition),
+                       append_time < TimestampMs(0) ? std::nullopt : std::optional(append_time)});
+  if (options_.wakes_for_stored) (void)::eventfd_write(wake_fd_, 1);
   if (spare_.size() < kSpareBuildersMax) spare_.push_back(std::move(batch.builder));
   progress_.notify_all();
 }

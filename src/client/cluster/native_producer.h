@@ -2,6 +2,7 @@
 /// The native client's producer. It builds batches itself, because librdkafka's work for each
 /// record takes several times as long as all the rest. Batches have a producer id and sequence
 /// numbers, and unanswered ones are sent again, so none is lost, duplicated or reordered.
+/// Without idempotence a partition has one batch in flight, and a retry may duplicate it.
 ///
 /// The caller's thread builds the batches. The sender thread compresses them and sends those of one
 /// leader in one request, with up to five requests in flight: a broker recognizes so many repeats.
@@ -36,6 +37,9 @@ namespace spool::remote {
 [[nodiscard]] bool refuses_codec(kafka::ErrorCode code);
 [[nodiscard]] bool refuses_size(kafka::ErrorCode code);
 
+/// Takes the nearest level that the codec has; nullopt is its default.
+[[nodiscard]] Compressor make_compressor(Codec codec, std::optional<int> level);
+
 /// For one thread.
 class NativeProducer {
  public:
@@ -48,14 +52,13 @@ class NativeProducer {
     std::optional<std::size_t> batch_bytes = {};
     std::string transactional_id = {};  ///< empty: the producer is only idempotent
     bool keeps_stored = false;          ///< for take_stored()
-  };
-  /// An acknowledged batch.
-  struct Stored {
-    TopicPartition at;
-    Offset base;
-    std::int32_t records = 0;
-    Mark last;
-    Epoch leader_epoch{-1};  ///< of its partition, as known before it was sent
+    bool wakes_for_stored = false;      ///< each acknowledgement makes wake_fd() readable
+    bool idempotent = true;
+    bool leader_acks = false;  ///< acks=1, which rules out idempotence
+    /// How often a batch may be sent again. Following a leader that has moved does not count.
+    std::optional<std::int64_t> retries = {};
+    std::int64_t retry_backoff_ms = 0;
+    std::size_t requests_max = SIZE_MAX;  ///< in flight to one broker; never more than five
   };
   class Topic;
 
@@ -87,6 +90,10 @@ class NativeProducer {
   [[nodiscard]] bool add(Topic& topic, PartitionId partition, TimestampMs timestamp,
                          std::optional<std::string_view> key, std::optional<std::string_view> value,
                          std::span<const HeaderView> headers, Mark mark);
+  /// Adds a copy of a sealed batch without a producer, of at most batch_limit() bytes.
+  [[nodiscard]] bool add_sealed(Topic& topic, PartitionId partition, Bytes batch);
+  /// The size of a full batch, which depends on the link too.
+  [[nodiscard]] std::size_t batch_limit(const Topic& topic) const;
   /// Whether a batch was filled since the last call.
   [[nodiscard]] bool take_batch_done() { return std::exchange(batch_done_, false); }
   /// Sends what was added. Unless `now`, it returns false instead while earlier batches are not
@@ -134,8 +141,16 @@ class NativeProducer {
     std::int32_t sequence = -1;                        ///< until it is first sent
     Codec codec = Codec::kNone;                        ///< of `sealed`
     kafka::ErrorCode error = kafka::ErrorCode::kNone;  ///< of the last response
-    MutableBytes sealed = {};  ///< in the builder; empty until it is first sent
+    MutableBytes sealed = {};  ///< in the builder or `given`; may be empty until it is first sent
     bool repeated = false;     ///< an earlier copy may have been stored
+    std::int64_t retries = 0;
+    /// From add_sealed(). `builder` is then empty until unpack(), and `bytes` is the size of this.
+    Buffer given = {};
+
+    [[nodiscard]] std::int32_t records() const {
+      return builder->empty() ? BatchHeader::decode(given.data()).count : builder->count();
+    }
+    [[nodiscard]] Result<void> unpack();
   };
   struct Request {
     client::Connection* leader = nullptr;
@@ -148,7 +163,7 @@ class NativeProducer {
                  std::shared_ptr<Session> session);
   [[nodiscard]] Partition& partition_of(Topic& topic, PartitionId partition);
   [[nodiscard]] BatchBuilder& open_batch(Partition& partition, Mark next);
-  [[nodiscard]] std::size_t batch_limit(const Topic& topic) const;
+  [[nodiscard]] bool await_room();
   [[nodiscard]] bool hand_over(Partition& partition);
   void enqueue(Partition& partition);
   [[nodiscard]] bool hand_over_all();
@@ -170,7 +185,9 @@ class NativeProducer {
   void halve(std::size_t index);
   [[nodiscard]] Result<void> refuse(const Batch& batch, const Error& why);
   [[nodiscard]] Result<void> restart_sequence(Partition& partition);
-  void acknowledge(Batch batch, Offset base);
+  void acknowledge(Batch batch, Offset base, TimestampMs append_time);
+  [[nodiscard]] Result<void> recover(Error why);
+  [[nodiscard]] bool count_retries();
   void take_back();
 
   const Options options_;

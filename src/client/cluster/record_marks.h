@@ -1,11 +1,14 @@
 #pragma once
-/// The origins of the records that a producer holds, so that it can name a refused one.
+/// The origins of the records that a producer holds, so that it can name a refused one, and where
+/// the acknowledged ones are stored.
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <utility>
 #include <vector>
 
+#include "group/offset_store.h"
 #include "record/record.h"
 
 namespace spool::remote {
@@ -14,6 +17,16 @@ namespace spool::remote {
 struct Mark {
   std::int32_t source = -1;
   Offset offset;
+};
+
+/// Consecutive records that a partition has acknowledged.
+struct Stored {
+  TopicPartition at;
+  Offset base;  ///< -1 if the broker did not say
+  std::int32_t records = 0;
+  Mark last;
+  Epoch leader_epoch{-1};  ///< of the partition, as known before they were sent
+  std::optional<TimestampMs> append_time = {};  ///< if the broker has replaced their timestamps
 };
 
 /// By ascending index. A record without a mark of its own follows the one before it.

@@ -85,7 +85,8 @@ def test_no_batch_overtakes_a_refused_first_batch(root):
     proxy, _ = serve(root + "/log")
     data = b"".join(b"%0200d\n" % n for n in range(15_000))
     pathlib.Path(root, "input").write_bytes(data)
-    for n, how in enumerate([[], ["-X", "batch.size=50000"], ["-k", "key"], ["--acks", "1"]]):
+    for n, how in enumerate([[], ["-X", "batch.size=50000"], ["-k", "key"], ["--acks", "1"],
+                             ["-X", "batch.size=50000", *BY_LIBRDKAFKA], ["--acks", "1", *BY_LIBRDKAFKA]]):
         proxy.fault = faults.First(faults.refuse_produce, {faults.PRODUCE})
         equal(run(proxy.address, "produce", f"t{n}", root + "/input", *how)[0], 0)
         assert proxy.fault.seen

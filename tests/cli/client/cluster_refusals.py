@@ -106,7 +106,8 @@ def test_the_broker_judges_sizes_that_may_not_be_described(root):
 def test_a_record_is_judged_after_compression(root):
     address, text = broker(root), pathlib.Path(root, "input")
     text.write_bytes(b"a\n" + b"b" * 3_000_000 + b"\nc\n")
-    for n, how in enumerate([[], BY_LIBRDKAFKA, ["--transaction"], [*BY_LIBRDKAFKA, "--resume", f"{root}/state"]]):
+    for n, how in enumerate([[], BY_LIBRDKAFKA, ["--transaction"], [*BY_LIBRDKAFKA, "--transaction"],
+                             [*BY_LIBRDKAFKA, "--resume", f"{root}/state"]]):
         status, _, err = run(address, "produce", f"t{n}", text, *how)
         assert status == 0, (how, err)
         equal(spool(f"{root}/hub", "consume", f"t{n}"), text.read_bytes())
@@ -114,7 +115,7 @@ def test_a_record_is_judged_after_compression(root):
 
 def test_refusals_leave_a_prefix_in_each_partition(root):
     """Whatever is refused while batches are in flight, no record is skipped, repeated or reordered."""
-    hub, seeds = f"{root}/hub", range(int(os.environ.get("SPOOL_REFUSAL_SEEDS", "6")))
+    hub, seeds = f"{root}/hub", range(int(os.environ.get("SPOOL_REFUSAL_SEEDS", "10")))
     spool(hub, "topics", "create", *(f"t{seed}" for seed in seeds), "-p", "3", "-c", "max.message.bytes=9000")
     address = broker(root, "--producer --topic t --resource-pattern-type prefixed")
     for seed in seeds:
@@ -126,7 +127,8 @@ def test_refusals_leave_a_prefix_in_each_partition(root):
         values = [f"{n}.{rng.randbytes(12_000 if n == guilty else 100 * (n > wide)).hex()}" for n in range(count)]
         text = "".join(json.dumps({"partition": p, "key": f"k{n}", "value": values[n], "headers": {"h": str(n)},
                                    "timestamp": now - n}) + "\n" for n, p in enumerate(places)).encode()
-        how = [[], ["--report", "-Xbatch.num.messages=200"], ["-Xbatch.num.messages=120", "-Xlinger.ms=0"]][seed % 3]
+        how = [[], ["--report", "-Xbatch.num.messages=200"], ["-Xbatch.num.messages=120", "-Xlinger.ms=0"],
+               ["--report", "-Xlinger.ms=0"], ["--acks", "1"]][seed % 5]
         status, out, err = run(address, "produce", f"t{seed}", "-J", "--summary", *how, stdin=text)
         assert status == 0 if guilty == count else status == 5 and b"record %d: " % (guilty + 1) in err, (seed, err)
         stored = 0
@@ -256,7 +258,7 @@ def test_every_writer_leaves_a_refused_codec(root):
     proxy, _ = serve(root)
     proxy.fault = lambda request: (faults.refuse_produce(request, UNSUPPORTED_FOR_MESSAGE_FORMAT)
                                    if ZSTD_MAGIC in request.body else request.forward())
-    ways = [[], ["--transaction"], ["--report"], ["--acks", "1"], BY_LIBRDKAFKA]
+    ways = [[], ["--transaction"], ["--report"], ["--acks", "1"], BY_LIBRDKAFKA, ["--transaction", *BY_LIBRDKAFKA]]
     for how in ways:
         status, _, err = run(proxy.address, "produce", "t", "--summary", *how, stdin=lines(1000))
         assert status == 0 and json.loads(err)["written"] == 1000, (how, err)
