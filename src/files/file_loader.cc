@@ -363,8 +363,12 @@ Result<std::vector<TrackedFile*>> FileLoader::look_at_all() {
     numbers_->add(f.source);
     if (f.gone() && !f.open) numbers_->abandon(f.source);
   }
-  for (const std::int32_t source : tracker_.take_added())
-    if (numbers_ != nullptr) numbers_->abandon(source);
+  for (const std::int32_t source : tracker_.take_added()) {
+    if (numbers_ == nullptr) continue;
+    numbers_->abandon(source);
+    // A program's progress refers to the sources of the last checkpoint.
+    if (options_.deliveries && producer_.resume_file()->options.has_program) unsaved_start_ = true;
+  }
   looked_ = true;
   return files;
 }

@@ -133,6 +133,18 @@ eventually 30 has third rc2
 seq 3 >>growing
 eventually 30 has third 'rc2 rc3'
 
+# Deliveries that a follower finds later go through the program too.
+for mode in --pipe --exec; do
+	mkdir "drop$mode"
+	echo 1 >"drop$mode/a"
+	start spool produce "drop$mode" "drop$mode/*" -f --resume "drop$mode.state" --transaction --settle 0s \
+		"$mode" cat -q
+	eventually 30 has "drop$mode" 1
+	echo 2 >later
+	mv later "drop$mode/b"
+	eventually 30 has "drop$mode" '1 2'
+done
+
 # A run that a signal cuts short never sees the end of its input.
 mkfifo fifo
 exec 8<>fifo
