@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
+#include "log/epochs.h"
 #include "log/lookup.h"
 
 namespace spool::backup {
@@ -61,6 +62,8 @@ class PartitionStager {
   Result<void> make_folder();
   Result<void> complete_folder();
   Result<void> sync_source();
+  [[nodiscard]] Offset deleted_below() const;
+  [[nodiscard]] bool follows_untouched_segment(Offset offset) const;
   Result<void> find_loss();
 
   const LogEnv& backup_;
@@ -152,19 +155,53 @@ Result<void> PartitionStager::sync_source() {
   return read_only ? Result<void>() : synced;
 }
 
+/// The offset up to which spool itself may have deleted the source's segments. It moves the first
+/// leader epoch along, except that a size limit does so later, and offloading never does.
+Offset PartitionStager::deleted_below() const {
+  const Offset first = source_.segments.begin()->first;
+  if (!place_.ours || place_.config.retention_bytes >= 0 || place_.config.tier.enabled ||
+      source_.files.contains(kRemoteLogFile) || !source_.files.contains(kEpochFile))
+    return first;
+  const auto epochs = parse_epochs(source_.files.at(kEpochFile), kEpochFile);
+  return epochs && !epochs->empty() ? std::min(first, epochs->front().start) : first;
+}
+
+/// Whether the source's last segment that begins at or before `offset` ends before it, and is the
+/// very file that was copied. Compaction removes a segment only by rewriting the one before it.
+bool PartitionStager::follows_untouched_segment(Offset offset) const {
+  const auto next = source_.segments.upper_bound(offset);
+  if (next == source_.segments.begin()) return false;
+  const auto& [base, segment] = *std::prev(next);
+  const auto after_copy = out_.saved.segments.upper_bound(offset);
+  if (after_copy == out_.saved.segments.begin()) return false;
+  const Offset last_piece = std::prev(after_copy)->first;
+  if (last_piece < base || !shared_.contains(last_piece)) return false;
+  const SavedSegment& copy = previous_.segments.at(last_piece);
+  return copy.end <= offset && copy.source_inode == segment.stat.inode &&
+         copy.modified == segment.stat.modified;
+}
+
 /// Accounts for every batch of the segments that the backup is about to drop.
 Result<void> PartitionStager::find_loss() {
   if (source_.segments.empty()) return {};
   TRY_ASSIGN(const auto trimmed, checkpoint_offset(env_, kLogStartCheckpoint, place_));
-  const Offset start = std::max(source_.segments.begin()->first, trimmed.value_or(Offset(0)));
+  const Offset start = std::max(deleted_below(), trimmed.value_or(Offset(0)));
   PartitionPlace older = place_;
   older.dir = previous_dir_;
   for (const auto& [base, saved] : previous_.segments) {
     if (shared_.contains(base) || saved.kind == SavedSegment::Kind::kAdded) continue;
     const auto next = previous_.segments.upper_bound(base);
     const Offset end = next == previous_.segments.end() ? previous_.end : next->first;
-    TRY_ASSIGN(out_.lost,
-               first_lost_offset(backup_, older, env_, place_, std::max(base, start), end));
+    const Offset from = std::max(base, start);
+    if (from >= end) continue;
+    if (from < saved.end &&
+        (from < source_.segments.begin()->first || follows_untouched_segment(from))) {
+      out_.lost = from;
+    } else {
+      TRY_ASSIGN(out_.lost,
+                 first_lost_offset(backup_, older, env_, place_,
+                                   std::max(from, source_.segments.begin()->first), end));
+    }
     if (out_.lost) break;
   }
   return {};

@@ -133,6 +133,43 @@ backup -y
 expect_status 0
 [ ! -e bak/t-0 ] || fail 'the discarded topic is left'
 
+# A segment file that was removed does not pass for retention or compaction.
+segment() {
+	find "$D/$1-0" -name '*.log' | sort | sed -n "$2p"
+}
+removed() {
+	seq -f '%0100g:' 40000 | spool produce "$1" -K: --config-topic segment.bytes=1048576 \
+		--config-topic "cleanup.policy=$2"
+	spool topics compact "$1" -q >/dev/null
+	backup
+	expect_ok
+	rm "$(segment "$1" "$3")"
+	backup
+	expect_status 4
+	expect_err_has "topic '$1' has lost records"
+	expect_eq 40000 "$(spool consume -d bak "$1" | wc -l)" "records of $1"
+	spool topics delete "$1" -y
+	backup -y
+	expect_status 0
+}
+removed oldest delete 1
+removed oldest-compacted compact,delete 1
+removed middle compact,delete 2
+
+# The backup follows what spool itself deletes in whole segments.
+seq -f '%0100g' 40000 | spool produce shrinks --config-topic segment.bytes=1048576 --timestamp 3d
+for change in "trim shrinks -y -o $(basename "$(segment shrinks 2)" .log | sed 's/^0*//')" \
+	'alter shrinks -c retention.bytes=2MB' 'alter shrinks --delete-config retention.bytes -c retention.ms=1d' \
+	'compact shrinks'; do
+	backup
+	expect_ok
+	# shellcheck disable=SC2086  # several words
+	spool topics $change -q >/dev/null
+done
+backup
+expect_ok
+same shrinks-0
+
 # A torn batch is left out, and an interrupted compaction is completed.
 echo b:2 | spool produce keys -K:
 mv "$D/keys-0/00000000000000000000.log" "$D/keys-0/00000000000000000000.log.swap"
