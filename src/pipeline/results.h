@@ -54,9 +54,10 @@ class Results {
   /// After a broker has refused a result: the most records that a transaction should have, until
   /// one is refused alone.
   [[nodiscard]] std::optional<std::int64_t> narrowed() const { return narrowed_; }
-  /// How many bytes of results a commit can send in time, and whether so many were added.
-  [[nodiscard]] std::size_t bytes_max() const { return bytes_max_; }
-  [[nodiscard]] bool fills_link() const { return records.added.bytes >= bytes_max_; }
+  /// Whether what was added, with so many bytes more, is all that a commit can send in time.
+  [[nodiscard]] bool fills_link(std::size_t more = 0) const {
+    return records.added.bytes + more >= bytes_max_;
+  }
   [[nodiscard]] bool full() const {
     return fills_link() || (narrowed_ && staged_records_ >= *narrowed_);
   }

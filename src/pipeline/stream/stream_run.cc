@@ -57,6 +57,7 @@ void StreamRun::note_sent(Sent& sent, std::uint32_t chosen) {
   if (std::exchange(now_is_old_, false)) now_ms_ = steady_ms();
   sent.sent_ms = now_ms_;
   unanswered_bytes_ += sent.record.bytes() * static_cast<std::size_t>(sent.count);
+  owed_bytes_ += sent.input_bytes;
   backlogged_ = worker.input.size() - worker.written >= input_bytes_max_;
 }
 
@@ -104,6 +105,7 @@ Result<void> StreamRun::pump(Worker& worker, bool reads) {
 }
 
 bool StreamRun::wants_output(const Worker& worker) const {
+  if (holds_answers_) return false;
   const Worker* const next = unanswered() == 0 ? nullptr : &workers_[oldest().worker];
   return next == nullptr || next == &worker || next->ended || failure_ ||
          worker.output.size() - worker.used < kWaitingOutputMax;
@@ -128,6 +130,10 @@ Result<std::optional<std::string_view>> StreamRun::next_line(Worker& worker) {
 void StreamRun::advance(std::int64_t answers) {
   Sent& sent = sent_[answered_];
   unanswered_bytes_ -= sent.record.bytes() * static_cast<std::size_t>(answers);
+  const std::size_t bytes =
+      sent.input_bytes * static_cast<std::size_t>(answers) / static_cast<std::size_t>(sent.count);
+  sent.input_bytes -= bytes;
+  owed_bytes_ -= bytes;
   passed_ += answers;
   sent.record.offset = sent.record.offset + answers;
   sent.count -= answers;
@@ -163,21 +169,28 @@ Result<void> StreamRun::take_tagged(Worker& worker, std::string_view line,
     unanswered_bytes_ += early_.emplace(tag, line).first->second.size();
     return {};
   }
-  TRY(pass_on(line, on_answer));
-  for (; !early_.empty() && early_.begin()->first == passed_ + 1; early_.erase(early_.begin())) {
-    unanswered_bytes_ -= early_.begin()->second.size();
-    TRY(pass_on(early_.begin()->second, on_answer));
+  return pass_on(line, on_answer);
+}
+
+Result<void> StreamRun::take_all_tagged(const OnAnswer& on_answer) {
+  for (auto worker = workers_.begin(); worker != workers_.end();) {
+    holds_answers_ = options_.is_full();
+    if (holds_answers_) return {};
+    if (!early_.empty() && early_.begin()->first == passed_ + 1) {
+      const auto answer = early_.extract(early_.begin());
+      unanswered_bytes_ -= answer.mapped().size();
+      TRY(pass_on(answer.mapped(), on_answer));
+      continue;
+    }
+    TRY_ASSIGN(const auto line, next_line(*worker));
+    if (line) TRY(take_tagged(*worker, *line, on_answer));
+    if (!line) ++worker;
   }
   return {};
 }
 
 Result<void> StreamRun::take_answers(const OnAnswer& on_answer) {
-  for (Worker& worker : workers_)
-    while (options_.tagged) {
-      TRY_ASSIGN(const auto line, next_line(worker));
-      if (!line) break;
-      TRY(take_tagged(worker, *line, on_answer));
-    }
+  if (options_.tagged) TRY(take_all_tagged(on_answer));
   while (!options_.tagged && unanswered() > 0) {
     Worker& worker = workers_[oldest().worker];
     if (oldest().count > 1 && worker.searched == 0) {
@@ -216,7 +229,8 @@ Result<void> StreamRun::pump(const OnAnswer& on_answer) {
   if (on_answer) TRY(take_answers(on_answer));
   backlogged_ = std::ranges::any_of(
       workers_, [&](const Worker& w) { return w.input.size() - w.written >= input_bytes_max_; });
-  ended_ = (closing_ || failure_) && on_answer && std::ranges::all_of(workers_, &Worker::ended);
+  ended_ = (closing_ || failure_) && on_answer && !holds_answers_ &&
+           std::ranges::all_of(workers_, &Worker::ended);
   return {};
 }
 
@@ -252,6 +266,7 @@ void StreamRun::stop(bool timed_out) {
 }
 
 void StreamRun::prepare_wait(WaitSet& wait, bool reads) const {
+  if (holds_answers_ && reads) wait.at_most(0);
   for (const Worker& worker : workers_) {
     if (!worker.command && !worker.input.empty() && !failure_) wait.at_most(0);
     if (!worker.command || worker.ended) continue;

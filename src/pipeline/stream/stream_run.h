@@ -23,14 +23,19 @@ class StreamRun {
   /// A record, or what is unanswered of a block of InputLines.
   struct Sent {
     Sent(const InputRecord& from, bool with_value)
-        : record(from.stored, with_value), lane(from.id), partition(from.partition) {}
+        : record(from.stored, with_value),
+          input_bytes(from.text.size() + from.ending.size()),
+          lane(from.id),
+          partition(from.partition) {}
     explicit Sent(const InputLines& from)
         : record(from.first, from.timestamp),
           count(from.count),
+          input_bytes(from.text.size()),
           lane(from.id),
           partition(from.partition) {}
     RecordCopy record;  ///< the first one
     std::int64_t count = 1;
+    std::size_t input_bytes = 0;  ///< the lines of a block count as equally long
     int lane = 0;
     std::optional<PartitionId> partition;
     std::uint32_t worker = 0;
@@ -45,6 +50,8 @@ class StreamRun {
     std::int64_t attempt = 1;
     /// Takes answers to a block from the front of the text. If it takes none, OnAnswer gets one.
     std::function<Result<LineSpan>(const Sent&, std::string_view text)> on_lines;
+    /// With tags: whether further answers must wait for a commit.
+    std::function<bool()> is_full;
   };
   using OnAnswer = std::function<Result<void>(const Sent&, std::string_view answer)>;
 
@@ -64,6 +71,8 @@ class StreamRun {
   }
   /// A block counts as one.
   [[nodiscard]] std::size_t unanswered() const { return sent_.size() - answered_; }
+  /// Of the input whose answers were not passed on yet.
+  [[nodiscard]] std::size_t owed_bytes() const { return owed_bytes_; }
   /// Of all its commands, since they started.
   [[nodiscard]] std::int64_t answers() const { return answers_; }
   /// The oldest record that has no answer.
@@ -128,6 +137,7 @@ class StreamRun {
   [[nodiscard]] Result<void> pass_on(std::string_view answer, const OnAnswer& on_answer);
   [[nodiscard]] Result<void> take_tagged(Worker& worker, std::string_view line,
                                          const OnAnswer& on_answer);
+  [[nodiscard]] Result<void> take_all_tagged(const OnAnswer& on_answer);
   [[nodiscard]] bool wants_output(const Worker& worker) const;
   [[nodiscard]] Result<void> take_answers(const OnAnswer& on_answer);
 
@@ -137,6 +147,7 @@ class StreamRun {
   std::vector<Sent> sent_;
   std::size_t answered_ = 0;  ///< of those
   std::size_t unanswered_bytes_ = 0;
+  std::size_t owed_bytes_ = 0;
   /// Tags count the records from 1, so that of the oldest is `passed_` + 1.
   std::int64_t passed_ = 0;
   std::int64_t answers_ = 0;
@@ -148,6 +159,7 @@ class StreamRun {
   std::uint32_t turn_ = 0;
   std::size_t input_bytes_max_;
   bool backlogged_ = false;
+  bool holds_answers_ = false;  ///< because of Options::is_full
   bool closing_ = false;
   bool ended_ = false;
   std::optional<CommandEnd> failure_;

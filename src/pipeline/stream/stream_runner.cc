@@ -17,6 +17,7 @@
 #include "pipeline/results.h"
 #include "pipeline/runner.h"
 #include "pipeline/stream/stream_answers.h"
+#include "pipeline/stream/stream_forecast.h"
 #include "pipeline/stream/stream_run.h"
 #include "pipeline/stream/stream_steering.h"
 #include "pipeline/stream/stream_trials.h"
@@ -25,8 +26,8 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kFastAnswers = 100'000;
-/// About so much is under way in wide pipes, and must fit into one transaction.
-constexpr std::size_t kWidePipesBytes = std::size_t{1} << 20;
+/// No block of InputLines is larger, unless transactions have no limit.
+constexpr std::size_t kBlockBytesMax = std::size_t{256} << 10;
 constexpr std::size_t kLetterBytesMax = std::size_t{4} << 20;
 /// A command without input is watched for so long, and twice the time that its first line took.
 constexpr std::int64_t kProbeMs = 500;
@@ -41,9 +42,7 @@ class StreamRunner final : public Runner {
   std::int64_t lines_wanted() const override {
     const bool singly =
         options_.tagged || options_.jobs > 1 || options_.dead_letter || options_.joblog;
-    if (singly) return 0;
-    // A block must not overfill the transaction of a slow link.
-    return results_.bytes_max() < kWidePipesBytes ? 0 : allowed_ - sent_;
+    return singly || would_fill(kBlockBytesMax) ? 0 : allowed_ - sent_;
   }
   void take_lines(const InputLines& lines) override;
   bool accepts(int id) const override { return sent_ < allowed_ && may_send(id) && has_room(); }
@@ -99,8 +98,14 @@ class StreamRunner final : public Runner {
   bool may_send(int id) const {
     return only_lane_ ? *only_lane_ == id : retries_.empty() || !retries_.contains(id);
   }
+  /// Whether the transaction is full once the records that were sent, and so much more input, are
+  /// answered. Tagged answers can wait for the next transaction instead.
+  bool would_fill(std::size_t more_bytes) const {
+    const std::size_t owed = run_ && !options_.tagged ? run_->owed_bytes() : 0;
+    return results_.fills_link(forecast_.result_bytes(owed + more_bytes));
+  }
   bool has_room() const {
-    return letter_bytes_ < kLetterBytesMax && !results_.fills_link() && (!run_ || run_->has_room());
+    return letter_bytes_ < kLetterBytesMax && !would_fill(0) && (!run_ || run_->has_room());
   }
   bool has_input() const;
   bool reads() const { return context_.printed == nullptr || !context_.printed->congested(); }
@@ -144,6 +149,7 @@ class StreamRunner final : public Runner {
   StreamAnswers answers_;
   StreamTrials trials_;
   StreamSteering steering_;
+  StreamForecast forecast_;
   Phase phase_ = Phase::kIdle;
   std::optional<StreamRun> run_;               ///< unless kIdle
   std::int64_t run_ms_ = 0;                    ///< when it began
@@ -209,7 +215,8 @@ void StreamRunner::begin_run() {
       StreamRun::Options{std::bind_front(&CommandLauncher::make, &launcher_),
                          static_cast<std::size_t>(trials_.trial() ? 1 : options_.jobs.value_or(1)),
                          answers_.delimiter, options_.tagged, options_.dead_letter && options_.to,
-                         attempt(), std::bind_front(&StreamRunner::take_answers, this)});
+                         attempt(), std::bind_front(&StreamRunner::take_answers, this),
+                         [this] { return answered_ > 0 && results_.fills_link(); }});
   phase_ = options_.dead_letter ? Phase::kAdmitting : Phase::kRunning;
   steering_.begin_run(run_ms_ = steady_ms());
   first_line_ms_.reset();
@@ -521,7 +528,8 @@ StreamSteering::Sight StreamRunner::sight(bool delivered) {
                ((trial || only_lane_) && (!s.has_input || !s.has_room));
   s.revoked = std::ranges::any_of(
       lanes_, [&](const auto& lane) { return context_.input.find(lane.first)->revoking; });
-  s.pressed = (context_.input.pressed() && !s.has_input) || results_.fills_link();
+  s.pressed = (context_.input.pressed() && !s.has_input) || would_fill(0);
+  s.full = results_.fills_link();
   s.delivered = delivered;
   s.commit_due = results_.due();
   s.reads_ahead = [this] { return run_->reads_ahead(); };
@@ -530,9 +538,7 @@ StreamSteering::Sight StreamRunner::sight(bool delivered) {
 
 Result<void> StreamRunner::steer(bool delivered) {
   using Step = StreamSteering::Step;
-  if ((steering_.is_fast() || run_->answers() > kFastAnswers) &&
-      results_.bytes_max() >= kWidePipesBytes)
-    run_->widen_pipes();
+  if (steering_.is_fast() || run_->answers() > kFastAnswers) run_->widen_pipes();
   const StreamSteering::Sight seen = sight(delivered);
   const Step step = steering_.steer(seen, steady_ms());
   if (step == Step::kClose && seen.pressed && seen.verified && !seen.must_end &&
@@ -590,8 +596,11 @@ Result<void> StreamRunner::probe() {
 Result<void> StreamRunner::pump() {
   const std::int64_t before = run_->answers();
   const StreamRun::OnAnswer on_answer = std::bind_front(&StreamRunner::take_answer, this);
+  const std::size_t owed = run_->owed_bytes();
+  const std::size_t held = results_.records.added.bytes;
   const auto pumped = run_->pump(reads() ? on_answer : nullptr);
-  if (run_->answers() != before) {
+  forecast_.note(owed - run_->owed_bytes(), results_.records.added.bytes - held);
+  if (run_->answers() != before || run_->owed_bytes() != owed) {
     steering_.heard(steady_ms());
     context_.input.note_activity();
     if (!first_line_ms_) first_line_ms_ = steady_ms() - run_ms_;
@@ -610,7 +619,9 @@ Result<void> StreamRunner::pump() {
   TRY(delivered);
   if (!results_.accepts()) return {};
   if (run_->ended()) return *delivered ? on_end() : Result<void>();
-  return run_->failure() ? Result<void>() : steer(*delivered);
+  if (!run_->failure()) return steer(*delivered);
+  // The failed command's remaining answers wait for this.
+  return options_.tagged && answered_ > 0 && results_.fills_link() ? commit() : Result<void>();
 }
 
 /// Between runs: a retry that is due gets a trial of its own.

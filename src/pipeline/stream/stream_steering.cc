@@ -95,8 +95,8 @@ StreamSteering::Step StreamSteering::steer_tagged(const Sight& s, std::int64_t n
   if (!s.delivered) return Step::kWait;
   if (revoked_ms_ && now - *revoked_ms_ >= kRevokedJobMs) return Step::kYield;
   const bool all = s.answered == s.sent;
-  const bool wanted =
-      now - window_ms_ >= kStreamCommitMs || (all && (s.revoked || s.pressed || !s.has_input));
+  const bool wanted = s.full || now - window_ms_ >= kStreamCommitMs ||
+                      (all && (s.revoked || s.pressed || !s.has_input));
   const bool some = s.answered > 0 || (all && s.taken > 0);
   return wanted && some && (s.revoked || s.commit_due) ? Step::kCommit : Step::kWait;
 }

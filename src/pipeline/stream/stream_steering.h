@@ -42,6 +42,7 @@ class StreamSteering {
     bool revoked = false;     ///< the group waits for one of its partitions
     bool pressed = false;     ///< no record comes until there is a commit
     bool delivered = true;    ///< the reader of standard output has all results
+    bool full = false;        ///< the results fill a transaction
     bool commit_due = true;   ///< as far as the last commit goes
     std::function<bool()> reads_ahead = {};
   };

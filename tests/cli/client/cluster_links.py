@@ -292,7 +292,10 @@ def test_a_stage_commits_before_it_knows_the_link(root):
         return request.forward()
 
     proxy.fault = measure
-    for n, how in enumerate(([], ["--stream", "--exec", "cat"], ["--stream", "--tagged", "--exec", "cat"])):
+    # This one keeps 1 MB under way, as wide pipes may on a busy machine.
+    hoarder = "dd bs=1M iflag=fullblock status=none"
+    for n, how in enumerate(([], ["--stream", "--exec", "cat"], ["--stream", "--tagged", "--exec", "cat"],
+                             ["--stream", "--exec", hoarder], ["--stream", "--tagged", "--exec", hoarder])):
         sent[:] = [0]
         must(proxy.address, "consume", "in", "-g", f"g{n}", "--to", f"out{n}", *how)
         equal(spool(root, "consume", f"out{n}"), text)
