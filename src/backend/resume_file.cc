@@ -1,6 +1,8 @@
 #include "backend/resume_file.h"
 
 #include <algorithm>
+#include <cerrno>
+#include <filesystem>
 #include <random>
 #include <utility>
 
@@ -20,8 +22,8 @@ namespace {
 
 constexpr std::uint32_t kResumeMode = 0644;
 constexpr const char* kTempSuffix = ".tmp";
-/// A file of this size gets updates appended, until they have doubled it.
-constexpr std::int64_t kUpdatedBytesMin = std::int64_t{64} << 10;
+/// Updates are appended until they are larger than this, and than the state that they follow.
+constexpr std::int64_t kUpdatesBytes = std::int64_t{256} << 10;
 
 constexpr std::string_view kStoreAgain =
     "store the lost records again as far as the input still has them, which may repeat others";
@@ -31,6 +33,12 @@ std::int64_t first_source_id() {
   std::random_device seed;
   const std::uint64_t bits = (std::uint64_t{seed()} << 32 | seed()) >> 3;
   return (static_cast<std::int64_t>(bits) | kMarkingIds) & ~kSourceIdBits;
+}
+
+/// A hard link, as `cp -l` makes one, must keep the checkpoint that it has.
+bool has_other_names(const std::string& path) {
+  std::error_code problem;
+  return std::filesystem::hard_link_count(path, problem) > 1 && !problem;
 }
 
 }  // namespace
@@ -130,19 +138,24 @@ Result<std::unique_ptr<ResumeFile>> ResumeFile::open(ResumeOptions options, bool
   return out;
 }
 
+/// An append takes one sync, and a replacement two. Each run begins with a replacement, so nothing
+/// is appended to a torn update. A finished run ends with one, so that damage to a file at rest is
+/// not taken for a torn update.
 Result<void> ResumeFile::save(const ResumeState& saved) {
-  if (base_) {
+  if (base_ && (saved.pending || saved.done.unfinished())) {
     const std::string update = format_resume_state(saved, &*base_);
     const auto held = locked_->stat();
     const auto named = fs_.stat(real_path_);
-    if (bytes_ + std::ssize(update) <= 2 * base_bytes_ && held && named &&
-        named->same_file(*held) && held->size == bytes_) {
-      TRY(locked_->write_at(as_bytes(update), bytes_));
+    if (bytes_ + std::ssize(update) <= base_bytes_ + std::max(base_bytes_, kUpdatesBytes) && held &&
+        named && named->same_file(*held) && held->size == bytes_ && !has_other_names(real_path_)) {
+      auto appended = locked_->write_at(as_bytes(update), bytes_);
+      if (appended) appended = locked_->sync();
       bytes_ += std::ssize(update);
-      return locked_->sync();
+      if (!appended) base_.reset();
+      return appended;
     }
-    base_.reset();
   }
+  base_.reset();
   const std::string temp = real_path_ + kTempSuffix;
   const auto replace = [&]() -> Result<void> {
     TRY_ASSIGN(auto file, fs_.open(temp, OpenMode::kReplace, mode_));
@@ -159,8 +172,13 @@ Result<void> ResumeFile::save(const ResumeState& saved) {
   };
   auto done = replace();
   if (!done) (void)fs_.unlink(temp);
+  if (!done && done.error().sys_errno == EBUSY)
+    return fail(Errc::kConflict,
+                fmt::format("cannot replace '{}', because the file is a mount point; mount the "
+                            "folder that has it instead",
+                            options.path));
   if (done) done = fs_.sync_dir(parent_path(real_path_));
-  if (done && bytes_ >= kUpdatedBytesMin) base_.emplace(saved.done);
+  if (done) base_.emplace(saved.done);
   return done;
 }
 

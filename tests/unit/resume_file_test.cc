@@ -97,6 +97,36 @@ TEST(ResumeFile, ReadsVersion3OfReplayAndVersion2OfProduce) {
   }
 }
 
+TEST(ResumeFile, ReadsAppendedUpdates) {
+  const std::string ids = "transactions id\nproducer 9 4\n";
+  const std::string text =
+      with_checksum("spool produce 2\nsource s - 1 0 20 -\ncount 20\nnote n\n" + ids) +
+      with_checksum("update\nsame-sources 1\ncount 20\nsame-notes 1\n" + ids +
+                    "pending source s - 1 0 25 -\npending count 25\npending same-notes 1\n") +
+      "update\nsource s - 1 0 2";
+  const ResumeState state = must(parse(text, ResumeKind::kProduce));
+  EXPECT_EQ(state.done.sources.at(0).next, Offset(20));
+  EXPECT_EQ(state.pending->sources.at(0).next, Offset(25));
+  EXPECT_EQ(state.pending->notes, std::vector<std::string>{"n"});
+}
+
+TEST(ResumeFile, AppendsAndIsReplacedNowAndThen) {
+  TempDir dir;
+  const std::string path = dir / "f";
+  const auto file = must(ResumeFile::open({path}, true, {}));
+  ResumeState state = example();
+  int replacements = 0;
+  for (std::uintmax_t size = 0; state.done.count < 200; ++state.done.count) {
+    state.done.notes = {std::string(4000, 'x') + std::to_string(state.done.count)};
+    must(file->save(state));
+    const std::uintmax_t before = std::exchange(size, std::filesystem::file_size(path));
+    replacements += size < before ? 1 : 0;
+    ASSERT_LT(size, 300'000U);
+    ASSERT_EQ(must(ResumeFile::read(posix_fs(), path, state.kind))->done.count, state.done.count);
+  }
+  EXPECT_EQ(replacements, 3);
+}
+
 TEST(ResumeFile, ReadsTheLinesOfAProgram) {
   const std::string text = with_checksum(
       "spool produce 2\nsource @results - 1 0 20 19 77\nprogram\nprocessed 0 7 66\nmark t 1 m\n"
