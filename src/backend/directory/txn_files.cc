@@ -65,10 +65,12 @@ Result<void> TxnFiles::sync() {
   Result<void> result;
   std::vector<AppenderCache::Writer> all(unsynced_.begin(), unsynced_.end());
   unsynced_.clear();
+  if (!synced_) return {};
   // Not by address, so that a simulated run repeats.
   std::ranges::sort(all, {}, [](const auto& w) { return std::string_view(w->place().dir); });
-  for (const auto& writer : all)
-    if (auto done = synced_ ? writer->appender().sync() : Result<void>(); result) result = done;
+  const auto sync_one = [&](std::size_t i) { return all[i]->appender().sync(); };
+  for (const auto& done : pool_.run(all.size(), sync_one))
+    if (result) result = done;
   return result;
 }
 

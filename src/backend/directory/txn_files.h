@@ -21,6 +21,7 @@
 #include <string>
 
 #include "backend/directory/appender_cache.h"
+#include "backend/directory/io_pool.h"
 #include "backend/directory/txn_log.h"
 #include "client/connection.h"
 #include "io/range_locks.h"
@@ -65,6 +66,7 @@ class TxnFiles {
   const bool synced_;
   TxnLog log_;
   AppenderCache appenders_;
+  IoPool pool_;
   std::map<std::string, TopicInfo> topics_;
   std::set<AppenderCache::Writer> unsynced_;
 };
