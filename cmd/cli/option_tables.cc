@@ -95,8 +95,7 @@ constexpr auto kProgram = std::to_array<OptionDef>({
 });
 /// In produce, these names mean something else.
 constexpr auto kProgramOnTopics = std::to_array<OptionDef>({
-    {"linger", '\0', kValue, "DUR",
-     "wait up to DUR for a --batch to fill, or between runs of --pipe"},
+    {"linger", '\0', kValue, "DUR", "wait DUR between commits or runs of --pipe, or for a --batch"},
     {"rate", '\0', kValue, "N[/s]", "start at most N commands per second"},
     {"to-value-schema", '\0', kValue, "SCHEMA", "encode a command's JSON results with this schema"},
 });

@@ -56,8 +56,10 @@ class ConsumeLoop {
         shares_stdout_(!group_.to && !stdout_is_file()),
         progress_(args, !options.follow && (!shares_stdout_ || group_.exec || printer.filters()),
                   shares_stdout_ && group_.exec),
-        committer_(group_.rule(), delivery_,
-                   [this](const auto& commits) { return subscription_.commit(commits); }),
+        committer_(
+            group_.rule(), delivery_,
+            [this](const auto& commits) { return subscription_.commit(commits); },
+            group_.commit_linger_ms),
         subscription_(consumer, options, committer_),
         context_{options, common, printer, output_, delivery_, committer_, subscription_},
         last_per_key_(*common.account) {

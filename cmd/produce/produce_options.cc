@@ -432,6 +432,19 @@ Result<void> read_piped(const Args& args, ProduceOptions& out) {
   return {};
 }
 
+/// With --resume or a program, --linger is the time between two commits.
+void apply_linger(const Args& args, ProduceOptions& out) {
+  if (out.program.exec) {
+    out.commit_linger_ms = out.program.commit_linger_ms;
+    if (!out.program.batched) out.producer.linger_ms.reset();
+    return;
+  }
+  out.commit_linger_ms = out.producer.linger_ms.value_or(0);
+  // A rest must not count as the idle time that ends the command.
+  const auto timeout_ms = parse_duration_ms(args.value("timeout").value_or(""));
+  out.rest_ms = std::min(out.commit_linger_ms, timeout_ms.value_or(INT64_MAX) / 2);
+}
+
 Result<void> read_program(const Args& args, ProduceOptions& out) {
   TRY(exclusive(args, {"pipe", "rate"}));
   TRY(read_program_options(args, true, out.program));
@@ -497,6 +510,7 @@ Result<ProduceOptions> read_produce_options(const Args& args, TimestampMs now,
   TRY(read_file_choice(args, out));
   TRY(read_filter(args, out));
   TRY(read_program(args, out));
+  apply_linger(args, out);
   TRY(exclusive(args, {"transaction", "report"}));
   out.producer.transactional = args.has("transaction");
   if (!out.command.empty() && !out.read_input)

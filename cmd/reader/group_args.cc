@@ -107,10 +107,10 @@ Result<void> read_pipe(const Args& args, GroupOptions& out) {
 
 Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out) {
   for (const std::string_view name :
-       {"batch", "linger", "stream", "jobs", "keep-metadata", "grace", "retries", "retry-delay",
+       {"batch", "stream", "jobs", "keep-metadata", "grace", "retries", "retry-delay",
         "exec-timeout", "tagged", "rate", "joblog", "retry-on", "reject-on", "max-failures",
         "offsets-from"})
-    if (args.has(name) && !out.exec && !(produce && (name == "linger" || name == "rate")))
+    if (args.has(name) && !out.exec && !(produce && name == "rate"))
       return fail(Errc::kUsage, fmt::format("--{} requires --exec or --pipe", name));
   if (const auto n = args.value("batch")) {
     TRY_ASSIGN(out.batch, read_number("batch", *n, 1, kBatchMax));
@@ -118,11 +118,11 @@ Result<void> read_exec_options(const Args& args, bool produce, GroupOptions& out
   if (const auto n = args.value("jobs")) {
     TRY_ASSIGN(out.jobs, read_number("jobs", *n, 1, kJobsMax));
   }
-  if (const auto linger = args.value("linger"); linger && out.exec) {
+  if (const auto linger = args.value("linger"); linger && (out.exec || !produce)) {
     if (out.pipe && !args.has("follow"))
       return fail(Errc::kUsage, "with --pipe, --linger is the time between runs, and requires -f");
-    if (!out.pipe && !out.batched) return fail(Errc::kUsage, "--linger requires --batch");
-    TRY_ASSIGN(out.linger_ms, read_exec_duration("linger", *linger, 0));
+    std::int64_t& linger_ms = out.pipe || out.batched ? out.linger_ms : out.commit_linger_ms;
+    TRY_ASSIGN(linger_ms, read_exec_duration("linger", *linger, 0));
   }
   if (const auto grace = args.value("grace")) {
     TRY_ASSIGN(out.grace_ms, read_exec_duration("grace", *grace, 1));
@@ -303,6 +303,13 @@ Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions&
       return fail(Errc::kUsage,
                   fmt::format("--ack-fd {}: no such descriptor is open for reading", n));
   }
+  const bool times_commits =
+      names_replay_target(args) ||
+      (out.commits() && out.commit == CommitRule::kWritten && !out.commits_each);
+  if (args.has("linger") && !out.pipe && !out.batched && !times_commits)
+    return fail(Errc::kUsage,
+                "--linger requires --batch, --pipe or timed commits: -g or --offsets-file with "
+                "--commit written, or the target of a replay");
   if (out.exec || out.ack_fd || out.to) out.commit = CommitRule::kReported;
   return {};
 }

@@ -8,8 +8,8 @@ namespace spool {
 
 /// Errc::kUsage for what contradicts itself.
 [[nodiscard]] Result<void> read_group_options(const Args& args, TimestampMs now, GroupOptions& out);
-/// The part of that which is about --exec. In `produce`, --rate is not about the program, nor is
-/// --linger without --batch.
+/// The part of that which is about --exec. In `produce`, --rate is not about the program, and
+/// --linger is read only if there is a program.
 [[nodiscard]] Result<void> read_program_options(const Args& args, bool produce, GroupOptions& out);
 /// Sets `out.encoder` if there is a schema. Contacts the registry, so that a missing subject fails
 /// before any command runs.

@@ -56,7 +56,6 @@ Result<void> Replayer::work() {
       !options_.read.skip_damaged)
     TRY(announce_pace());
   last_record_ns_ = Pacer::now_ns();
-  next_sync_ns_ = last_record_ns_ + kSyncEveryNs;
   return options_.verbatim ? copy() : replay();
 }
 
@@ -77,13 +76,15 @@ void Replayer::show_progress() {
 }
 
 /// What is to be done from time to time.
-Result<void> Replayer::look_after(std::int64_t now) {
+Result<void> Replayer::look_after(std::int64_t now, bool caught_up) {
   looks_ %= kRecordsPerLook;
   if (target_ == nullptr) output_.note_records(account().totals().written);
   show_progress();
   TRY(poll_program());
   if (target_ == nullptr || !changed_) return {};
-  return downstream_->checkpoint_due(now >= next_sync_ns_) ? checkpoint() : Result<void>();
+  policy_.note_work(now / kNanosPerMs);
+  const bool timed = checkpoint_wait_ns(now, caught_up) == 0;
+  return downstream_->checkpoint_due(timed) ? checkpoint() : Result<void>();
 }
 
 Result<void> Replayer::checkpoint(Producer::Save save) {
@@ -95,11 +96,11 @@ Result<void> Replayer::checkpoint(Producer::Save save) {
       saved.last = s.last;
     }
   open_since_ns_ = 0;
-  changed_ = false;
+  const bool had_work = std::exchange(changed_, false);
   unsettled_ = ends_.writer != nullptr;
   TRY(downstream_->checkpoint(save));
   synced_ns_ = Pacer::now_ns();
-  next_sync_ns_ = synced_ns_ + kSyncEveryNs;
+  if (had_work) policy_.note_commit(synced_ns_ / kNanosPerMs);
   for (ReplaySource& s : sources_)
     if (std::exchange(s.first_unsaved, kNoLimit) != kNoLimit) stored_some_ = true;
   if (stored_some_ && !options_.read.follow) run_.restarts.note_working();
@@ -145,7 +146,7 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
   if (!good) return Flow::kStop;
   for (;;) {
     std::int64_t now = Pacer::now_ns();
-    TRY(look_after(now));
+    TRY(look_after(now, true));
     now = Pacer::now_ns();
     if (pending_signal() != 0) return Flow::kStop;
     if (now >= due) return Flow::kOn;
@@ -155,7 +156,7 @@ Result<Replayer::Flow> Replayer::wait(std::int64_t due) {
     }
     std::int64_t left = due - now - kSleepNs;
     if (target_ != nullptr && changed_)
-      left = std::min(left, std::max(next_sync_ns_ - now, kNanosPerMs));
+      left = std::min(left, std::max(checkpoint_wait_ns(now, true), kNanosPerMs));
     if (common_.timeout_ms) {
       const std::int64_t patience = last_record_ns_ + *common_.timeout_ms * kNanosPerMs - now;
       if (patience <= 0) {

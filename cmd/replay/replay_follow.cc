@@ -10,9 +10,8 @@ namespace {
 constexpr std::int64_t kForwardTurnBytes = std::int64_t{1} << 20;
 /// With more partitions, each releases its file and memory between turns.
 constexpr std::size_t kForwardUnparkedMax = 32;
-/// A cluster shows records only once they are committed, so a forwarder that has caught up commits
-/// this soon after the last time.
-constexpr std::int64_t kCaughtUpCommitNs = 50 * kNanosPerMs;
+/// An idle forwarder collects the outcome of a checkpoint in the background after so long.
+constexpr std::int64_t kSettleNs = 500 * kNanosPerMs;
 constexpr std::int64_t kGroupsEveryNs = 1000 * kNanosPerMs;
 constexpr std::int64_t kBacklogEveryNs = 1000 * kNanosPerMs;
 /// Stored batches are not announced, so the ends of the logs are polled.
@@ -81,16 +80,14 @@ Result<void> Replayer::load_source_ends() {
 Result<void> Replayer::tend(bool caught_up) {
   const std::int64_t now = Pacer::now_ns();
   if (caught_up && (program_ != nullptr || (changed_ && ends_.writer != nullptr))) TRY(push_out());
-  if (caught_up && ends_.writer == nullptr)
-    next_sync_ns_ = std::min(next_sync_ns_, synced_ns_ + kCaughtUpCommitNs);
   if (run_.progress.enabled() && !options_.verbatim && now >= next_backlog_ns_) {
     next_backlog_ns_ = now + kBacklogEveryNs;
     TRY(load_source_ends());
   }
-  TRY(look_after(now));
+  TRY(look_after(now, caught_up));
   const bool groups_due = groups_ && now >= next_groups_ns_ && (moment_ || !options_.verbatim);
   if (groups_due && changed_) TRY(checkpoint());
-  if (groups_due || (unsettled_ && !changed_ && now >= synced_ns_ + kSyncEveryNs)) {
+  if (groups_due || (unsettled_ && !changed_ && now >= synced_ns_ + kSettleNs)) {
     unsettled_ = false;
     TRY(target_->await_checkpoint());
   }
@@ -104,10 +101,29 @@ Result<void> Replayer::tend(bool caught_up) {
   return {};
 }
 
+/// An open transaction holds up the target's consumers, so --linger passes before the next begins.
+void Replayer::rest() {
+  // A rest must not count as the idle time that ends the command.
+  const std::int64_t rest_ms =
+      std::min(options_.read.group.commit_linger_ms, common_.timeout_ms.value_or(INT64_MAX) / 2);
+  while (pending_signal() == 0) {
+    const std::int64_t left_ms = rest_ms - (Pacer::now_ns() - synced_ns_) / kNanosPerMs;
+    if (left_ms <= 0) return;
+    WaitSet wait;
+    wait.add(signal_fd());
+    wait.at_most(left_ms);
+    wait.wait();
+  }
+}
+
 Result<Replayer::Flow> Replayer::await_records() {
   const bool caught_up =
       options_.verbatim || std::ranges::all_of(sources_, &ReplaySource::caught_up);
+  const bool had_work = changed_;
   if (!ends_.outdated) TRY(tend(caught_up));
+  if (caught_up && had_work && !changed_ && ends_.writer == nullptr && program_ == nullptr &&
+      !std::ranges::all_of(sources_, &ReplaySource::finished))
+    rest();
   TRY(ends_.finder->poll());
   for (const std::string& topic : consumer_.deleted_topics(false))
     TRY(drop_deleted(topic));
@@ -132,8 +148,8 @@ Result<Replayer::Flow> Replayer::await_records() {
     if (run_.timed_out) return Flow::kStop;
     until(deadline);
   }
-  if (changed_) until(next_sync_ns_);
-  if (unsettled_ && !changed_) until(synced_ns_ + kSyncEveryNs);
+  if (changed_) until(now + checkpoint_wait_ns(now, caught_up));
+  if (unsettled_ && !changed_) until(synced_ns_ + kSettleNs);
   if (groups_) until(next_groups_ns_);
   if (run_.progress.enabled()) until(now + kBacklogEveryNs);
   if (options_.verbatim) wait.at_most(kVerbatimPollMs + std::ssize(sources_));

@@ -30,13 +30,12 @@
 #include "reading/topic_finder.h"
 #include "replay/group_mover.h"
 #include "replay/replay_options.h"
+#include "runtime/commit_policy.h"
 #include "runtime/output.h"
 
 namespace spool {
 
 inline constexpr std::int64_t kNanosPerMs = 1'000'000;
-/// What was appended is synced, and the resume file renewed, so often.
-inline constexpr std::int64_t kSyncEveryNs = 500 * kNanosPerMs;
 
 /// One partition that is replayed.
 struct ReplaySource : PartitionReader {
@@ -186,6 +185,7 @@ class Replayer {
   [[nodiscard]] Result<PartitionReader*> next_in_turn();
   [[nodiscard]] Result<Flow> await_records();
   [[nodiscard]] Result<void> tend(bool caught_up);
+  void rest();
   [[nodiscard]] Result<void> drop_deleted(const std::string& topic);
   [[nodiscard]] Result<void> sync_source();
   [[nodiscard]] Result<void> load_source_ends();
@@ -198,7 +198,10 @@ class Replayer {
   [[nodiscard]] Result<void> open_dead_letters();
   [[nodiscard]] Result<void> set_aside(ReplaySource& source, const RecordView& record, Error why);
   [[nodiscard]] Result<bool> push_out();
-  [[nodiscard]] Result<void> look_after(std::int64_t now);
+  [[nodiscard]] Result<void> look_after(std::int64_t now, bool caught_up = false);
+  [[nodiscard]] std::int64_t checkpoint_wait_ns(std::int64_t now, bool caught_up) const {
+    return policy_.wait_ms(now / kNanosPerMs, caught_up) * kNanosPerMs;
+  }
   [[nodiscard]] Result<Admin*> target_admin();
   [[nodiscard]] bool full() const { return left_ && *left_ <= 0; }
   [[nodiscard]] std::string target_name(const std::string& topic) const {
@@ -224,6 +227,8 @@ class Replayer {
   SystemClock clock_;
   Output output_;
   Pacer pacer_;
+  CommitPolicy policy_ =
+      CommitPolicy::for_checkpoints(options_.read.follow, options_.read.group.commit_linger_ms);
   std::map<std::string, PartitionRule> rules_;  ///< by target topic; addresses stay
   std::list<ReplaySource> sources_;             ///< the same
   std::unique_ptr<Admin> admin_;                ///< of the target
@@ -240,7 +245,6 @@ class Replayer {
   std::int64_t records_seen_ = 0;     ///< by the last wait
   std::int64_t open_since_ns_ = 0;    ///< of the oldest record that is not pushed out; 0: none
   std::int64_t synced_ns_ = 0;
-  std::int64_t next_sync_ns_ = 0;
   std::int64_t next_groups_ns_ = 0;
   std::int64_t next_backlog_ns_ = 0;
   std::int64_t last_record_ns_ = 0;

@@ -17,7 +17,6 @@ namespace {
 
 using Save = Producer::Save;
 
-constexpr std::int64_t kCheckpointMs = 500;
 /// A checkpoint copies the notes of all files, so with many they are further apart.
 constexpr std::int64_t kFilesPerCheckpointMs = 25;
 /// From the start of one reading to the next, at least.
@@ -105,7 +104,7 @@ Result<void> FileLoader::checkpoint(Save save) {
     notes_->touch_all();
   }
   const bool changed = notes_->update(tracker_.files());
-  dirty_ = false;
+  const bool had_work = std::exchange(dirty_, false);
   if (save != Save::kBeside || changed) {
     file.ended = save == Save::kLast;
     const std::int64_t before = file.state.done.count;
@@ -113,16 +112,26 @@ Result<void> FileLoader::checkpoint(Save save) {
     if (file.state.done.count > before) taker_.note_working();
   }
   checkpointed_ms_ = steady_ms();
-  checkpoint_ms_ = checkpointed_ms_ + kCheckpointMs;
+  if (had_work) policy_.note_commit(checkpointed_ms_);
   return {};
 }
 
-Result<void> FileLoader::checkpoint_if_due() {
+std::int64_t FileLoader::checkpoint_wait_ms(bool caught_up) {
+  const std::int64_t now = steady_ms();
+  const std::int64_t timed_ms =
+      caught_up && options_.deliveries ? 0 : policy_.wait_ms(now, caught_up);
+  return std::max(timed_ms,
+                  checkpointed_ms_ + std::ssize(tracker_.files()) / kFilesPerCheckpointMs - now);
+}
+
+Result<void> FileLoader::checkpoint_if_due(bool caught_up) {
   if (!notes_ || !dirty_ || in_delivery_) return {};
-  checkpoint_ms_ = std::max(
-      checkpoint_ms_, checkpointed_ms_ + std::ssize(tracker_.files()) / kFilesPerCheckpointMs);
-  if (steady_ms() < checkpoint_ms_ && !producer_.checkpoint_due(false)) return {};
-  return checkpoint(Save::kBeside);
+  policy_.note_work(steady_ms());
+  if (checkpoint_wait_ms(caught_up) > 0 && !producer_.checkpoint_due(false)) return {};
+  TRY(checkpoint(Save::kBeside));
+  if (caught_up && !options_.piped && !options_.deliveries && !producer_.shows_records_at_once())
+    rested_ms_ = checkpointed_ms_ + options_.rest_ms;
+  return {};
 }
 
 Result<std::shared_ptr<OpenFile>> FileLoader::open_file(TrackedFile& file) {
@@ -486,7 +495,7 @@ bool FileLoader::wait(Written& written) {
   const std::int64_t now = steady_ms();
   std::int64_t until = watch_.due_ms();
   if (!timers_.empty()) until = std::min(until, timers_.begin()->first);
-  if (dirty_ && notes_) until = std::min(until, checkpoint_ms_);
+  if (dirty_ && notes_) until = std::min(until, now + checkpoint_wait_ms(true));
   if (!dirty_) taker_.note_working();
   if (!taker_.pause(std::max({now + 1, pass_ms_ + kLookRestMs, rested_ms_}), -1) ||
       !taker_.pause(std::max<std::int64_t>(until, 1), watch_.fd()))
@@ -506,10 +515,7 @@ Result<void> FileLoader::load() {
     if (!next && (next.error().code != Errc::kDeleted || producer_.failed() || in_delivery_))
       return fail(next.error());
     if (next == Next::kStop) return {};
-    // Transactions show records only once they are committed.
-    if (next == Next::kOn && options_.follow && !producer_.shows_records_at_once())
-      checkpoint_ms_ = 0;
-    TRY(checkpoint_if_due());
+    TRY(checkpoint_if_due(next == Next::kOn && options_.follow));
     if (next != Next::kOn) {
       if (!taker_.pause(steady_ms() + 1, -1)) return {};
     } else if (options_.follow) {

@@ -17,6 +17,7 @@
 #include "files/load_notes.h"
 #include "files/record_numbers.h"
 #include "files/text_taker.h"
+#include "runtime/commit_policy.h"
 
 namespace spool {
 
@@ -76,7 +77,8 @@ class FileLoader {
 
   FileLoader(const Parts& parts, LoadNotes::Saved saved);
   [[nodiscard]] Result<void> checkpoint(Producer::Save save);
-  [[nodiscard]] Result<void> checkpoint_if_due();
+  [[nodiscard]] std::int64_t checkpoint_wait_ms(bool caught_up);
+  [[nodiscard]] Result<void> checkpoint_if_due(bool caught_up = false);
   void touch(const TrackedFile& file);
   [[nodiscard]] bool is_first(const TrackedFile& file, std::string_view topic);
   void notice_once(const TrackedFile& file, std::string_view topic, const std::string& text);
@@ -131,6 +133,7 @@ class FileLoader {
   // With --resume.
   RecordNumbers* numbers_ = nullptr;
   std::optional<LoadNotes> notes_;
+  CommitPolicy policy_ = CommitPolicy::for_checkpoints(options_.follow, options_.commit_linger_ms);
 
   Buffer buffer_;
   /// With -f: the files for which something is due without any change to them, by that time.
@@ -144,7 +147,6 @@ class FileLoader {
   bool in_delivery_ = false;    ///< so no checkpoint may be saved
   std::optional<std::int32_t> dropped_;
   std::int64_t checkpointed_ms_ = 0;
-  std::int64_t checkpoint_ms_ = 0;
   std::int64_t pass_ms_ = 0;    ///< when the present pass began
   std::int64_t rested_ms_ = 0;  ///< for FileOptions::rest_ms
   std::int64_t bytes_done_ = 0;

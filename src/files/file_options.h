@@ -27,7 +27,10 @@ struct FileOptions {
   std::optional<double> rate;  ///< records a second
   /// With --pipe, each reading of a file is one run of a command, and so must not be divided.
   bool piped = false;
-  std::int64_t rest_ms = 0;  ///< with -f: between the starts of two passes that find new text
+  /// With -f and `piped`: between the starts of two passes that find new text. Without `piped`:
+  /// after a transaction that has caught up, so that the next one does not stay open for long.
+  std::int64_t rest_ms = 0;
+  std::int64_t commit_linger_ms = 0;  ///< for the CommitPolicy
 };
 
 }  // namespace spool

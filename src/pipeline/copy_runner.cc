@@ -18,21 +18,19 @@ class CopyRunner final : public Runner {
   bool accepts(int /*id*/) const override { return results_.accepts() && !results_.full(); }
   bool busy(int id) const override { return results_.has(id); }
   bool idle() const override { return results_.empty(); }
+  bool working() const override { return !idle() && !results_.lingers(); }
   Result<void> settle() override { return results_.settle(); }
 
-  Result<void> poll() override {
-    const bool wanted = results_.due() || !results_.accepts() || !context_.input.has_records();
-    return wanted ? results_.commit() : Result<void>();
-  }
-  void prepare_wait(WaitSet& wait) override {
-    if (!idle()) wait.at_most(Committer::kPipeTickMs);
-  }
+  Result<void> poll() override { return results_.commit_if_due(caught_up()); }
+  void prepare_wait(WaitSet& wait) override { results_.prepare_wait(wait, caught_up()); }
   Result<void> finish(bool /*clean*/) override {
     const auto finished = results_.finish();
     return status_ ? finished : status_;
   }
 
  private:
+  bool caught_up() const { return !context_.input.has_records(); }
+
   RunnerContext& context_;
   Results results_;
   Result<void> status_;

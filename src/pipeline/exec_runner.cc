@@ -52,9 +52,11 @@ class ExecRunner final : public Runner {
   bool idle() const override {
     return lanes_.empty() && results_.empty() && !(results_.holds_back() && context_.input.ended());
   }
+  bool working() const override { return !lanes_.empty() || (!idle() && !results_.lingers()); }
 
   Result<void> poll() override {
     if (working()) context_.input.note_activity();
+    if (!lanes_.empty()) results_.note_work();
     TRY(collect());
     return start_jobs();
   }
@@ -73,6 +75,7 @@ class ExecRunner final : public Runner {
   static bool fills(const JobLane& lane) {
     return !lane.jobs.empty() && lane.jobs.back().stage == Stage::kNew && !lane.jobs.back().full();
   }
+  bool caught_up() const { return lanes_.empty() && !context_.input.has_records(); }
   std::int64_t commands_max() const { return options_.jobs.value_or(kParallelPartitions); }
   void find_runnable(int id, JobLane& lane, std::vector<std::pair<Job*, int>>& out);
   Result<void> start_jobs();
@@ -468,16 +471,15 @@ Result<void> ExecRunner::collect() {
   if (result && lanes_.empty() && results_.holds_back() && results_.accepts() &&
       context_.input.stands() && pending_signal() == 0)
     note(results_.end_failures());
-  const bool pauses = lanes_.empty() && !context_.input.has_records();
-  if (results_.due() || results_.full() || !results_.accepts() || pauses || options_.commits_each)
-    note(results_.commit());
+  note(results_.commit_if_due(caught_up()));
   if (options_.commits_each) note(context_.output.commit_released());
   return result;
 }
 
 void ExecRunner::prepare_wait(WaitSet& wait) {
   launcher_.prepare_wait(wait);
-  if (!idle()) wait.at_most(results_.empty() ? kJobPollMs : Committer::kPipeTickMs);
+  if (working()) wait.at_most(kJobPollMs);
+  results_.prepare_wait(wait, caught_up());
   if (const std::int64_t ns = next_start_ns_ - steady_ns(); ns > 0) wait.at_most(ns / kNsPerMs + 1);
   const std::int64_t now = steady_ms();
   for (const auto& [id, lane] : lanes_) {

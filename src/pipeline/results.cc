@@ -13,7 +13,6 @@ namespace {
 
 /// Without --max-failures, so many dead letters in a row are worth a warning.
 constexpr std::int64_t kFailuresWarned = 10;
-constexpr std::int64_t kCaughtUpCommitMs = 10;
 /// So many records without a result are worth a warning before the input pauses.
 constexpr std::int64_t kFruitlessRecords = 10'000;
 
@@ -123,10 +122,27 @@ void Results::complete(int id, const TopicPartition& at, Offset next, std::int64
   if (!options_.to && records.added.bytes == 0) committed();
 }
 
-bool Results::due() const {
-  const std::int64_t ms = steady_ms() - committed_ms_;
-  return !notices_.empty() || fills_link() || ms >= Committer::kTickMs ||
-         (ms >= kCaughtUpCommitMs && !context_.input.has_records());
+std::int64_t Results::commit_wait_ms(bool caught_up) const {
+  const ProgramInput& input = context_.input;
+  const auto leaves = [&](const auto& staged) {
+    const auto partition = input.find(staged.first);
+    return !partition || partition->revoking;
+  };
+  // The notice of a dead letter is printed only once that is committed.
+  const bool awaited = !accepts() || full() || options_.commits_each || !notices_.empty() ||
+                       (caught_up && (input.ended() || input.pressed())) ||
+                       std::ranges::any_of(staged_, leaves);
+  return awaited ? 0 : policy_.wait_ms(steady_ms(), caught_up);
+}
+
+Result<void> Results::commit_if_due(bool caught_up) {
+  if (empty()) return {};
+  note_work();
+  return commit_wait_ms(caught_up) == 0 ? commit() : Result<void>();
+}
+
+void Results::prepare_wait(WaitSet& wait, bool caught_up) const {
+  if (!empty()) wait.at_most(accepts() ? commit_wait_ms(caught_up) : Committer::kPipeTickMs);
 }
 
 /// Begins the next transaction.
@@ -161,7 +177,7 @@ void Results::committed() {
     context_.notice(text);
   clear();
   bytes_max_ = output_.bytes_max();
-  committed_ms_ = steady_ms();
+  policy_.note_commit(steady_ms());
 }
 
 void Results::warn_if_fruitless() {

@@ -11,6 +11,7 @@
 #include "pipeline/record_copy.h"
 #include "pipeline/result_records.h"
 #include "pipeline/runner.h"
+#include "runtime/commit_policy.h"
 
 namespace spool {
 
@@ -21,7 +22,8 @@ class Results {
       : records(context),
         context_(context),
         options_(context.rules.options),
-        output_(context.output) {}
+        output_(context.output),
+        policy_(options_.to ? options_.commit_linger_ms : 0) {}
 
   ResultRecords records;
 
@@ -67,9 +69,16 @@ class Results {
   [[nodiscard]] bool has(int id) const { return staged_.contains(id); }
   [[nodiscard]] bool empty() const { return staged_.empty(); }
 
-  /// Whether enough time has passed since the last commit. Less is enough once the input is caught
-  /// up, because consumers of the results are waiting for them.
-  [[nodiscard]] bool due() const;
+  /// Records are being processed, or their results wait.
+  void note_work() { policy_.note_work(steady_ms()); }
+  /// Until the next commit: 0 if further work waits for it, else as the CommitPolicy says.
+  /// `caught_up`: no record is waiting or being processed.
+  [[nodiscard]] std::int64_t commit_wait_ms(bool caught_up) const;
+  /// Whether there is something to commit, which waits only for its time.
+  [[nodiscard]] bool lingers() const { return !empty() && accepts(); }
+  [[nodiscard]] Result<void> commit_if_due(bool caught_up);
+  /// For a runner that uses commit_if_due().
+  void prepare_wait(WaitSet& wait, bool caught_up) const;
   /// Commits, unless the group is rebalancing or a followed cluster is away; empty() tells. If one
   /// of the partitions was lost, the others are assigned anew, and start at their committed
   /// offsets.
@@ -97,6 +106,7 @@ class Results {
   RunnerContext& context_;
   const GroupOptions& options_;
   ProgramOutput& output_;
+  CommitPolicy policy_;
   State state_ = State::kOpen;
   std::vector<Failed> held_;
   std::int64_t failures_ = 0;  ///< records in a row
@@ -111,7 +121,6 @@ class Results {
   std::size_t bytes_max_ = SIZE_MAX;
   bool warned_of_nothing_ = false;
   std::optional<LongWait> waiting_;
-  std::int64_t committed_ms_ = 0;
 };
 
 }  // namespace spool

@@ -30,8 +30,9 @@ bool Delivery::reader_gone() const {
   return is_pipe_ && ::poll(&p, 1, 0) > 0 && (p.revents & POLLERR) != 0;
 }
 
-Committer::Committer(CommitRule rule, const Delivery& delivery, Commit commit)
-    : rule_(rule), delivery_(delivery), commit_(std::move(commit)) {}
+Committer::Committer(CommitRule rule, const Delivery& delivery, Commit commit,
+                     std::int64_t linger_ms)
+    : rule_(rule), delivery_(delivery), commit_(std::move(commit)), policy_(linger_ms) {}
 
 Committer::~Committer() {
   stop();
@@ -95,10 +96,12 @@ Result<void> Committer::commit(std::unique_lock<std::mutex>& guard, Extent exten
       ready.push_back({static_cast<int>(i), l.ready});
   }
   if (ready.empty()) return {};
+  // Also before it, so that the other thread does not find a commit due meanwhile.
+  policy_.note_commit(steady_ms());
   guard.unlock();
   auto done = commit_(ready);
   guard.lock();
-  committed_ms_ = steady_ms();
+  policy_.note_commit(steady_ms());
   if (!done && done.error().code == Errc::kRebalancing) return {};
   if (!done) {
     failure_ = done.error();
@@ -120,6 +123,7 @@ Result<void> Committer::commit_by(const std::vector<LaneCommit>& lanes, const Co
   const std::lock_guard one(committing_);
   TRY(commit(lanes));
   const std::lock_guard guard(mutex_);
+  policy_.note_commit(steady_ms());
   for (const LaneCommit& c : lanes) {
     Lane& l = lane(c.lane);
     l.ready = std::max(l.ready, c.next);
@@ -135,7 +139,7 @@ Offset Committer::ready(int number) {
 
 bool Committer::due() {
   const std::lock_guard guard(mutex_);
-  return steady_ms() - committed_ms_ >= kTickMs;
+  return policy_.wait_ms(steady_ms(), true) == 0;
 }
 
 bool Committer::settled(int number) {
@@ -189,21 +193,24 @@ void Committer::run() {
   std::int64_t looked = steady_ms();
   while (!stop_) {
     const bool waiting = delivery_.is_pipe() && !marks_.empty();
-    wake_.wait_for(guard, milliseconds(waiting ? kPipeTickMs : kTickMs), [&] { return stop_; });
+    const std::int64_t tick_ms = waiting ? kPipeTickMs : kTickMs;
+    const std::int64_t due_ms = policy_.wait_ms(steady_ms(), true);
+    wake_.wait_for(guard, milliseconds(due_ms > 0 ? std::min(due_ms, tick_ms) : tick_ms),
+                   [&] { return stop_; });
     if (stop_) return;
     if (!marks_.empty()) fold(delivery_.taken());
     // What a reader takes last is committed without delay, what he takes in a stream now and then.
     const std::int64_t now = steady_ms();
-    const bool quiet = marks_.empty() && now - committed_ms_ >= kTickMs;
-    if (!quiet && now - looked < kTickMs) continue;
-    looked = now;
+    const bool ticks = now - looked >= kTickMs;
+    if (!ticks && !marks_.empty()) continue;
+    if (ticks) looked = now;
     guard.unlock();
-    if (on_tick) on_tick();
+    if (ticks && on_tick) on_tick();
     {
       const std::lock_guard one(committing_);
       guard.lock();
       // A failure is kept for the thread that prints.
-      (void)commit(guard, Extent::kGivenUp);
+      if (policy_.wait_ms(steady_ms(), true) == 0) (void)commit(guard, Extent::kGivenUp);
       guard.unlock();
     }
     guard.lock();

@@ -22,12 +22,13 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "runtime/commit_policy.h"
 #include "runtime/output.h"
 
 namespace spool {
 
 enum class CommitRule : std::uint8_t {
-  kWritten,  ///< as above, every 100 ms and at the end
+  kWritten,  ///< as above, by the CommitPolicy and at the end
   kEnd,      ///< when the command ends; see Extent
   kNever,
   kReported,  ///< what done() names: --exec and --ack-fd
@@ -72,14 +73,14 @@ struct LaneCommit {
 };
 
 /// mark(), publish() and the rest are for one thread, which reads and prints; a second one, started
-/// by start(), commits every 100 ms.
+/// by start(), commits as the CommitPolicy allows.
 class Committer {
  public:
   /// Commits; called by either thread, never at the same time. Errc::kRebalancing: not now; it is
   /// tried again with the next commit.
   using Commit = std::function<Result<void>(const std::vector<LaneCommit>&)>;
 
-  Committer(CommitRule rule, const Delivery& delivery, Commit commit);
+  Committer(CommitRule rule, const Delivery& delivery, Commit commit, std::int64_t linger_ms = 0);
   ~Committer();
   Committer(const Committer&) = delete;
   Committer& operator=(const Committer&) = delete;
@@ -113,7 +114,7 @@ class Committer {
   /// As commit_now(), for just these and by `commit`, which may commit more in the same go. Its
   /// error is no failure of others.
   [[nodiscard]] Result<void> commit_by(const std::vector<LaneCommit>& lanes, const Commit& commit);
-  /// Whether a commit that is not urgent may be made now: not sooner than 100 ms after another.
+  /// Whether a commit that is not urgent may be made now.
   [[nodiscard]] bool due();
   /// Whether everything that was marked or done for the lane is committed.
   [[nodiscard]] bool settled(int lane);
@@ -178,7 +179,7 @@ class Committer {
   std::deque<Mark> marks_;
   std::vector<Lane> lanes_;
   std::optional<Error> failure_;
-  std::int64_t committed_ms_ = 0;
+  CommitPolicy policy_;
   bool stop_ = false;
   std::thread thread_;
 };

@@ -49,7 +49,7 @@ class Forward(run.Bench):
             self.same(self.path("out"), self.lines())
 
     def delay(self, name):
-        """From the start of a local produce until a read_committed consumer of the target prints the record."""
+        """From the start of a local produce until a read_committed consumer of the target prints the lone record."""
         edge, state = self.fresh("edge"), self.fresh("state")
         self.seconds([self.spool, "produce", "t", "-d", edge, "--value", "first"])
         with (self.broker() as address,
@@ -59,6 +59,7 @@ class Forward(run.Bench):
             reader.stdout.readline()
 
             def through():
+                time.sleep(0.3)  # after a pause, the forwarder commits at once
                 start = time.perf_counter()
                 self.seconds([self.spool, "produce", "t", "-d", edge, "--value", "x"])
                 assert reader.stdout.readline() == b"x\n"

@@ -5,7 +5,7 @@
 
 Options and output are those of run.py; --only runs single rows. The requests of each API go to stderr. The cluster
 is the warm one on loopback at $BENCH_BOOTSTRAP, where topics are created and deleted; or a new one of the `start`
-script beside $SPOOL_KAFKA, as in tests/kafka; or else spool serve. Needs kcat and a C compiler.
+script beside $SPOOL_KAFKA, as in tests/kafka; or else spool serve. Needs kcat, strace and a C compiler.
 """
 
 import atexit
@@ -36,6 +36,8 @@ KCAT_CONSUME = ["-C", "-e", "-Xqueued.min.messages=10000000", "-Xqueued.max.mess
                 "-Xfetch.wait.max.ms=10"]
 # kcat sends no input until it has read so much more, so shorter lines would wait for the next ones.
 KCAT_READ_BYTES = 1024
+# After so many seconds a follower commits a line at once.
+PAUSE = 0.4
 # spool's own defaults.
 KCAT_PRODUCE = ["-P", "-zzstd", "-Xcompression.level=1", "-Xenable.idempotence=true", "-Xpartitioner=murmur2_random"]
 EVERYDAY = ["-Xcompression.type=zstd", "-Xlinger.ms=5", "-Xbatch.size=200000", "-Xenable.idempotence=true",
@@ -282,23 +284,23 @@ class Links(run.Bench):
                          lambda: self.seconds(self.kcat("-P", "-t", topic), stdin=line), 1)
 
     def pipeline_delay(self, stages):
-        """Median seconds from appending a line to a file until a consumer of the second topic prints it."""
+        """Median seconds from appending a lone line to a file until a consumer of the second topic prints it."""
         file, (first, second) = Path(self.fresh("followed")), self.topics(2, 1)
         file.touch()
         processes = [self.start(argv) for argv in stages(str(file), first, second)]
         reader = self.start(self.kcat("-C", "-u", "-t", second, "-o", "beginning"))
-        warm_up, count = 100, 100 if self.quick else 1000
+        warm_up, count = 20, 10 if self.quick else 100
         written, delays, rest = [], [], b""
         with file.open("ab", buffering=0) as out:
             due = time.perf_counter()
-            deadline = due + 120
+            deadline = due + 120 + (warm_up + count) * PAUSE
             while len(delays) < warm_up + count:
                 if time.perf_counter() > deadline:
                     raise SystemExit(f"links.py: only {len(delays)} lines came through the pipeline")
                 if time.perf_counter() >= due:
                     written.append(time.perf_counter())
                     out.write(b"%09d %s\n" % (len(written) - 1, b"x" * (KCAT_READ_BYTES - 11)))
-                    due += 0.01
+                    due += PAUSE
                 if select.select([reader.stdout], [], [], max(due - time.perf_counter(), 0))[0]:
                     *lines, rest = (rest + reader.stdout.read(1 << 16)).split(b"\n")
                     delays += [time.perf_counter() - written[int(line[:9])] for line in lines]
@@ -318,14 +320,35 @@ class Links(run.Bench):
                 [["tail", "-f", "-n+1", file], self.kcat("-P", "-t", first)],
                 [self.kcat("-C", "-u", "-t", first, "-o", "beginning"), ["cat"], self.kcat("-P", "-t", second)])]
 
-        yield self.row(name, "ms", self.pipeline_delay(ours) * 1e3, self.pipeline_delay(pipes) * 1e3, "ratio", 1)
+        yield self.row(name, "ms", self.pipeline_delay(ours) * 1e3, self.pipeline_delay(pipes) * 1e3, "ratio", 2)
+
+    @on_cluster
+    def resume_syncs(self, name):
+        """Syncs for each commit of a follower, from its second line on. A few more replace the resume file."""
+        topic, file, trace = self.topic(1), Path(self.fresh("followed")), Path(self.fresh("trace"))
+        file.touch()
+        self.start(["strace", "-f", "--seccomp-bpf", "-o", trace, "-e", "trace=fsync,fdatasync",
+                    *self.ours("produce", topic, file, "-f", "--resume", self.fresh("state"))])
+        reader = self.start(self.ours("consume", topic, "-f"))
+
+        def syncs_after_a_line():
+            with file.open("ab") as out:
+                out.write(b"line\n")
+            if not select.select([reader.stdout], [], [], 60)[0] or reader.stdout.readline() != b"line\n":
+                raise SystemExit("links.py: a line did not arrive")
+            time.sleep(PAUSE)
+            return trace.read_text().count("sync(")
+
+        syncs = [syncs_after_a_line() for _ in range(6 if self.quick else 200)]
+        yield self.row(name, "sync", (syncs[-1] - syncs[0]) / (len(syncs) - 1), 0, "most", 2.02)
 
     CASES = (("distant-produce", distant_produce), ("distant-resume", distant_resume),
              ("distant-consume", distant_consume), ("distant-tail", distant_tail), ("distant-from", distant_from),
              ("distant-reset", distant_reset), ("keyed-zstd", keyed_zstd), ("follow-cpu", follow_cpu),
              ("everyday-cpu", everyday_cpu),
              ("topics-groups", topics_groups), ("topics-json", topics_json), ("memory-replay", memory_replay),
-             ("memory-stream", memory_stream), ("one-line", one_line), ("worker-delay", worker_delay))
+             ("memory-stream", memory_stream), ("one-line", one_line), ("worker-delay", worker_delay),
+             ("resume-syncs", resume_syncs))
 
 
 if __name__ == "__main__":

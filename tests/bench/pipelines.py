@@ -15,7 +15,9 @@ import shutil
 import statistics
 import subprocess
 import sys
+import time
 from functools import partial
+from pathlib import Path
 
 import run
 
@@ -314,6 +316,39 @@ class Pipelines(run.Bench):
         size = 1 << (18 if self.quick else 21)
         yield self.row(name, "ms", cpu(10 * size) * 1e3, max(cpu(size), 0.01) * 1e3, "ratio", 12)
 
+    def trickle(self, name):
+        """The CPU time and the disk writes of a worker that gets 100 lines a second."""
+        spool, lines = [self.spool, "-q", "-d", self.fresh("log")], 300 if self.quick else 2000
+        self.seconds([*spool, "topics", "create", "t", "out"])
+
+        def usage(pid):
+            ticks = sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]))
+            written = int(re.search(r"^write_bytes: (\d+)", Path(f"/proc/{pid}/io").read_text(), re.M)[1])
+            return time.perf_counter(), ticks / os.sysconf("SC_CLK_TCK"), written
+
+        def feed(count):
+            began = time.perf_counter()
+            for n in range(count):
+                time.sleep(max(began + n / 100 - time.perf_counter(), 0))
+                producer.stdin.write(b"%09d %s\n" % (n, b"x" * 90))
+
+        job = [*spool, "consume", "t", "-g", "g", "--stream", "--exec", "cat", "--to", "out"]
+        with (subprocess.Popen([*spool, "produce", "t"], stdin=subprocess.PIPE, bufsize=0,
+                               env=self.environ) as producer,
+              subprocess.Popen([*job, "-f"], env=self.environ) as worker):
+            try:
+                feed(100)
+                before = usage(worker.pid)
+                feed(lines)
+                seconds, cpu, written = (now - then for now, then in zip(usage(worker.pid), before, strict=True))
+                done = self.seconds([*spool, "consume", "out", "-f", "-c", str(100 + lines), "--timeout", "60s"])
+            finally:
+                worker.terminate()
+        if done > 5:
+            raise SystemExit("pipelines.py: the worker has not kept up")
+        yield self.row(f"{name}-cpu", "%", 100 * cpu / seconds, 0, "most", 3)
+        yield self.row(f"{name}-written", "MB/s", written / seconds / run.MB, 0, "most", 0.2)
+
     def jobs(self, name):
         def timed(count, *options):
             return self.seconds(self.consume("-g", os.path.basename(self.fresh("g")), "-c", str(count), *options))
@@ -335,6 +370,7 @@ class Pipelines(run.Bench):
         ("produce-where", produce_where),
         ("state", state),
         ("restore", restore),
+        ("trickle", trickle),
         ("jobs", jobs),
         ("where", where),
         ("where-functions", where_functions),

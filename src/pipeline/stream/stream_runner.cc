@@ -118,6 +118,7 @@ class StreamRunner final : public Runner {
   void drop_run() {
     run_.reset();
     phase_ = Phase::kIdle;
+    settled_ = false;
   }
   void add_to_window(int id, const TopicPartition& at, Offset first, std::int64_t count);
   void prepare_send(int id, const TopicPartition& at, Offset first, std::int64_t count);
@@ -166,6 +167,8 @@ class StreamRunner final : public Runner {
   std::vector<Letter> letters_;
   std::size_t letter_bytes_ = 0;
   std::optional<First> first_;  ///< that was sent
+  /// Its commit waits only for its time, so it stands even if the command is stopped or fails.
+  bool settled_ = false;
 
   std::map<int, Retry> retries_;   ///< by assignment
   std::optional<int> only_lane_;   ///< while a record is retried, or after a crash
@@ -188,7 +191,8 @@ StreamRunner::StreamRunner(RunnerContext& context)
       answers_(context, results_),
       trials_(options_.tagged, context.rules.follows),
       steering_({options_.jobs.value_or(1), options_.tagged, context.rules.is_live,
-                 options_.exec_timeout_ms, [&context](const std::string& text, bool warning) {
+                 options_.exec_timeout_ms, options_.to ? options_.commit_linger_ms : 0,
+                 [&context](const std::string& text, bool warning) {
                    if (warning || !context.common.quiet) context.common.say(text);
                  }}) {
   reopen();
@@ -226,6 +230,7 @@ void StreamRunner::begin_run() {
 void StreamRunner::add_to_window(int id, const TopicPartition& at, Offset first,
                                  std::int64_t count) {
   if (taken_ == 0) steering_.begin_window(steady_ms());
+  settled_ = false;
   if (last_lane_.first != id) {
     const auto [lane, added] = lanes_.try_emplace(id, Lane{at, first});
     last_lane_ = {id, &lane->second};
@@ -388,6 +393,7 @@ Result<void> StreamRunner::stage_letters() {
 /// The answered part of the window, which without tags is all of it.
 Result<void> StreamRunner::commit() {
   CHECK(options_.tagged || answered_ == sent_);
+  settled_ = false;
   if (const auto staged = stage_letters(); !staged) return results_.spoil(staged.error());
   for (auto& [id, lane] : lanes_) {
     if (lane.done > 0) results_.complete(id, lane.at, lane.next, lane.done);
@@ -529,9 +535,8 @@ StreamSteering::Sight StreamRunner::sight(bool delivered) {
   s.revoked = std::ranges::any_of(
       lanes_, [&](const auto& lane) { return context_.input.find(lane.first)->revoking; });
   s.pressed = (context_.input.pressed() && !s.has_input) || would_fill(0);
-  s.full = results_.fills_link();
   s.delivered = delivered;
-  s.commit_due = results_.due();
+  s.commit_wait_ms = results_.commit_wait_ms(!s.has_input && answered_ == sent_);
   s.reads_ahead = [this] { return run_->reads_ahead(); };
   return s;
 }
@@ -539,8 +544,10 @@ StreamSteering::Sight StreamRunner::sight(bool delivered) {
 Result<void> StreamRunner::steer(bool delivered) {
   using Step = StreamSteering::Step;
   if (steering_.is_fast() || run_->answers() > kFastAnswers) run_->widen_pipes();
+  if (taken_ > 0) results_.note_work();
   const StreamSteering::Sight seen = sight(delivered);
   const Step step = steering_.steer(seen, steady_ms());
+  settled_ = steering_.is_settled(seen, steady_ms());
   if (step == Step::kClose && seen.pressed && seen.verified && !seen.must_end &&
       !std::exchange(told_restarts_, true))
     context_.notice(
@@ -618,6 +625,7 @@ Result<void> StreamRunner::pump() {
     delivered.error().context += "; " + uncommitted();
   TRY(delivered);
   if (!results_.accepts()) return {};
+  if (settled_ && run_->failure()) return commit();
   if (run_->ended()) return *delivered ? on_end() : Result<void>();
   if (!run_->failure()) return steer(*delivered);
   // The failed command's remaining answers wait for this.
@@ -661,6 +669,7 @@ Result<void> StreamRunner::step() {
   }
   if (phase_ == Phase::kProbing) return probe();
   if (phase_ == Phase::kAdmitting) TRY(admit());
+  if (settled_ && finishing_ && results_.accepts()) TRY(commit());
   // While a commit has to be repeated, no result may be added.
   if (phase_ == Phase::kRunning && results_.accepts()) TRY(pump());
   if (!results_.accepts()) return {};

@@ -10,7 +10,6 @@ namespace spool {
 namespace {
 
 constexpr std::int64_t kStreamPollMs = 50;
-constexpr std::int64_t kStreamCommitMs = 200;
 /// The count of the answers is checked by closing the input, at the latest after so long.
 constexpr std::int64_t kUnverifiedMs = 2000;
 /// After so long without an answer, a follower is told why that may be.
@@ -47,7 +46,7 @@ void StreamSteering::committed(std::int64_t now) {
 
 bool StreamSteering::is_overdue(const Sight& s, std::int64_t now) const {
   return awaits_answers(s) && s.has_read_all &&
-         now - (rules_.follows ? window_ms_ : heard_ms_) >= kUncommittedCloseMs;
+         now - (rules_.follows ? window_ms_ + rules_.linger_ms : heard_ms_) >= kUncommittedCloseMs;
 }
 
 void StreamSteering::warn_of_silence(const Sight& s, std::int64_t now) {
@@ -95,10 +94,8 @@ StreamSteering::Step StreamSteering::steer_tagged(const Sight& s, std::int64_t n
   if (!s.delivered) return Step::kWait;
   if (revoked_ms_ && now - *revoked_ms_ >= kRevokedJobMs) return Step::kYield;
   const bool all = s.answered == s.sent;
-  const bool wanted = s.full || now - window_ms_ >= kStreamCommitMs ||
-                      (all && (s.revoked || s.pressed || !s.has_input));
   const bool some = s.answered > 0 || (all && s.taken > 0);
-  return wanted && some && (s.revoked || s.commit_due) ? Step::kCommit : Step::kWait;
+  return some && now >= commit_ms_ ? Step::kCommit : Step::kWait;
 }
 
 /// Tells a slow command from one that buffers, when a round stays unanswered.
@@ -115,14 +112,17 @@ void StreamSteering::test_pace(const Sight& s, std::int64_t now) {
 
 StreamSteering::Step StreamSteering::steer_answered(const Sight& s, std::int64_t now) {
   pace_.answered(s.sent, s.has_input && s.sent >= pace_.allowed(), heard_ms_);
-  if (!s.verified ||
-      (!s.revoked && s.has_input && s.has_room && now - window_ms_ < kStreamCommitMs)) {
+  if (!s.verified || now < commit_ms_) {
     pace_.resume(s.sent);
     return Step::kWait;
   }
-  // A command that prints too many lines also passes through this point, but does not stay there.
-  const bool settled = now - heard_ms_ >= pace_.quiet_ms() && s.has_read_all && s.delivered;
-  return settled && (s.revoked || s.commit_due) ? Step::kCommit : Step::kWait;
+  return is_settled(s, now) ? Step::kCommit : Step::kWait;
+}
+
+bool StreamSteering::is_settled(const Sight& s, std::int64_t now) const {
+  if (state_ != State::kAnswered || !s.verified || s.taken == 0 || !s.delivered) return false;
+  // A command that prints too many lines also passes through this state, but does not stay there.
+  return rules_.tagged || (!s.is_trial && now - heard_ms_ >= pace_.quiet_ms() && s.has_read_all);
 }
 
 StreamSteering::Step StreamSteering::steer(const Sight& s, std::int64_t now) {
@@ -130,6 +130,8 @@ StreamSteering::Step StreamSteering::steer(const Sight& s, std::int64_t now) {
   if (!s.reads) heard_ms_ = now;
   revoked_ms_ = s.revoked ? std::optional(revoked_ms_.value_or(now)) : std::nullopt;
   if (state_ != State::kClosed) state_ = s.answered < s.sent ? State::kOwing : State::kAnswered;
+  const bool awaited = s.answered == s.sent && (s.revoked || s.pressed || !s.has_room);
+  commit_ms_ = awaited ? now : now + s.commit_wait_ms;
   if (state_ != State::kAnswered && now - heard_ms_ >= rules_.timeout_ms.value_or(INT64_MAX))
     return state_ == State::kClosed && s.answered == s.sent && s.sent > 0 && !s.verified &&
                    rules_.follows
@@ -144,7 +146,7 @@ StreamSteering::Step StreamSteering::steer(const Sight& s, std::int64_t now) {
   }
   if (rules_.tagged) return steer_tagged(s, now);
   if (s.is_trial || s.taken == 0) return Step::kWait;
-  if (s.verified && (s.revoked || now - window_ms_ >= kStreamCommitMs)) pace_.pause(s.sent, now);
+  if (s.verified && (s.revoked || now >= commit_ms_)) pace_.pause(s.sent, now);
   if (state_ == State::kAnswered) return steer_answered(s, now);
   test_pace(s, now);
   return Step::kWait;
@@ -152,7 +154,8 @@ StreamSteering::Step StreamSteering::steer(const Sight& s, std::int64_t now) {
 
 std::int64_t StreamSteering::wait_ms(std::int64_t sent, std::int64_t now) const {
   if (state_ == State::kAnswered)
-    return std::clamp<std::int64_t>(heard_ms_ + pace_.quiet_ms() - now, 1, kStreamPollMs);
+    return std::clamp<std::int64_t>(std::max(heard_ms_ + pace_.quiet_ms(), commit_ms_) - now, 1,
+                                    kStreamPollMs);
   if (state_ == State::kClosed || sent < allowed()) return kStreamPollMs;
   return std::clamp<std::int64_t>(pace_.patience_ms() / 2, 1, kStreamPollMs);
 }

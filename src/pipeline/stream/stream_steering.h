@@ -18,6 +18,7 @@ class StreamSteering {
     bool tagged = false;
     bool follows = false;
     std::optional<std::int64_t> timeout_ms;
+    std::int64_t linger_ms = 0;
     /// `warning` is false for what -q hides.
     std::function<void(const std::string&, bool warning)> tell;
   };
@@ -38,12 +39,11 @@ class StreamSteering {
     bool is_trial = false;
     bool verified = true;
     bool must_end = false;
-    bool stays_open = false;  ///< but only once it has had the time to exit by itself
-    bool revoked = false;     ///< the group waits for one of its partitions
-    bool pressed = false;     ///< no record comes until there is a commit
-    bool delivered = true;    ///< the reader of standard output has all results
-    bool full = false;        ///< the results fill a transaction
-    bool commit_due = true;   ///< as far as the last commit goes
+    bool stays_open = false;          ///< but only once it has had the time to exit by itself
+    bool revoked = false;             ///< the group waits for one of its partitions
+    bool pressed = false;             ///< no record comes until there is a commit
+    bool delivered = true;            ///< the reader of standard output has all results
+    std::int64_t commit_wait_ms = 0;  ///< as Results::commit_wait_ms()
     std::function<bool()> reads_ahead = {};
   };
   enum class Step : std::uint8_t {
@@ -62,6 +62,8 @@ class StreamSteering {
   /// No more than so many are to be sent since the last commit.
   [[nodiscard]] std::int64_t allowed() const { return rules_.tagged ? INT64_MAX : pace_.allowed(); }
   [[nodiscard]] bool is_fast() const { return pace_.is_fast(); }
+  /// Whether all records are answered, and could be committed if that were due.
+  [[nodiscard]] bool is_settled(const Sight& sight, std::int64_t now) const;
   /// Until steer() should be called again, if nothing happens.
   [[nodiscard]] std::int64_t wait_ms(std::int64_t sent, std::int64_t now) const;
 
@@ -87,7 +89,8 @@ class StreamSteering {
   StreamPace pace_;
   State state_ = State::kAnswered;
   std::int64_t window_ms_ = 0;
-  std::int64_t heard_ms_ = 0;            ///< the last answer, or the last record when none was owed
+  std::int64_t commit_ms_ = 0;  ///< no commit is wanted before then, as of the last steer()
+  std::int64_t heard_ms_ = 0;   ///< the last answer, or the last record when none was owed
   std::int64_t longest_silence_ms_ = 0;  ///< before an answer
   std::int64_t stalled_ms_ = 0;
   std::optional<std::int64_t> revoked_ms_;

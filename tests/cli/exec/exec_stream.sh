@@ -121,7 +121,7 @@ stream complaint 'while read -r n; do [ "$n" = 2 ] && mkdir once 2>/dev/null && 
 expect_status 0
 expect_eq '1 2 3' "$(grep -v boom out | paste -s -d ' ')"
 
-for options in '--batch 2' '-D ""' '-n 1' '--linger 1s'; do
+for options in '--batch 2' '-D ""' '-n 1'; do
 	eval "stream usage cat in $options"
 	expect_status 2
 done
