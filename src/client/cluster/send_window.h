@@ -1,6 +1,11 @@
 #pragma once
 /// How many bytes a producer may hold without an acknowledgement: what the link, or a quota, passes
 /// in two seconds. More would keep a transaction open until it times out.
+///
+/// A slow response alone does not show a slow link. A lagging replica or a queue in the network
+/// delays a small request as much as a large one, and a smaller window would only lower the rate.
+/// So requests of different sizes are compared, and the part of their time that does not depend on
+/// the size is the base delay. Above half a second, the window covers four times that delay.
 
 #include <algorithm>
 #include <atomic>
@@ -14,29 +19,34 @@ class SendWindow {
  public:
   [[nodiscard]] std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
 
-  /// A request of `own` bytes took `ms`, during which `all` bytes were acknowledged. A quota lets a
-  /// burst through before it throttles, so one fast response proves only so much.
-  void note(std::size_t own, std::size_t all, std::int64_t ms, std::int64_t throttle_ms = 0) {
-    const std::size_t now = bytes();
-    ms = std::max<std::int64_t>(ms + std::max<std::int64_t>(throttle_ms, 0), 1);
-    const std::size_t passes = all * kSpanMs / static_cast<std::size_t>(ms);
-    has_quota_ = has_quota_ || throttle_ms > 0;
-    if (passes > now) {
-      bytes_ = std::min({passes, now + (has_quota_ ? own / 16 : 3 * own), kMostBytes});
-    } else if (ms > kSlowMs) {  // a faster one was too small to fill the link
-      bytes_ = std::max({passes, now / 4, kLeastBytes});
-    }
-  }
+  /// A request of `own` bytes took `ms`, during which `all` bytes were acknowledged.
+  void note(std::size_t own, std::size_t all, std::int64_t ms, std::int64_t throttle_ms = 0);
 
  private:
-  static constexpr std::size_t kSpanMs = 2000;
-  static constexpr std::int64_t kSlowMs = 1000;
-  static constexpr std::size_t kLeastBytes = std::size_t{8} << 10;
   static constexpr std::size_t kFirstBytes = std::size_t{64} << 10;
-  static constexpr std::size_t kMostBytes = std::size_t{10} << 20;
+
+  /// A request, and its share of the time in which it was acknowledged with others.
+  struct Sample {
+    double bytes = 0;
+    double ms = 0;
+  };
+  /// What is known about the time of `reference_`.
+  enum class Evidence : std::uint8_t {
+    kNone,      ///< it was seen once; then kRepeated or kCompared
+    kRepeated,  ///< the window does not change by itself; then kProbing, if responses are slow
+    kProbing,   ///< the window was doubled, and is kept; then kCompared
+    kCompared,  ///< with a request of another size, or no such request came
+  };
+
+  [[nodiscard]] std::int64_t span_ms() const;
+  void compare(const Sample& sample, bool slow);
 
   std::atomic<std::size_t> bytes_{kFirstBytes};
   bool has_quota_ = false;
+  std::int64_t delay_ms_ = 0;
+  Sample reference_;
+  Evidence evidence_ = Evidence::kNone;
+  int probe_responses_ = 0;
 };
 
 }  // namespace spool::remote
