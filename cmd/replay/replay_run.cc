@@ -272,6 +272,7 @@ Result<Replayer::Outcome> ReplayCommand::attempt() {
     ProducerOptions writing;
     run_.restarts.prepare(options_.resume);
     writing.resume = options_.resume;
+    writing.outlasts_outages = read.follow;
     writing.on_created = (to_ ? *to_ : from_).common.on_created;
     writing.copy =
         options_.verbatim ? ProducerOptions::Copy::kBatches : ProducerOptions::Copy::kRecords;

@@ -273,8 +273,17 @@ Result<Admin::Each<Configs>> Admin::topic_configs(const Names& topics) {
     return count == 0 ? Configs() : read_configs(rd_, *all[0], topic, reply.needs);
   };
   Each<Configs> out;
-  TRY(admin_request(client_,
-                    [&] { return pipeline<Configs>(topics, kPipelinedMax, out, request, read); }));
+  TRY(admin_request(client_, [&]() -> Result<void> {
+    // librdkafka would wait for the controller before it finds that the API is missing too.
+    if (!client_.lacks_controller())
+      return pipeline<Configs>(topics, kPipelinedMax, out, request, read);
+    const Error why{Errc::kUnsupported, 0,
+                    "topic configs are not available, because the cluster names no controller"};
+    if (const auto& tell = client_.options().tell) tell(why.context);
+    for (const std::string& topic : topics)
+      out.try_emplace(topic, fail(why));
+    return {};
+  }));
   return out;
 }
 

@@ -546,6 +546,21 @@ std::int32_t Client::controller() {
   return rd_.controllerid(handle_, kLastTryMs);
 }
 
+bool Client::lacks_controller() {
+  constexpr std::int64_t kElectionMs = 1000;
+  constexpr std::int64_t kElectionPollMs = 200;
+  for (const std::int64_t end = steady_ms() + kElectionMs;;) {
+    if (std::ranges::count(nodes_, controller(), &Node::id) > 0) return false;
+    const rd_kafka_metadata_t* raw = nullptr;
+    if (!back_off(kElectionPollMs, options_.give_up) ||
+        rd_.metadata(handle_, 0, nullptr, &raw, kLastTryMs) != RD_KAFKA_RESP_ERR_NO_ERROR)
+      return false;
+    nodes_ = nodes_of(*raw);
+    rd_.metadata_destroy(raw);
+    if (steady_ms() > end) return std::ranges::count(nodes_, controller(), &Node::id) == 0;
+  }
+}
+
 Result<void> Client::reach_advertised() {
   const rd_kafka_metadata_t* raw = nullptr;
   // If the bootstrap address does not answer either, the cluster is simply down.

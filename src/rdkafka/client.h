@@ -81,6 +81,8 @@ class Client {
   /// Empty, or -1, where the cluster does not say.
   [[nodiscard]] std::string cluster_id();
   [[nodiscard]] std::int32_t controller();
+  /// Whether the cluster answers, but for a second names none of its brokers as the controller.
+  [[nodiscard]] bool lacks_controller();
   /// Of one topic, or of all. Errc::kNotFound for one that is not there; else as reach().
   [[nodiscard]] Result<Metadata> metadata(const std::optional<std::string>& topic);
   /// The offsets of the first records at or after a time, or kAtStart, kAtEnd; where there is no

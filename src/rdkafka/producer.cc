@@ -141,7 +141,8 @@ Error transaction_error(const Rdkafka& rd, const rd_kafka_error_t& error, std::s
                         const Permissions& needs) {
   Error out = error_of(rd, rd.error_code(&error), what, rd.error_string(&error), needs);
   if (rd.error_txn_requires_abort(&error) != 0 &&
-      (out.code == Errc::kIo || recovery_of(out.code) == Recovery::kRetry))
+      (out.code == Errc::kIo || may_pass(static_cast<kafka::ErrorCode>(rd.error_code(&error))) ||
+       recovery_of(out.code) == Recovery::kRetry))
     out.code = Errc::kProducerLost;
   return out;
 }
@@ -273,13 +274,16 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   error.subject = place;
   if (refuses_codec(refusal_))
     error.context += "; try another compression, as with -X compression.type=gzip";
-  else if (refusal_ != kafka::ErrorCode::kNone && !refused_)
+  else if (refuses_contents(refusal_) && !refused_)
     error.context += "; a whole batch was refused, and with --resume spool finds the record";
   if (!options_.transactional_id.empty()) {
     unexplained_ = (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) &&
                    fatal_error() == RD_KAFKA_RESP_ERR_NO_ERROR;
     if (unexplained_ || error.code == Errc::kIo) error.code = Errc::kProducerLost;
   }
+  if (may_pass(static_cast<kafka::ErrorCode>(code)) &&
+      (options_.follows || !options_.transactional_id.empty()))
+    error.code = Errc::kProducerLost;
   fail_with(std::move(error));
 }
 

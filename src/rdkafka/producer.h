@@ -60,6 +60,7 @@ class Producer {
     std::optional<std::size_t> batch_bytes;
     std::size_t message_bytes_max = kMessageBytesMax;  ///< of a record, and a batch
     std::size_t batch_bytes_max = kBatchBytesMax;      ///< that every topic accepts
+    bool follows = false;                              ///< errors that may_pass() are retried
     bool report = false;
     bool report_contents = false;
     /// Called by poll() and finish() for each acknowledged record in the order of all adds, and
@@ -203,6 +204,7 @@ class Producer {
   [[nodiscard]] Kept::Fate fate_of(const rd_kafka_message_t& message) const;
   [[nodiscard]] std::string_view reason_not_to_resend() const;
   [[nodiscard]] bool replace_client();
+  [[nodiscard]] bool outlast_error();
   bool resend();
 
   static void on_message(rd_kafka_t* handle, const rd_kafka_message_t* message, void* opaque);
@@ -246,7 +248,8 @@ class Producer {
   bool binary_header_names_ = false;  ///< librdkafka returns a name only up to a NUL
   bool said_some_ = false;
   kafka::ErrorCode refusal_ = kafka::ErrorCode::kNone;
-  bool given_up_ = false;     ///< finish() has purged the records
+  std::optional<std::int64_t> erring_since_ms_;  ///< during resend()
+  bool given_up_ = false;                        ///< finish() has purged the records
   bool unexplained_ = false;  ///< `failure_` is only the symptom of a failed transaction
 };
 

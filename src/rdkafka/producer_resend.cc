@@ -4,10 +4,14 @@
 /// A record is sent again only if no broker can have stored it, and no later record of its
 /// partition is stored. The evidence for the latter is that all of them have come back. Idempotence
 /// is not enough: a broker that has forgotten a producer accepts any sequence number from it.
+///
+/// A follower treats an error that may pass in the same way, and takes the broker's word that the
+/// batch is not stored.
 
 #include <cstdlib>
 
 #include "client/cluster/native_producer.h"
+#include "client/cluster/retry.h"
 #include "rdkafka/producer.h"
 #include "rdkafka/record_tag.h"
 
@@ -16,6 +20,7 @@ namespace {
 
 /// RD_KAFKA_RESP_ERR__INVALID_DIFFERENT_RECORD, which librdkafka 2.0 lacks.
 constexpr int kRefusedForAnotherRecord = -138;
+constexpr std::int64_t kErrorPauseMs = 500;
 
 }  // namespace
 
@@ -27,7 +32,9 @@ Producer::Kept::Fate Producer::fate_of(const rd_kafka_message_t& message) const 
 }
 
 bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t number) {
-  if (const auto code = static_cast<kafka::ErrorCode>(message.err); refuses_contents(code))
+  if (const auto code = static_cast<kafka::ErrorCode>(message.err);
+      refuses_contents(code) ||
+      (options_.follows && options_.transactional_id.empty() && may_pass(code)))
     refusal_ = code;
   else if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE && message.err != kRefusedForAnotherRecord)
     return false;
@@ -95,6 +102,7 @@ bool Producer::replace_client() {
     failure_->context.append("; it was not sent again, because ").append(why);
     return false;
   }
+  if (may_pass(refusal_)) return outlast_error();
   std::size_t bytes = 0;
   for (const auto& [n, r] : returned_)
     bytes += r.bytes();
@@ -102,6 +110,24 @@ bool Producer::replace_client() {
   if (refuses_codec(refusal_) ? !adapted : returned_.size() == 1) {
     if (!refuses_codec(refusal_)) refused_ = marks_.at(number);
     fail_on(first, code);
+  } else if (const auto opened = reopen(); !opened) {
+    fail_with(opened.error());
+  }
+  return !failed();
+}
+
+/// For an error that may pass: names it, pauses, and replaces the client, until --timeout.
+bool Producer::outlast_error() {
+  const Kept& first = returned_.begin()->second;
+  const Error why = kafka::error_of(refusal_, name_of({first.topic->name, first.partition}));
+  if (!erring_since_ms_) {
+    erring_since_ms_ = steady_ms();
+    options_.client.tell_outage(why.message() + ", trying again");
+  }
+  if (steady_ms() - *erring_since_ms_ > options_.timeout_ms.value_or(INT64_MAX)) {
+    fail_with({Errc::kUnreachable, 0, why.context});
+  } else if (!back_off(kErrorPauseMs, options_.give_up)) {
+    fail_with(unacknowledged());
   } else if (const auto opened = reopen(); !opened) {
     fail_with(opened.error());
   }
@@ -116,7 +142,7 @@ bool Producer::resend() {
   while (halted() || !unsent.empty()) {
     if (halted()) {
       if (!take_back()) break;
-      suspects = refuses_codec(refusal_) ? 0 : returned_.size();
+      suspects = refuses_codec(refusal_) || may_pass(refusal_) ? 0 : returned_.size();
       if (!replace_client()) break;
       unsent.merge(returned_);
     }
@@ -132,6 +158,7 @@ bool Producer::resend() {
       break;
     }
   }
+  erring_since_ms_.reset();
   if (halted()) fail_with(unacknowledged());
   unsent.merge(returned_);
   for (const auto& [number, r] : unsent)

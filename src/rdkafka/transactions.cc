@@ -42,6 +42,7 @@ Result<void> Transactions::until_done(const char* what, const Call& call, Permis
     client.take_events();
     if (client.gives_up()) return fail(Errc::kCancelled, "cancelled");
     if (auto refusal = client.refusal()) return fail(std::move(*refusal));
+    if (code == RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT) return fail(refused_timeout(what));
     if (failure.code == Errc::kDenied) return fail(std::move(failure));
     if (producer_.throttled()) since = steady_ms();
     if (again && steady_ms() - since > limit_ms)

@@ -227,7 +227,7 @@ class KafkaAdmin final : public Admin {
   }
 
   Result<std::vector<std::string>> list_groups(bool) override {
-    TRY_ASSIGN(const auto listed, requests_.list_groups());
+    TRY_ASSIGN(const auto listed, group_states());
     std::vector<std::string> out;
     for (const auto& [name, state] : listed)
       out.push_back(name);
@@ -235,7 +235,7 @@ class KafkaAdmin final : public Admin {
   }
 
   Result<Groups> describe_groups(const GroupFilter& wanted) override {
-    TRY_ASSIGN(auto listed, requests_.list_groups());
+    TRY_ASSIGN(auto listed, group_states());
     std::set<std::string> names;
     for (const auto& [name, state] : listed)
       if (wanted(name)) names.insert(name);
@@ -323,8 +323,16 @@ class KafkaAdmin final : public Admin {
     return result;
   }
 
+  /// librdkafka asks every listed broker, and waits for one that has just left.
+  Result<std::map<std::string, std::string>> group_states() {
+    if (!backend_.capabilities().native()) return requests_.list_groups();
+    TRY(client_.reach());
+    TRY(client_.reach_advertised());
+    return remote::list_consumer_groups(backend_.options());
+  }
+
   static Result<void> keep_configs(const Result<remote::Configs>& configs, TopicInfo& topic) {
-    if (!configs && configs.error().code == Errc::kDenied) return {};
+    if (!configs && remote::hides_configs(configs.error())) return {};
     TRY(configs);
     topic.config_known = true;
     for (const auto& [name, config] : *configs)
@@ -484,7 +492,7 @@ class KafkaAdmin final : public Admin {
     // cannot be described, ListGroups has its real state.
     add_consumer_members(dead, out);
     if (!dead.empty() && !listed)
-      listed = requests_.list_groups().value_or(std::map<std::string, std::string>());
+      listed = group_states().value_or(std::map<std::string, std::string>());
     for (const std::string& name : dead)
       if (const auto state = listed->find(name);
           state != listed->end() && state->second != "Empty" && state->second != "Dead")

@@ -182,7 +182,7 @@ Result<void> KafkaConsumer::load_config(TopicInfo& topic) {
       if (config.of_topic) out.emplace_back(name, config.value);
     return out;
   }();
-  if (!overrides && overrides.error().code != Errc::kDenied) return fail(overrides.error());
+  if (!overrides && !remote::hides_configs(overrides.error())) return fail(overrides.error());
   topic.config_known = overrides.has_value();
   if (!overrides && options.stored)
     options.notice(overrides.error().message() + ": the copy uses the default configs");

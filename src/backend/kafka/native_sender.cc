@@ -167,6 +167,8 @@ remote::NativeProducer::Options NativeSender::producer_options() {
       .leader_acks = number("acks") == 1,
       .retries = number("retries"),
       .retry_backoff_ms = number("retry.backoff.ms").value_or(0)};
+  out.follows = options_.outlasts_outages;
+  out.renews_id = out.follows && !options_.resume;
   // Without idempotence it is enough to have one batch of each partition in flight.
   const auto& limited = out.idempotent ? settings : client_.settings;
   if (const auto most = remote::number_property(limited, "max.in.flight.requests.per.connection"))

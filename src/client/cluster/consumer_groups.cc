@@ -8,7 +8,9 @@
 
 #include "client/cluster/retry.h"
 #include "client/cluster/session.h"
+#include "group/offset_records.h"
 #include "kafka/messages/coordinator.h"
+#include "kafka/messages/group_admin.h"
 
 namespace spool::remote {
 namespace {
@@ -49,6 +51,23 @@ Result<void> add_described(client::Connection& coordinator, const std::vector<st
 }
 
 }  // namespace
+
+Result<std::map<std::string, std::string>> list_consumer_groups(const ClientOptions& options) {
+  TRY_ASSIGN(const auto session, Session::create(options, options.reach_ms));
+  std::map<std::string, std::string> out;
+  const auto ask = [&](client::Connection& coordinator) -> Result<void> {
+    TRY_ASSIGN(const auto told,
+               coordinator.call<kafka::ListGroupsResponse>(kafka::ListGroupsRequest{}));
+    TRY(check_code(told.error_code, "cannot list groups", {on_cluster("DESCRIBE")}));
+    for (const auto& group : told.groups)
+      if (group.protocol_type.empty() || group.protocol_type == "consumer")
+        out[std::string(group.group_id)] =
+            group.group_state.empty() ? "Unknown" : group.group_state;
+    return {};
+  };
+  TRY(session->ask_coordinators(kOffsetsTopic, ask));
+  return out;
+}
 
 Result<std::vector<client::ToldGroup>> describe_consumer_groups(
     const ClientOptions& options, const std::set<std::string>& groups) {

@@ -1,6 +1,8 @@
 #pragma once
-/// Groups of the consumer protocol (KIP-848), which older versions of librdkafka cannot describe.
+/// What librdkafka cannot do for consumer groups: list them while a broker is away, and in older
+/// versions describe those of the consumer protocol (KIP-848).
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -9,6 +11,10 @@
 #include "client/group_calls.h"
 
 namespace spool::remote {
+
+/// The consumer groups of either protocol, with their states.
+[[nodiscard]] Result<std::map<std::string, std::string>> list_consumer_groups(
+    const ClientOptions& options);
 
 /// Asks the coordinators with the native client. Leaves out other types of group, and those that
 /// ACLs hide.

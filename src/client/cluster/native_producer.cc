@@ -38,6 +38,12 @@ constexpr std::int16_t kLastVersionByName = 12;
 constexpr std::int16_t kLastVersionOfPlainTransactions = 11;
 constexpr std::int16_t kFirstVersionWithZstd = 7;  // KIP-110
 
+/// The broker's state of the producer does not fit the batch, which is not stored.
+bool means_producer_lost(ErrorCode code) {
+  return code == ErrorCode::kOutOfOrderSequenceNumber || code == ErrorCode::kUnknownProducerId ||
+         code == ErrorCode::kInvalidProducerIdMapping;
+}
+
 bool means_leader_moved(ErrorCode code) {
   return code == ErrorCode::kNotLeaderOrFollower || code == ErrorCode::kLeaderNotAvailable ||
          code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kUnknownTopicId;
@@ -95,6 +101,7 @@ NativeProducer::NativeProducer(Options options, std::shared_ptr<std::atomic<bool
       transactions_(*session_, options_.transactional_id),
       wake_fd_(time_is_simulated() ? -1 : ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
   use_codec(options_.codec.value_or(Codec::kZstd));
+  session_->retry_passing_errors(options_.follows);
 }
 
 void NativeProducer::use_codec(Codec codec) {
@@ -420,6 +427,7 @@ bool NativeProducer::count_retries() {
 Result<void> NativeProducer::step() {
   if (in_flight_.empty()) session_->expire();
   TRY(prepare());
+  session_->note_producer_id();
   TRY_ASSIGN(const bool sent, send_request());
   CHECK(sent || !in_flight_.empty());
   return sent ? Result<void>() : receive();
@@ -435,8 +443,8 @@ Result<void> NativeProducer::prepare() {
     TRY_ASSIGN(const auto told, session_->call_any<kafka::InitProducerIdResponse>(request));
     const Permission write = on_topic("WRITE", ready_.front().partition->at.topic);
     // Before Kafka 2.8 it takes IDEMPOTENT_WRITE on the cluster instead.
-    TRY(check_code(told.error_code, "cannot get a producer id",
-                   {{ErrorCode::kClusterAuthorizationFailed, write.text}}));
+    TRY(session_->check(told.error_code, "cannot get a producer id",
+                        {{ErrorCode::kClusterAuthorizationFailed, write.text}}));
     producer_ = {told.producer_id, told.producer_epoch};
     return {};
   }
@@ -524,11 +532,12 @@ Result<void> NativeProducer::seal(Batch& batch) {
 void NativeProducer::number(Batch& batch) {
   Partition& p = *batch.partition;
   if (p.epoch < 0) {
+    p.producer_id = producer_.id;
     p.epoch = producer_.epoch;
     p.sequence = 0;
   }
-  batch.builder->set_producer(producer_.id, p.epoch, batch.sequence = p.sequence);
-  if (!batch.sealed.empty()) set_producer(batch.sealed, producer_.id, p.epoch, p.sequence);
+  batch.builder->set_producer(p.producer_id, p.epoch, batch.sequence = p.sequence);
+  if (!batch.sealed.empty()) set_producer(batch.sealed, p.producer_id, p.epoch, p.sequence);
   p.sequence = Producers::sequence_after(p.sequence, batch.records());
 }
 
@@ -572,10 +581,13 @@ Result<void> NativeProducer::receive() {
     if (batch.error == ErrorCode::kUnknownProducerId && !batch.repeated && options_.idempotent &&
         options_.transactional_id.empty())
       return restart_sequence(*batch.partition);
+    if (means_producer_lost(batch.error) && options_.renews_id && options_.idempotent &&
+        options_.transactional_id.empty())
+      return renew_id(batch);
     if (out || out.error().code == Errc::kUnreachable)
-      out = check_code(batch.error, name_of(batch.partition->at),
-                       {on_topic("WRITE", batch.partition->at.topic),
-                        on_transactional_id("WRITE", options_.transactional_id)});
+      out = session_->check(batch.error, name_of(batch.partition->at),
+                            {on_topic("WRITE", batch.partition->at.topic),
+                             on_transactional_id("WRITE", options_.transactional_id)});
   }
   TRY(out);
   in_flight_.pop_front();
@@ -632,7 +644,8 @@ void NativeProducer::halve(std::size_t index) {
       half = {whole.partition, std::make_unique<BatchBuilder>(), {}};
       if (options_.idempotent) {
         half.sequence = Producers::sequence_after(whole.sequence, i);
-        half.builder->set_producer(producer_.id, whole.partition->epoch, half.sequence);
+        half.builder->set_producer(whole.partition->producer_id, whole.partition->epoch,
+                                   half.sequence);
       }
     }
     half.marks.add(half.builder->count(), whole.marks.at(i));
@@ -668,6 +681,25 @@ Result<void> NativeProducer::restart_sequence(Partition& partition) {
     batch.repeated = false;
   }
   return fail(Errc::kUnreachable, name_of(partition.at) + ": the broker forgot the producer");
+}
+
+/// Numbers the partition's batches anew, under the id that prepare() gets next. The other
+/// partitions keep theirs, so that brokers still recognize their repeated batches.
+Result<void> NativeProducer::renew_id(const Batch& refused) {
+  Partition& partition = *refused.partition;
+  Error why = kafka::error_of(refused.error, name_of(partition.at));
+  if (std::exchange(partition.acknowledged_ms, std::nullopt) && options_.client.tell)
+    options_.client.tell(fmt::format(
+        "warning: {}; continuing as a new producer, but the broker may have lost records that it "
+        "had acknowledged{}",
+        why.message(), refused.repeated ? ", or store some twice" : ""));
+  take_back();
+  producer_ = {};
+  partition.epoch = -1;
+  for (Batch& batch : ready_)
+    if (batch.partition == &partition) batch.sequence = -1;
+  why.code = Errc::kUnreachable;
+  return fail(std::move(why));
 }
 
 void NativeProducer::acknowledge(Batch batch, Offset base, TimestampMs append_time) {

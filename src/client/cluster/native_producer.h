@@ -59,6 +59,9 @@ class NativeProducer {
     std::optional<std::int64_t> retries = {};
     std::int64_t retry_backoff_ms = 0;
     std::size_t requests_max = SIZE_MAX;  ///< in flight to one broker; never more than five
+    bool follows = false;                 ///< as for Session::retry_passing_errors()
+    /// Whether to go on under a new producer id, with a warning, if a broker has lost track of it.
+    bool renews_id = false;
   };
   class Topic;
 
@@ -127,7 +130,8 @@ class NativeProducer {
     Marks marks = {};     ///< of `open`
     bool listed = false;  ///< in `unflushed_`
     // The sender's.
-    bool blocked = false;     ///< by a refused record
+    bool blocked = false;  ///< by a refused record
+    std::int64_t producer_id = -1;
     std::int16_t epoch = -1;  ///< that `sequence` counts in
     std::int32_t sequence = 0;
     std::int32_t in_flight = 0;
@@ -185,6 +189,7 @@ class NativeProducer {
   void halve(std::size_t index);
   [[nodiscard]] Result<void> refuse(const Batch& batch, const Error& why);
   [[nodiscard]] Result<void> restart_sequence(Partition& partition);
+  [[nodiscard]] Result<void> renew_id(const Batch& refused);
   void acknowledge(Batch batch, Offset base, TimestampMs append_time);
   [[nodiscard]] Result<void> recover(Error why);
   [[nodiscard]] bool count_retries();

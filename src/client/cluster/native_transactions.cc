@@ -26,6 +26,12 @@ constexpr std::int64_t kVisiblePollMs = 2;
 
 }  // namespace
 
+Error refused_timeout(std::string_view subject) {
+  return kafka::error_of(ErrorCode::kInvalidTransactionTimeout, subject,
+                         "the transaction timeout exceeds the broker's transaction.max.timeout.ms; "
+                         "lower it with -X transaction.timeout.ms=N");
+}
+
 /// `check` gives the error code of a response, and the subject for its message.
 template <class Response, class Request>
 Result<Response> NativeTransactions::call(const Request& request, std::int16_t version_max,
@@ -38,9 +44,10 @@ Result<Response> NativeTransactions::call(const Request& request, std::int16_t v
       const auto [code, what] = check(response);
       if (code != ErrorCode::kConcurrentTransactions || waited > kTellAfterMs) {
         const std::string subject(what);  // a partition, if a topic is denied
-        TRY(check_code(code, subject,
-                       {on_transactional_id("WRITE", id_),
-                        on_topic("WRITE", subject.substr(0, subject.rfind('-')))}));
+        if (code == ErrorCode::kInvalidTransactionTimeout) return fail(refused_timeout(subject));
+        TRY(session_.check(code, subject,
+                           {on_transactional_id("WRITE", id_),
+                            on_topic("WRITE", subject.substr(0, subject.rfind('-')))}));
         return response;
       }
       const std::int64_t pause = std::clamp<std::int64_t>(waited / 2, 1, kMarkersPauseMaxMs);
@@ -65,6 +72,7 @@ Result<TxnProducer> NativeTransactions::init(std::int32_t timeout_ms,
     return std::pair(told.error_code, "cannot initialize transactions");
   };
   TRY_ASSIGN(const auto told, call<kafka::InitProducerIdResponse>(request, client::kNewest, check));
+  session_.note_producer_id();
   return TxnProducer{told.producer_id, told.producer_epoch};
 }
 

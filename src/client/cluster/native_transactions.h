@@ -15,6 +15,9 @@ namespace spool::remote {
 /// A broker aborts a transaction that stays open for longer.
 inline constexpr std::int32_t kTransactionTimeoutMs = 60'000;
 
+/// The error of either client for INVALID_TRANSACTION_TIMEOUT.
+[[nodiscard]] Error refused_timeout(std::string_view subject);
+
 /// For the session's thread.
 class NativeTransactions {
  public:

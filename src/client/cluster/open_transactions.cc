@@ -9,6 +9,7 @@
 #include "client/txn_calls.h"
 #include "kafka/messages/producers.h"
 #include "kafka/messages/txn_admin.h"
+#include "kafka/txn_record.h"
 
 namespace spool::remote {
 
@@ -97,8 +98,9 @@ Result<std::vector<OpenTransaction>> open_transactions(RawTopic& topic,
     return std::pair(a.at, a.first) < std::pair(b.at, b.first);
   });
   if (out.empty()) return out;
-  TRY(topic.session().ask_each(
-      [&](client::Connection& server) { return ask_coordinator(server, out); }));
+  TRY(topic.session().ask_coordinators(kafka::kTransactionTopic, [&](client::Connection& server) {
+    return ask_coordinator(server, out);
+  }));
   return out;
 }
 
@@ -115,7 +117,7 @@ Result<void> end_transaction(RawTopic& topic, const OpenTransaction& t) {
   }
   // Only its coordinator knows the id.
   bool ended = false;
-  TRY(topic.session().ask_each([&](client::Connection& server) -> Result<void> {
+  const auto fence = [&](client::Connection& server) -> Result<void> {
     if (ended) return {};
     kafka::DescribeTransactionsRequest request;
     request.transactional_ids.push_back(t.id);
@@ -128,7 +130,8 @@ Result<void> end_transaction(RawTopic& topic, const OpenTransaction& t) {
     auto fenced = client::fence_transaction(server, t.id);
     ended = fenced.has_value();
     return fenced;
-  }));
+  };
+  TRY(topic.session().ask_coordinators(kafka::kTransactionTopic, fence));
   if (ended) return {};
   return fail(Errc::kConflict,
               fmt::format("the coordinator of '{}' has just changed; try again", t.id));

@@ -50,4 +50,10 @@ class RawTopic {
   std::optional<Uuid> id_;
 };
 
+/// Whether the error of either client's DescribeConfigs means that a command has to do without the
+/// configs: the user lacks the right, or the cluster the API.
+[[nodiscard]] inline bool hides_configs(const Error& error) {
+  return error.code == Errc::kDenied || error.code == Errc::kUnsupported;
+}
+
 }  // namespace spool::remote

@@ -1,6 +1,7 @@
 #include "client/cluster/session.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -21,6 +22,7 @@ using kafka::ErrorCode;
 /// A broker that has just started may not know all topics yet.
 constexpr std::int64_t kGoneAfterMs = 3000;
 constexpr std::int64_t kWitnessMs = 2000;
+constexpr std::int64_t kPassingErrorMs = 3000;
 
 kafka::MetadataRequest metadata_request(const auto& names) {
   kafka::MetadataRequest request;
@@ -30,12 +32,39 @@ kafka::MetadataRequest metadata_request(const auto& names) {
   return request;
 }
 
+/// The brokers that may be coordinators.
+struct Coordinators {
+  std::set<std::int32_t> nodes;
+  /// Kafka has no coordinator before it has the topic, but other brokers may do without the topic.
+  bool topic_missing = false;
+};
+
+/// Metadata may list a broker that has just left, but not as a leader.
+Coordinators coordinators_in(const kafka::MetadataResponse& told) {
+  Coordinators listed;
+  for (const auto& broker : told.brokers)
+    listed.nodes.insert(broker.node_id);
+  Coordinators leaders;
+  for (const auto& topic : told.topics) {
+    listed.topic_missing = topic.error_code == ErrorCode::kUnknownTopicOrPartition;
+    for (const auto& p : topic.partitions)
+      leaders.nodes.insert(p.leader_id);
+  }
+  const bool led = !leaders.nodes.empty() && std::ranges::includes(listed.nodes, leaders.nodes);
+  return led ? leaders : listed;
+}
+
 }  // namespace
 
 bool is_passing(ErrorCode code) {
   if (code == ErrorCode::kCorruptMessage) return false;  // damage on the leader's disk
   return kafka::is_retriable(code) || code == ErrorCode::kUnknownTopicId ||
          code == ErrorCode::kInconsistentTopicId || code == ErrorCode::kConcurrentTransactions;
+}
+
+bool may_pass(ErrorCode code) {
+  return code == ErrorCode::kPolicyViolation ||  // Event Hubs, above a namespace's rate
+         code == ErrorCode::kUnknownServerError || code == ErrorCode::kCorruptMessage;
 }
 
 Result<void> check_code(ErrorCode code, const std::string& subject, const Permissions& needs) {
@@ -114,8 +143,11 @@ Result<client::Connection*> Session::any_server() {
 Result<bool> Session::supports(kafka::ApiKey key) {
   for (const auto& [id, broker] : brokers_)
     if (broker.connection) return broker.connection->version_of(key) >= 0;
-  if (!bootstrap_) TRY(retry([&] { return any_server(); }));
-  return bootstrap_->version_of(key) >= 0;
+  for (;;) {  // not by retry(), for which a new connection would end the caller's outage
+    const auto server = any_server();
+    if (server) return (*server)->version_of(key) >= 0;
+    TRY(recover(server.error()));
+  }
 }
 
 void Session::drop(const client::Connection* connection) {
@@ -270,37 +302,77 @@ Result<client::Connection*> Session::leader(const TopicPartition& at) {
   return broker(node);
 }
 
+Result<void> Session::require_transactions() {
+  using enum kafka::ApiKey;
+  for (const kafka::ApiKey key : {kInitProducerId, kAddPartitionsToTxn, kEndTxn}) {
+    TRY_ASSIGN(const bool offered, supports(key));
+    if (!offered)
+      return fail(Errc::kUnsupported,
+                  fmt::format("the cluster has no transactions: it does not support {}",
+                              kafka::api_of(key).name));
+  }
+  return {};
+}
+
 Result<client::Connection*> Session::coordinator(const std::string& transactional_id) {
   if (coordinator_) return broker(*coordinator_);
+  TRY(require_transactions());
   kafka::FindCoordinatorRequest find;
   find.key = transactional_id;
   find.key_type = kafka::kTransactionKey;
   find.coordinator_keys.push_back(transactional_id);
   TRY_ASSIGN(const auto found, call_any<kafka::FindCoordinatorResponse>(find));
   const auto open = [&](const auto& node) -> Result<client::Connection*> {
-    TRY(check_code(node.error_code, "cannot initialize transactions",
-                   {on_transactional_id("WRITE", transactional_id)}));
+    TRY(check(node.error_code, "cannot initialize transactions",
+              {on_transactional_id("WRITE", transactional_id)}));
     add_node(node.node_id, node.host, node.port);
     return broker(coordinator_.emplace(node.node_id));
   };
   return found.coordinators.empty() ? open(found) : open(found.coordinators.front());
 }
 
-Result<void> Session::ask_each(const std::function<Result<void>(client::Connection&)>& ask) {
-  for (auto& entry : brokers_)
-    TRY(with_retries(options_, [&]() -> Result<void> {
-      const auto connection = broker(entry.first);
-      if (!connection && connection.error().code == Errc::kUnreachable) {
-        TRY_ASSIGN(const auto told, ask_metadata({}));
-        const auto is_it = [&](const auto& b) { return b.node_id == entry.first; };
-        if (std::ranges::none_of(told.brokers, is_it)) return {};
+Result<void> Session::ask_coordinators(
+    std::string_view state_topic, const std::function<Result<void>(client::Connection&)>& ask) {
+  const auto ask_all = [&]() -> Result<void> {
+    TRY_ASSIGN(const auto told, ask_metadata({std::string(state_topic)}));
+    const Coordinators coordinators = coordinators_in(told);
+    std::vector<Error> unreached;
+    for (const std::int32_t node : coordinators.nodes) {
+      const auto connection = broker(node);
+      if (connection) {
+        TRY(ask(**connection));
+      } else if (coordinators.topic_missing && connection.error().code == Errc::kUnreachable) {
+        unreached.push_back(connection.error());
+      } else {
+        return fail(connection.error());
       }
-      if (!connection) return fail(connection.error());
-      auto done = ask(**connection);
-      if (!done) entry.second.connection.reset();
-      return done;
-    }));
-  return {};
+    }
+    if (!unreached.empty() && unreached.size() == coordinators.nodes.size())
+      return fail(unreached.front());
+    for (const Error& error : unreached)
+      if (options_.tell) options_.tell("warning: one broker was not asked: " + error.message());
+    return {};
+  };
+  return with_retries(options_, [&] {
+    auto done = ask_all();
+    if (!done) disconnect();
+    return done;
+  });
+}
+
+void Session::retry_passing_errors(bool follows) {
+  error_patience_ms_ = follows ? INT64_MAX : kPassingErrorMs;
+}
+
+Result<void> Session::check(ErrorCode code, const std::string& subject,
+                            const Permissions& needs) const {
+  auto checked = check_code(code, subject, needs);
+  const std::int64_t lasted_ms = trouble_since_ms_ < 0 ? 0 : steady_ms() - trouble_since_ms_;
+  const bool refused =
+      code == ErrorCode::kPolicyViolation && !has_producer_id_ && lasted_ms >= kPassingErrorMs;
+  if (may_pass(code) && lasted_ms < error_patience_ms_ && !refused)
+    checked.error().code = Errc::kUnreachable;
+  return checked;
 }
 
 void Session::disconnect() {

@@ -1,6 +1,6 @@
 #pragma once
-/// The native client's view of a cluster: its brokers, the leaders of some topics, and one
-/// connection to each broker that was needed.
+/// The native client's view of a cluster: its APIs, its brokers, the partitions and leaders of some
+/// topics, and one connection to each broker that was needed.
 ///
 /// A broker that goes away, or no longer leads a partition, is no failure: the session drops all
 /// its connections and asks again, until its patience ends or the caller gives up. While a broker
@@ -83,6 +83,9 @@ class Session {
   [[nodiscard]] Result<client::Connection*> leader(const TopicPartition& at);
   /// For requests that would hold up the others. No response may be due from that broker.
   [[nodiscard]] Result<std::unique_ptr<client::Connection>> take_connection(std::int32_t node);
+  /// Errc::kUnsupported unless the cluster offers the APIs of transactions. Some that do not close
+  /// the connection when they are asked for a coordinator.
+  [[nodiscard]] Result<void> require_transactions();
   /// No response may be due from any broker. Every call names the same id.
   [[nodiscard]] Result<client::Connection*> coordinator(const std::string& transactional_id);
   template <class Response, class Request>
@@ -92,8 +95,19 @@ class Session {
     if (!response) drop(server);
     return response;
   }
-  /// Asks every broker that the cluster still lists. The first permanent error ends it.
-  [[nodiscard]] Result<void> ask_each(const std::function<Result<void>(client::Connection&)>& ask);
+  /// Asks every broker that may coordinate the groups or transactions of this internal topic. After
+  /// a passing failure it starts over, because a coordinator may have moved.
+  [[nodiscard]] Result<void> ask_coordinators(
+      std::string_view state_topic, const std::function<Result<void>(client::Connection&)>& ask);
+
+  /// From now on, check() takes a code that may_pass() for an outage: for a few seconds, or for a
+  /// command that `follows` its input, for as long as the session retries any outage.
+  void retry_passing_errors(bool follows);
+  /// Until a producer has its id, POLICY_VIOLATION may be a refusal of this user.
+  void note_producer_id() { has_producer_id_ = true; }
+  /// check_code() for the response to a request that is safe to repeat.
+  [[nodiscard]] Result<void> check(kafka::ErrorCode code, const std::string& subject,
+                                   const Permissions& needs = {}) const;
 
   /// Calls `request` until it gives something other than Errc::kUnreachable, or patience ends.
   template <class Request>
@@ -146,17 +160,22 @@ class Session {
   std::optional<std::int32_t> coordinator_;
   std::map<std::int32_t, Broker> brokers_;
   std::map<std::string, Topic> topics_;
+  std::int64_t error_patience_ms_ = 0;
   std::int64_t trouble_since_ms_ = -1;
   std::int64_t alive_ms_ = steady_ms();
   std::int64_t metadata_ms_ = alive_ms_;
   std::atomic<std::int64_t> throttled_until_ms_ = 0;
   Backoff pauses_{20, 500};
   bool told_ = false;
+  bool has_producer_id_ = false;
   const std::unique_ptr<FetchGroup> fetches_;
 };
 
 /// Whether another try is due, perhaps at another broker.
 [[nodiscard]] bool is_passing(kafka::ErrorCode code);
+/// Whether brokers answer a write with this code both for lasting faults and for overload or
+/// passing trouble.
+[[nodiscard]] bool may_pass(kafka::ErrorCode code);
 /// Success for kNone, and Errc::kUnreachable for a code that is_passing(). A denial names which of
 /// `needs` is missing.
 [[nodiscard]] Result<void> check_code(kafka::ErrorCode code, const std::string& subject,
