@@ -155,6 +155,7 @@ ProduceLoop::Flow ProduceLoop::pace() {
     (void)input_.wait(wait, false);
   }
   now_ = clock_.now();
+  producer_.follow_partitions();
   return Flow::kOn;
 }
 
@@ -312,6 +313,7 @@ bool ProduceLoop::feed() {
 /// readable.
 Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool eof, Taken& taken) {
   now_ = clock_.now();
+  producer_.follow_partitions();
   if (options_.piped && !skips_) return take_piped(text, eof, taken);
   if (at_plain_lines() && take_plain_lines(text, taken) == Flow::kStop) return Flow::kStop;
   if (taken.partial) return Flow::kOn;
@@ -339,6 +341,8 @@ Result<ProduceLoop::Flow> ProduceLoop::take_buffer(std::size_t bytes, bool eof) 
 }
 
 Result<bool> ProduceLoop::take(std::string_view text, bool eof, Taken& taken) {
+  // A delivery and a run of --pipe have no checkpoint within them, nor has skipped text.
+  if (!options_.deliveries && !options_.piped && !skips_ && stops_for_partitions()) return false;
   const auto flow = take_records(text, eof, taken);
   if (framer_.take_risky_guess()) cast_doubt(Doubt::kGuessedForm);
   taken.doubt = std::exchange(doubt_, Doubt::kNone);

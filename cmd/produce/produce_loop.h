@@ -131,7 +131,14 @@ class ProduceLoop final : private TextTaker {
   void inspect(const std::string& path, std::string_view start) override;
   Result<bool> take(std::string_view text, bool eof, Taken& taken) override;
   bool pause(std::int64_t until_ms, int fd) override {
-    return wait_for_input(until_ms, fd) == Flow::kOn;
+    return !run_.restarts.wanted() && wait_for_input(until_ms, fd) == Flow::kOn &&
+           !(options_.follow && stops_for_partitions());
+  }
+  /// Whether this attempt ends here, at a checkpoint, so that the next one uses added partitions.
+  [[nodiscard]] bool stops_for_partitions() {
+    if (run_.failure || !producer_.must_reopen()) return false;
+    run_.restarts.again();
+    return true;
   }
   void show_progress(std::int64_t done, std::int64_t total) override {
     progress_.update(done, taken_, {done, total});

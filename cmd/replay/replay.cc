@@ -78,6 +78,7 @@ void Replayer::show_progress() {
 /// What is to be done from time to time.
 Result<void> Replayer::look_after(std::int64_t now, bool caught_up) {
   looks_ %= kRecordsPerLook;
+  partitions_due_ = target_ != nullptr;
   if (target_ == nullptr) output_.note_records(account().totals().written);
   show_progress();
   TRY(poll_program());
@@ -282,6 +283,23 @@ Result<PartitionReader*> Replayer::next_in_order() {
   return nullptr;
 }
 
+/// Between two records: whether this attempt ends, so that the next one uses partitions that the
+/// target has gained. Without a resume file, this one uses them.
+bool Replayer::stops_for_partitions() {
+  if (file_ == nullptr) {
+    target_->follow_partitions();
+    for (auto& [name, rule] : rules_)
+      if (const auto& now = target_->topics().at(name)->info().partitions;
+          !rule.keep && now.size() > rule.partitions.size())
+        rule.partitions = now;
+    return false;
+  }
+  // Without -f, the command of --pipe has one run for all records.
+  if ((options_.read.group.pipe && !options_.read.follow) || !target_->must_reopen()) return false;
+  ends_.outdated = true;
+  return true;
+}
+
 Result<void> Replayer::replay() {
   std::vector<PartitionReader*> readers;
   for (ReplaySource& s : sources_)
@@ -296,6 +314,7 @@ Result<void> Replayer::replay() {
   }
   while (!full()) {
     if (pending_signal() != 0) return {};
+    if (std::exchange(partitions_due_, false) && stops_for_partitions()) return {};
     TRY_ASSIGN(PartitionReader* const reader, follow   ? next_in_turn()
                                               : merged ? merge.next()
                                                        : next_in_order());

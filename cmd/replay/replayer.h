@@ -169,6 +169,7 @@ class Replayer {
   void note_ranges();
   [[nodiscard]] Result<void> move_groups();
   [[nodiscard]] Result<void> announce_pace();
+  [[nodiscard]] bool stops_for_partitions();
   [[nodiscard]] Result<void> replay();
   [[nodiscard]] Result<void> copy();
   [[nodiscard]] Result<void> copy_rounds();
@@ -251,8 +252,9 @@ class Replayer {
   std::int64_t looks_ = 0;
   bool changed_ = false;  ///< since the last sync
   Phase phase_ = Phase::kOpening;
-  bool stored_some_ = false;  ///< since the last round
-  bool unsettled_ = false;    ///< the last checkpoint may still be under way
+  bool partitions_due_ = false;  ///< stops_for_partitions() is to be asked before the next record
+  bool stored_some_ = false;     ///< since the last round
+  bool unsettled_ = false;       ///< the last checkpoint may still be under way
 };
 
 }  // namespace spool

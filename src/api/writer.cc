@@ -94,15 +94,14 @@ Result<void> Writer::append(const char* topic, std::int32_t partition, const spo
     Store& store = *backend_->store();
     if (topic_->sent() == 0) warn_once_of_no_age_limit(store, topic_->info(), store.env().notice);
   }
+  producer_->follow_partitions();
   const auto named =
       partition == SPOOL_ANY_PARTITION ? std::nullopt : std::optional(PartitionId(partition));
   const auto chosen = topic_->assign(converted, named, {});
   if (!chosen) {
     if (chosen.error().code != Errc::kInvalid || (!converted.key && topic_->needs_key()))
       return fail(chosen.error());
-    return fail(Errc::kNotFound,
-                fmt::format("topic '{}' had no partition {} when this writer first used it", topic,
-                            partition));
+    return fail(Errc::kNotFound, fmt::format("topic '{}' has no partition {}", topic, partition));
   }
   if (!topic_->send(*chosen, converted)) return fail_for_good();
   ++appended_;

@@ -14,6 +14,15 @@
 namespace spool {
 namespace {
 
+/// However slow the looks for added partitions are, they take at most a tenth of the time.
+constexpr std::int64_t kTimePerLook = 10;
+
+/// Whether `now` is the same topic, with further partitions after those that are `known`.
+bool has_grown(const TopicInfo& known, const TopicInfo& now) {
+  return now.id == known.id && now.partitions.size() > known.partitions.size() &&
+         std::equal(known.partitions.begin(), known.partitions.end(), now.partitions.begin());
+}
+
 Result<void> check_partition(const TopicInfo& topic, PartitionId partition, Errc code,
                              std::string_view hint) {
   if (std::binary_search(topic.partitions.begin(), topic.partitions.end(), partition)) return {};
@@ -136,7 +145,77 @@ Result<TopicProducer*> Producer::open_topic(const TopicInfo& info) {
   if (options_.partition) TRY(check_partition(info, *options_.partition, Errc::kNotFound, {}));
   if (resume_) TRY(resume_->check_target(info.name, &info));
   TRY_ASSIGN(TopicProducer* const topic, add_topic(info));
+  if (topics_.empty() && !options_.partition) next_look_ms_ = steady_ms() + metadata_age_ms();
   return topics_[info.name] = topic;
+}
+
+std::vector<std::string> Producer::topics_to_check() {
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : topics_)
+    names.push_back(name);
+  return names;
+}
+
+/// The topics that have gained partitions, as they are now. Sending reports a topic that was
+/// deleted or cannot be reached.
+std::map<TopicProducer*, TopicInfo> Producer::look_for_partitions() {
+  const std::int64_t began = steady_ms();
+  std::map<TopicProducer*, TopicInfo> grown;
+  for (const std::string& name : topics_to_check()) {
+    TopicProducer* const topic = topics_.at(name);
+    auto now = find_topic(name);
+    if (!now || !has_grown(topic->info(), *now)) continue;
+    if (const auto added = add_partitions(*topic, *now); added) {
+      grown.emplace(topic, std::move(*now));
+    } else if (options_.notice) {
+      options_.notice(fmt::format("warning: the added partitions of topic '{}' are not used: {}",
+                                  name, added.error().message()));
+    }
+  }
+  next_look_ms_ = began + std::max(metadata_age_ms(), kTimePerLook * (steady_ms() - began));
+  return grown;
+}
+
+void Producer::tell_of_partitions(const TopicInfo& topic) const {
+  if (options_.notice)
+    options_.notice(
+        fmt::format("topic '{}' now has {} partitions", topic.name, topic.partitions.size()));
+}
+
+void Producer::follow_partitions() {
+  if (resume_ || steady_ms() < next_look_ms_) return;
+  for (auto& [topic, now] : look_for_partitions()) {
+    tell_of_partitions(now);
+    topic->info_.partitions = std::move(now.partitions);
+    topic->info_.replicas = std::move(now.replicas);
+    topic->reseed(std::random_device()(), topic->partition_count());
+  }
+}
+
+/// Whether an interrupted run has stored records that this one has yet to send and compare.
+bool Producer::has_unpassed_records() const {
+  for (std::int32_t source = 0; source < std::ssize(resume_->next.sources); ++source)
+    for (const auto& [name, topic] : topics_)
+      if (topic->stored_ahead(source, std::nullopt) >= resume_->source(source).next) return true;
+  return false;
+}
+
+bool Producer::must_reopen() {
+  if (must_reopen_ || !resume_ || steady_ms() < next_look_ms_) return must_reopen_;
+  const auto grown = look_for_partitions();
+  for (const auto& [name, topic] : topics_) {
+    const TopicInfo& now = grown.contains(topic) ? grown.at(topic) : topic->info();
+    const auto count = static_cast<std::int32_t>(now.partitions.size());
+    // An interrupted run may have chosen from fewer partitions than this one found at its start.
+    ResumePoint::Target& saved = resume_->next.targets.at(name);
+    const bool saved_fewer = !saved.keep && saved.partitions != 0 && saved.partitions < count;
+    if (!grown.contains(topic) && !saved_fewer) continue;
+    if (has_unpassed_records()) return false;
+    if (saved_fewer) saved.partitions = count;
+    tell_of_partitions(now);
+    must_reopen_ = true;
+  }
+  return must_reopen_;
 }
 
 Result<void> Producer::checkpoint(Save save) {

@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "backend/backend.h"
 #include "backend/downstream.h"
@@ -84,7 +85,9 @@ struct ProducerOptions {
   /// flush() does not wait, and checkpoint() makes them durable even without `resume`.
   enum class Copy : std::uint8_t { kNothing, kRecords, kBatches };
   Copy copy = Copy::kNothing;
-  bool outlasts_outages = false;  ///< without `resume`: a record is retried for ever
+  /// The command follows its input, so it also retries errors that may be lasting ones. Without
+  /// `resume`, a record is retried for ever.
+  bool outlasts_outages = false;
 
   std::optional<Codec> codec;
   std::optional<int> level;
@@ -213,10 +216,12 @@ class TopicProducer {
   [[nodiscard]] virtual std::int64_t acknowledged() = 0;
 
  protected:
-  const TopicInfo info_;
+  TopicInfo info_;  ///< only Producer::follow_partitions() changes it
   const ProducerOptions& options_;
 
  private:
+  friend class Producer;
+
   [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
   [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;
   [[nodiscard]] virtual std::optional<BatchBuilder::Taken> write_delimited(
@@ -250,6 +255,15 @@ class Producer : public Downstream {
   [[nodiscard]] virtual Result<TopicInfo> find_topic(const std::string& name) = 0;
   /// With a resume file, Errc::kConflict if the topic is not as the file knows it.
   [[nodiscard]] Result<TopicProducer*> open_topic(const TopicInfo& topic);
+
+  // A topic may gain partitions while it is open. These two look for them if the last look is older
+  // than metadata_age_ms(), and otherwise only read the clock. A failed look is repeated later.
+  /// Without a resume file: the following records are spread over the added partitions too.
+  void follow_partitions();
+  /// With a resume file, a rerun must choose the same partitions for whatever follows a checkpoint.
+  /// So if this is true, the caller must send nothing more, save a last checkpoint, and open
+  /// another Producer, which uses the added partitions.
+  [[nodiscard]] bool must_reopen();
 
   [[nodiscard]] bool is_transactional() const { return options_.transactional; }
   ResumeFile* resume_file() const override { return resume_.get(); }
@@ -286,6 +300,9 @@ class Producer : public Downstream {
   [[nodiscard]] virtual Result<void> close() = 0;
 
  protected:
+  /// The open topics, less those that something cheaper than find_topic() shows to be unchanged.
+  [[nodiscard]] virtual std::vector<std::string> topics_to_check();
+
   const ProducerOptions options_;
   std::unique_ptr<ResumeFile> resume_;
 
@@ -294,8 +311,17 @@ class Producer : public Downstream {
   [[nodiscard]] virtual Result<TopicInfo> create_topic(const std::string& name,
                                                        const TopicSpec& spec) = 0;
   [[nodiscard]] virtual Result<TopicProducer*> add_topic(const TopicInfo& topic) = 0;
+  /// For how long the partitions of a topic are taken as known.
+  [[nodiscard]] virtual std::int64_t metadata_age_ms() const = 0;
+  /// Prepares for records to the partitions that `topic` has `now`.
+  [[nodiscard]] virtual Result<void> add_partitions(TopicProducer& topic, const TopicInfo& now) = 0;
+  [[nodiscard]] std::map<TopicProducer*, TopicInfo> look_for_partitions();
+  [[nodiscard]] bool has_unpassed_records() const;
+  void tell_of_partitions(const TopicInfo& topic) const;
 
   std::map<std::string, TopicProducer*, std::less<>> topics_;
+  std::int64_t next_look_ms_ = INT64_MAX;
+  bool must_reopen_ = false;
 };
 
 /// The error for a record without a key on a compacted topic.

@@ -275,6 +275,8 @@ PartitionRule ResumeFile::pin_rule(const std::string& name, PartitionRule wanted
   const auto count = static_cast<std::int32_t>(wanted.partitions.size());
   if (target.partitions == 0) target = {target.id, wanted.keep, count};
   wanted.keep = target.keep;
+  // The broker that was asked may not know yet of partitions that were just added.
+  if (!target.keep && is_for_cluster()) target.partitions = std::min(target.partitions, count);
   if (target.partitions == count) return wanted;
   wanted.partitions.clear();
   for (std::int32_t p = 0; p < target.partitions; ++p)

@@ -88,6 +88,7 @@ Result<bool> GroupTransaction::settle() {
 }
 
 ResultRoute GroupTransaction::route_of(TopicProducer& topic, int id) {
+  producer_->follow_partitions();
   const ConsumedPartition* const p = subscription_.find(id);
   const bool alike = p != nullptr && p->topic_partitions == topic.partition_count();
   return {&topic, alike ? ResultRoute::Copies::kKeepPartition : ResultRoute::Copies::kAreHashed};

@@ -27,7 +27,7 @@ ResultKinship kinship_of(const std::optional<std::string_view>& key,
 }  // namespace
 
 Result<void> ResultRecords::open() {
-  route_.first = -1;
+  forget_route();
   if (!rules_.options.to) return {};
   framing_ = rules_.framing;
   if (output_.record_bytes_max() < framing_.record_bytes_max) {

@@ -32,6 +32,8 @@ class ResultRecords {
 
   /// After each ProgramOutput::settle().
   [[nodiscard]] Result<void> open();
+  /// After each commit, because a topic may gain partitions.
+  void forget_route() { route_.first = -1; }
   /// Splits the program's output. Only if results are stored.
   [[nodiscard]] Result<Framer> framer() const { return Framer::make(framing_); }
 

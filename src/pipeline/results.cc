@@ -158,6 +158,7 @@ void Results::clear() {
 
 void Results::committed() {
   output_.release(staged_);
+  records.forget_route();
   for (const auto& [id, next] : staged_)
     refusals_.erase(refusals_.lower_bound({staged_names_.at(id), Offset(0)}),
                     refusals_.lower_bound({staged_names_.at(id), next}));

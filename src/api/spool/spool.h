@@ -152,8 +152,8 @@ int spool_writer_open(spool_dir* dir, const char* const* settings, spool_writer*
  * Records of one partition are stored in the order of the calls. SPOOL_ANY_PARTITION hashes the key
  * as Kafka's Java client does. A record may have up to 250 MiB.
  *
- * A writer knows a topic as it was when the writer first used it. Open another writer after adding
- * partitions, or after deleting the topic and creating it again.
+ * A writer uses added partitions within a second. Otherwise it knows a topic as it was when the
+ * writer first used it: open another writer after deleting the topic and creating it again.
  *
  * A rejected record or a missing topic leaves the writer usable. After a failure to store, this and
  * all later calls on the writer fail, and a leading part of each partition's unflushed records may

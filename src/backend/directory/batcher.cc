@@ -57,20 +57,17 @@ class Batcher::Topic {
                  static_cast<std::size_t>(std::max(segment_bytes_of(info), kSegmentMin)));
     batch_limit = std::min(most, 2 * wanted_batch_bytes);
     batch_bytes = std::min(wanted_batch_bytes, most / 2 + 1);
-    lanes.resize(info.partitions.size());
-    for (std::size_t i = 0; i < lanes.size(); ++i) {
-      lanes[i].topic = this;
-      lanes[i].partition = info.partitions[i];
-    }
+    add_lanes(info.partitions);
   }
-  /// `id` is one of info.partitions, which may have gaps in a foreign directory.
+  void add_lanes(std::span<const PartitionId> all) {
+    for (const PartitionId id : all.subspan(lanes.size()))
+      lanes.push_back({this, id, nullptr, false, {}, std::nullopt});
+  }
+  /// The partitions may have gaps in a foreign directory.
   [[nodiscard]] Lane& lane(PartitionId id) {
-    auto i = static_cast<std::size_t>(id.value());
-    if (i >= lanes.size() || info.partitions[i] != id) [[unlikely]]
-      i = static_cast<std::size_t>(
-          std::lower_bound(info.partitions.begin(), info.partitions.end(), id) -
-          info.partitions.begin());
-    return lanes[i];
+    const auto i = static_cast<std::size_t>(id.value());
+    if (i < lanes.size() && lanes[i].partition == id) return lanes[i];
+    return *std::ranges::lower_bound(lanes, id, {}, &Lane::partition);
   }
   /// The longest piece that a batch takes beside others.
   [[nodiscard]] std::size_t piece_limit() const {
@@ -83,7 +80,7 @@ class Batcher::Topic {
   const TopicOptions options;
   std::size_t batch_bytes = 0;  ///< a batch is sent when it has so many
   std::size_t batch_limit = 0;  ///< and takes no record that brings it above this
-  std::vector<Lane> lanes;      ///< as info.partitions; never resized, others point to them
+  std::deque<Lane> lanes;       ///< by partition; others point to them
   std::int64_t added = 0;
   std::int64_t acknowledged = 0;  ///< guarded by mutex_
 };
@@ -142,6 +139,10 @@ void Batcher::shut_down() {
 Batcher::Topic& Batcher::add_topic(TopicInfo info, TopicOptions options) {
   return *topics_.emplace_back(
       std::make_unique<Topic>(std::move(info), std::move(options), options_.batch_bytes));
+}
+
+void Batcher::add_partitions(Topic& topic, std::span<const PartitionId> all) {
+  topic.add_lanes(all);
 }
 
 std::int64_t Batcher::added(const Topic& topic) {

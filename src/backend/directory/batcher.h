@@ -58,6 +58,8 @@ class Batcher {
   Batcher& operator=(const Batcher&) = delete;
 
   [[nodiscard]] Topic& add_topic(TopicInfo info, TopicOptions options);
+  /// `all` begins with the partitions that the topic has already.
+  static void add_partitions(Topic& topic, std::span<const PartitionId> all);
 
   /// Begins to open the partition, so that what is wrong with it is found before there is anything
   /// to store in it.

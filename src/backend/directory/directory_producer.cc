@@ -45,6 +45,7 @@ class DirectoryTopicProducer final : public TopicProducer {
     run(first, second);
     batcher_.end_alone();
   }
+  void add_partitions(const TopicInfo& now) { Batcher::add_partitions(batches_, now.partitions); }
   std::int64_t sent() override { return Batcher::added(batches_); }
   std::int64_t acknowledged() override { return batcher_.acknowledged(batches_); }
 
@@ -144,6 +145,14 @@ class DirectoryProducer final : public Producer {
     if (!options_.commits_offsets && (options_.partition || topic.partitions.size() == 1))
       batcher_.open(batches, options_.partition.value_or(topic.partitions.front()));
     return &open_.emplace_back(topic, options_, batcher_, batches);
+  }
+
+  std::int64_t metadata_age_ms() const override { return kDirectoryMetadataAgeMs; }
+
+  Result<void> add_partitions(TopicProducer& topic, const TopicInfo& now) override {
+    TRY(check_leads_all(store_, now));
+    static_cast<DirectoryTopicProducer&>(topic).add_partitions(now);
+    return {};
   }
 
   Store& store_;

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "backend/directory/batcher.h"
+#include "backend/directory/node_view.h"
 #include "backend/directory/server_options.h"
 #include "backend/directory/topic_changes.h"
 #include "backend/user_file.h"
@@ -34,6 +35,14 @@ constexpr std::int64_t kReplayUnsyncedMax = std::int64_t{64} << 20;
 Result<TopicInfo> create_target(Store& store, const std::string& name, TopicSpec spec) {
   if (!spec.config.is_set("retention.ms")) TRY(spec.config.set("retention.ms", "-1"));
   return client::TopicChanges(store, server_options()).create(name, spec.partitions, spec.config);
+}
+
+Result<void> check_leads_all(Store& store, const TopicInfo& topic) {
+  const auto node = view_node(store.env().fs, store.root(), {.written = {topic.name}});
+  if (!node || node->obstacle.empty()) return {};
+  return fail(Errc::kConflict,
+              fmt::format("this command writes only through the node of '{}', and {}; restart it",
+                          store.root(), node->obstacle));
 }
 
 class ReplayWriter::Topic final : public TopicProducer {

@@ -28,6 +28,11 @@ namespace spool {
 [[nodiscard]] Result<TopicInfo> create_target(Store& store, const std::string& name,
                                               TopicSpec spec);
 
+/// A look at a directory's topic costs a stat() of the catalogue.
+inline constexpr std::int64_t kDirectoryMetadataAgeMs = 1000;
+/// Errc::kConflict if a cluster node runs on the directory, and does not lead all partitions.
+[[nodiscard]] Result<void> check_leads_all(Store& store, const TopicInfo& topic);
+
 /// For one thread.
 class ReplayWriter final : public Producer {
  public:
@@ -79,6 +84,10 @@ class ReplayWriter final : public Producer {
     return create_target(store_, name, spec);
   }
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override;
+  std::int64_t metadata_age_ms() const override { return kDirectoryMetadataAgeMs; }
+  Result<void> add_partitions(TopicProducer& /*topic*/, const TopicInfo& now) override {
+    return check_leads_all(store_, now);
+  }
   /// Keeps the first error.
   bool note(const Result<void>& done);
   [[nodiscard]] Result<Slot*> slot_for(Topic& topic, PartitionId partition, RecordOrigin origin,

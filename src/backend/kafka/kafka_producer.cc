@@ -22,6 +22,8 @@ namespace {
 constexpr std::int64_t kTopicPropagationMs = 10'000;
 /// A broker that has just started may not know a topic that a resume file knows.
 constexpr std::int64_t kKnownTopicMs = 3000;
+/// A tenth of Kafka's default: until each producer has noticed, a key goes to two partitions.
+constexpr std::int64_t kMetadataAgeMs = 30'000;
 /// The open batches of a transaction's partitions share kHeldOpenBytes, within these limits.
 constexpr std::size_t kHeldBatchBytes = std::size_t{256} << 10;
 constexpr std::size_t kHeldBatchBytesMin = std::size_t{8} << 10;
@@ -37,6 +39,7 @@ class KafkaProducer::Topic final : public TopicProducer {
       checksums_.resize(static_cast<std::size_t>(info.partitions.back().value()) + 1);
   }
 
+  Sender::Topic& out() { return out_; }
   std::uint64_t& checksum(PartitionId partition) {
     return checksums_[static_cast<std::size_t>(partition.value())];
   }
@@ -231,7 +234,7 @@ Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
   if (configs) {
     for (const auto& [key, value] : *configs)
       topic.config.keep(key, value);
-  } else if (configs.error().code != Errc::kDenied &&
+  } else if (!remote::hides_configs(configs.error()) &&
              !(configs.error().code == Errc::kNotFound && created_.contains(name))) {
     return fail(configs.error());
   }
@@ -265,6 +268,34 @@ std::uint64_t KafkaProducer::last_checksum(const TopicPartition& at) const {
 Result<TopicProducer*> KafkaProducer::add_topic(const TopicInfo& topic) {
   TRY_ASSIGN(Sender::Topic* const out, sender_->add_topic(topic, propagation_ms(topic.name)));
   return open_.emplace_back(std::make_unique<Topic>(*this, topic, *out)).get();
+}
+
+std::int64_t KafkaProducer::metadata_age_ms() const {
+  return remote::number_property(backend_.options().settings, "metadata.max.age.ms")
+      .value_or(kMetadataAgeMs);
+}
+
+/// One request, which neither waits for the sender nor outlasts an outage.
+std::vector<std::string> KafkaProducer::topics_to_check() {
+  std::vector<std::string> all = Producer::topics_to_check();
+  const remote::ClientOptions& client = backend_.options();
+  if (!watch_ && backend_.capabilities().native())
+    watch_ = remote::Session::create(client, client.reach_ms).value_or(nullptr);
+  if (!watch_) return all;
+  auto told = watch_->ask_metadata(all);
+  // Brokers close idle connections.
+  if (!told && told.error().cause == Cause::kDisconnected) told = watch_->ask_metadata(all);
+  if (!told) return {};
+  std::vector<std::string> grown;
+  for (const auto& topic : told->topics)
+    if (const auto open = topics().find(topic.name.value_or(""));
+        open != topics().end() && topic.partitions.size() > open->second->partition_count())
+      grown.push_back(open->first);
+  return grown;
+}
+
+Result<void> KafkaProducer::add_partitions(TopicProducer& topic, const TopicInfo& now) {
+  return resume_ ? Result<void>() : static_cast<Topic&>(topic).out().add_partitions(now);
 }
 
 std::optional<RecordOrigin> KafkaProducer::refused() {

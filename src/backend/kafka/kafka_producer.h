@@ -31,7 +31,7 @@ class KafkaProducer : public Producer {
   Result<void> abort_transaction() override;
   Result<void> close() override;
 
-  /// Without the right to describe configs, the topic has Kafka's defaults.
+  /// If its configs cannot be described, the topic has Kafka's defaults.
   Result<TopicInfo> find_topic(const std::string& name) override;
   /// Opens the sender.
   [[nodiscard]] virtual Result<void> open();
@@ -64,6 +64,9 @@ class KafkaProducer : public Producer {
   };
 
   Result<TopicInfo> create_topic(const std::string& name, const TopicSpec& spec) override;
+  std::int64_t metadata_age_ms() const override;
+  std::vector<std::string> topics_to_check() override;
+  Result<void> add_partitions(TopicProducer& topic, const TopicInfo& now) override;
   [[nodiscard]] std::int64_t propagation_ms(const std::string& topic) const;
   [[nodiscard]] std::size_t held_batch_bytes() const;
   [[nodiscard]] Result<void> seal(std::size_t index);
@@ -73,6 +76,7 @@ class KafkaProducer : public Producer {
 
   std::vector<std::unique_ptr<Topic>> open_;
   std::set<std::string> created_;
+  std::shared_ptr<remote::Session> watch_;  ///< asks for metadata while the sender is busy
   client::HeldBatches held_;
   std::deque<HeldPartition> held_partitions_;
   std::string_view doubt_;

@@ -147,6 +147,16 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
   }
 
   bool expect(std::size_t record_bytes) override { return owner_.make_room(record_bytes); }
+  /// librdkafka fails a record for a partition that its own metadata lacks.
+  Result<void> add_partitions(const TopicInfo& now) override {
+    TRY_ASSIGN(const TopicInfo known,
+               metadata_by_librdkafka(owner_.producer_->client(), now.name, 0));
+    if (known.partitions.size() < now.partitions.size())
+      return fail(Errc::kUnreachable, "a broker does not know them yet");
+    handle_.partitions = static_cast<std::int32_t>(now.partitions.size());
+    handle_.established.resize(now.partitions.size());
+    return {};
+  }
   std::int64_t sent() const override { return handle_.added; }
   std::int64_t acknowledged() const override { return handle_.added - handle_.refused; }
 
@@ -176,6 +186,7 @@ remote::Producer::Options LibrdkafkaSender::producer_options() {
   out.linger_ms = options_.linger_ms;
   out.batch_bytes = options_.batch_bytes;
   out.report = options_.resume || options_.on_stored;
+  out.follows = options_.outlasts_outages;
   out.report_contents = options_.report_contents;
   out.on_delivered = std::bind_front(&LibrdkafkaSender::on_delivered, this);
   remote::Properties& presets = out.client.presets;
@@ -216,12 +227,19 @@ void LibrdkafkaSender::on_delivered(const remote::Delivered* record) {
 
 Result<void> LibrdkafkaSender::open() {
   // librdkafka proceeds in the background while topics are looked up.
-  if (!options_.resume) return connect();
+  if (!options_.resume) TRY(connect());
   if (!backend_.capabilities().native()) return {};
+  if (!options_.resume) {
+    if (transactional_id_.empty()) return {};
+    // librdkafka would keep asking for a coordinator. It also reports a cluster that is down.
+    const auto session = remote::Session::open(client_, 0);
+    return session ? (*session)->require_transactions() : Result<void>();
+  }
   TRY(connect_natively([&]() -> Result<void> {
     TRY_ASSIGN(session_, remote::Session::open(client_, client_.write_patience_ms));
     return {};
   }));
+  session_->retry_passing_errors(options_.outlasts_outages);
   coordinator_.emplace(*session_, transactional_id_);
   return {};
 }

@@ -42,6 +42,8 @@ class Sender {
     }
     /// Announces a record that will be added once a transaction has begun.
     [[nodiscard]] virtual bool expect(std::size_t /*record_bytes*/) { return true; }
+    /// Prepares for records to the partitions that Sender::find_topic() has found `now`.
+    [[nodiscard]] virtual Result<void> add_partitions(const TopicInfo& /*now*/) { return {}; }
     [[nodiscard]] virtual std::int64_t sent() const = 0;
     [[nodiscard]] virtual std::int64_t acknowledged() const = 0;
   };
