@@ -6,7 +6,7 @@
 #   asan          all tests under ASan and UBSan
 #   asan-sample   of those, the unit, fuzz and simulator tests, and the ones labelled `sample`
 #   tsan          the tests labelled `threads` under TSan
-#   kafka         tests/kafka, against Apache Kafka from Maven
+#   kafka         tests/kafka, against Apache Kafka from Maven, and franz-go's kfake
 #   kafka-sample  of those, the ones labelled `sample`
 # Stops at a failed build, but not at a failed test. The summary is also in build/summary.txt.
 set -eu
@@ -55,6 +55,14 @@ run() {
 	phase "$step tests" ctest --preset "$preset" -j "$jobs" --no-tests=error --output-log "$work/$step" "$@" ||
 		status=1
 }
+# From version 1.21, Go downloads the toolchain that go.mod asks for.
+build_kfake() {
+	case $(go env GOVERSION 2>/dev/null) in
+	'' | go1.1[0-9]* | go1.20*) return 0 ;;
+	esac
+	export SPOOL_KFAKE="$PWD/build/kfake"
+	phase "$step kfake" env GOTOOLCHAIN=auto go build -C tests/kafka/kfake -buildvcs=false -o "$SPOOL_KFAKE"
+}
 # run_kafka [CTEST-OPTION...]
 run_kafka() {
 	phase "$step download" sh tests/kafka/launcher/fetch
@@ -71,7 +79,10 @@ for step; do
 	lint) run release spool "$cores" -L lint ;;
 	asan | tsan) run "$step" all $((cores * 3)) -LE kafka ;;
 	asan-sample) run asan all $((cores * 3)) -L 'unit|fault|fuzz|sim|sample' -LE kafka ;;
-	kafka) run_kafka ;;
+	kafka)
+		build_kfake
+		run_kafka
+		;;
 	kafka-sample)
 		export SPOOL_SEEDS=1-40
 		run_kafka -L sample

@@ -23,7 +23,13 @@ for group; do
 		python_lists="$python_lists lint/requirements.txt"
 		;;
 	sanitizers) packages="$packages libclang-rt-19-dev llvm-19" ;; # the latter has the symbolizer
-	kafka) packages="$packages default-jre-headless maven" ;;
+	kafka)
+		packages="$packages default-jre-headless maven"
+		# Debian 12's Go cannot download the toolchain that kfake needs, so that test is skipped there.
+		if ! command -v go >/dev/null && ! grep -qs '^12' /etc/debian_version; then
+			packages="$packages golang-go"
+		fi
+		;;
 	ccache) packages="$packages ccache" ;;
 	*)
 		echo "setup.sh: unknown group '$group'; use tests, lint, sanitizers, kafka or ccache" >&2
