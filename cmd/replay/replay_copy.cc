@@ -114,7 +114,8 @@ Result<bool> Replayer::copy_source(VerbatimCopy& copy, ReplaySource& s, bool fir
   s.finish();
   s.done = std::max(s.done, copy.end());
   s.copied_to = s.limit();
-  if (options_.read.follow) s.start = std::max({s.start, s.end, s.done});
+  if (options_.read.follow)
+    s.start = std::max({s.start, copy.reached() < s.limit() ? copy.reached() : s.end, s.done});
   return true;
 }
 

@@ -1,7 +1,7 @@
 # The files of this folder itself are in directory/'s library, because libspool.so needs them.
 spool_library(spool_backend
   SOURCES deletion/*.cc kafka/*.cc reassign/*.cc security/*.cc
-  HOT kafka/kafka_fetcher.cc kafka/kafka_producer.cc kafka/*_sender.cc
+  HOT kafka/*_fetcher.cc kafka/kafka_producer.cc kafka/*_sender.cc
   USES_BACKEND FEWER_CHECKS
   PUBLIC spool_directory spool_rdkafka
   PRIVATE spool_quorum)

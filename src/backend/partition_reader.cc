@@ -71,7 +71,10 @@ Result<bool> PartitionReader::next_batch() {
     if (batch_.status == Status::kOpenTransaction) report_open_transaction(batch().base_offset);
     fetcher->ready = false;
     caught_up = batch_.status != Status::kPending;
-    if (position() < limit() && (end == kNoLimit || !caught_up)) return false;
+    // The offsets that are left may have no records, as at the end of a compacted topic.
+    const bool range_is_stable =
+        end != kNoLimit || (batch_.status == Status::kEnd && fetcher->last_stable >= limit());
+    if (position() < limit() && !(range_is_stable && caught_up)) return false;
   }
   finish();
   return false;

@@ -1,3 +1,4 @@
 spool_library(spool_client
   HOT cluster/native_producer.cc cluster/raw_batches.cc
-  PUBLIC spool_security)
+  PUBLIC spool_security
+  PRIVATE ZLIB::ZLIB PkgConfig::XXHASH)

@@ -86,13 +86,14 @@ Result<bool> VerbatimCopy::copy(PartitionReader& source, const TopicInfo& topic,
     writer_.note_appended(appender_, 0);  // an earlier run may have been killed before it synced
     from = std::max(end_, source.fetcher->log_start);
   }
+  reached_ = source.limit();
   if (from < source.limit()) {
     TRY_ASSIGN(const bool all, copy_batches(source, from));
     if (!all) return false;
   }
   if (!empty_) return true;
   // What is written there later does not get the offsets again that the source had given.
-  TRY(appender_->begin_at(std::max(source.start, source.limit())));
+  TRY(appender_->begin_at(std::max(source.start, reached_)));
   end_ = appender_->next_offset();
   return true;
 }
@@ -103,7 +104,10 @@ Result<bool> VerbatimCopy::copy_batches(PartitionReader& source, Offset from) {
     TRY_ASSIGN(const bool more, go_on_());
     if (!more) return false;
     TRY_ASSIGN(const auto batch, source.fetcher->next_stored(source.limit()));
-    if (!batch) return true;
+    if (!batch) {
+      reached_ = std::min(reached_, source.fetcher->position());
+      return true;
+    }
     const BatchHeader& h = batch->header;
     if (h.base_offset >= source.limit()) return true;
     if (h.next_offset() <= from) continue;

@@ -32,6 +32,8 @@ class VerbatimCopy {
                                   const TopicInfo& to, Proof proof);
   /// Where the target ends, behind the last batch of the source that copy() was called for.
   [[nodiscard]] Offset end() const { return end_; }
+  /// How far that source is known to have no further batch. Below its limit after an empty tail.
+  [[nodiscard]] Offset reached() const { return reached_; }
   [[nodiscard]] std::int64_t records() const { return records_; }
 
  private:
@@ -49,6 +51,7 @@ class VerbatimCopy {
   std::shared_ptr<client::PartitionWriter> appender_;
   bool empty_ = false;  ///< the target
   Offset end_;
+  Offset reached_;
   std::int64_t records_ = 0;
 };
 

@@ -72,8 +72,6 @@ class Client {
   /// Makes sure that a server was reached; cheap when one was. Errc::kUnreachable with the reason
   /// when none is, or Errc::kLoginRefused.
   [[nodiscard]] Result<void> reach();
-  /// Another client has reached the cluster, so brokers that are down are an outage.
-  void note_reached() { reached_ = true; }
   /// Any thread. A refused login is what check_login() returns from then on.
   void note_problem(const Error& problem);
   /// Errc::kUnreachable if the cluster answers, but no broker at the address that it advertises.

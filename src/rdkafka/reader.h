@@ -40,6 +40,12 @@ class MessageView {
   bool append_time_ = false;
 };
 
+/// From 2.4 on, librdkafka may corrupt its metadata cache and crash when a topic's id changes (seen
+/// in 2.8; librdkafka issue 4964). Such an instance is replaced once one of its topics is deleted.
+[[nodiscard]] inline bool caches_topic_ids(const Client& client) {
+  return client.rd().version() >= 0x020400ff;
+}
+
 /// Sets the guarantees of every consumer, and defaults that bound the memory for `partitions`.
 void configure_consumer(Client::Options& client, bool read_committed, std::size_t partitions);
 inline constexpr std::string_view kGroupByFlagOnly = "only consume -g selects a consumer group";

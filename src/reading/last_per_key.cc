@@ -94,7 +94,7 @@ Result<void> LastPerKey::scan(const std::vector<PartitionReader*>& readers, cons
       if (entry.reader < 0 || entry.reader == number || record.timestamp >= entry.timestamp)
         entry = {entry.hash, record.offset, record.timestamp, number, !record.value};
     }
-    partitions_[reader].end = reader->start = std::max(reader->start, reader->limit());
+    partitions_[reader].end = reader->start = std::max(reader->start, reader->position());
     reader->close();
     reader->end = end;
     ++number;

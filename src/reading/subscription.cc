@@ -17,6 +17,9 @@ namespace spool {
 namespace {
 
 constexpr int kOthersPollMs = 100;  ///< between checks of what other members have committed
+/// When another member's commit has not moved for this long, the rest of the partition is looked
+/// at.
+constexpr int kOthersStallMs = 3000;
 /// In a rebalance, a downstream process that stalls this long is not waited for.
 constexpr int kRevokeStallMs = 20'000;
 constexpr int kUrgentRevokeStallMs = 5000;
@@ -535,6 +538,26 @@ Result<bool> Subscription::exhausted() {
   return others_finished(others);
 }
 
+/// On a cluster no commit passes a tail that compaction has emptied, so members that wait for each
+/// other's commits must look for themselves.
+bool Subscription::only_empty_tail_is_left(ConsumedPartition& p, Offset committed) {
+  if (p.others.committed != committed || !consumer_.fully_assigned())
+    p.others = {committed, steady_ms()};
+  const TopicInfo& topic = finder_.topics().at(p.at().topic);
+  if (p.others.at_end || topic.dense || steady_ms() - p.others.since_ms < kOthersStallMs)
+    return p.others.at_end.value_or(false);
+  PartitionReader rest(consumer_, topic, p.at().partition);
+  rest.end = p.limit();
+  p.others.since_ms = steady_ms();
+  // A failure is for the partition's owner to report.
+  if (!consumer_.load_offsets({rest.fetcher.get()}, {.last_stable = true}) ||
+      !rest.open(std::max(committed, rest.fetcher->log_start), Access::kScan, 1))
+    return false;
+  if (const auto found = rest.finished ? Result<bool>(false) : rest.next())
+    p.others.at_end = !*found;
+  return p.others.at_end.value_or(false);
+}
+
 Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>& others) {
   for (ConsumedPartition* p : others) {
     // The user wants this process to read it again, whatever the group has committed.
@@ -550,7 +573,9 @@ Result<bool> Subscription::others_finished(const std::vector<ConsumedPartition*>
   TRY_ASSIGN(const auto offsets, committed(others, false));
   std::vector<ConsumedPartition*> unread;
   for (ConsumedPartition* p : others)
-    if (!offsets.contains(p->at()) || offsets.at(p->at()) < p->limit()) unread.push_back(p);
+    if (const Offset done = offsets.contains(p->at()) ? offsets.at(p->at()) : Offset(0);
+        (!offsets.contains(p->at()) || done < p->limit()) && !only_empty_tail_is_left(*p, done))
+      unread.push_back(p);
   if (unread.empty()) return true;
   // Nothing is committed for a partition that has nothing to read, except by --reset.
   if (group_.reset != ResetPolicy::kEarliest && !consumer_.fully_assigned()) return false;

@@ -46,6 +46,13 @@ struct ConsumedPartition : PartitionReader {
   Offset counted;     ///< after the last record that any assignment filtered or skipped
   Offset overridden;  ///< the group's offset, until the user knows that --offsets-from is before it
 
+  /// What another member has committed, and whether a record is left to read after it.
+  struct OthersProgress {
+    Offset committed{-1};
+    std::int64_t since_ms = 0;
+    std::optional<bool> at_end = {};
+  } others;
+
   bool resolved = false;        ///< its range is known
   bool deferred = false;        ///< it had no leader when the command began
   bool original = false;        ///< it existed when the command began
@@ -148,6 +155,7 @@ class Subscription {
   void report_move(const Starts& starts, const PartitionOffsets& committed) const;
   [[nodiscard]] Result<void> record_undo(const Starts& starts, const PartitionOffsets& committed);
   [[nodiscard]] Result<bool> others_finished(const std::vector<ConsumedPartition*>& others);
+  [[nodiscard]] bool only_empty_tail_is_left(ConsumedPartition& partition, Offset committed);
   [[nodiscard]] std::vector<ConsumedPartition*> in_state(State state);
   [[nodiscard]] bool may_defer() const;
   void note_unavailable(ConsumedPartition& partition);

@@ -54,7 +54,9 @@ class DirectoryFetcher final : public Fetcher {
   std::size_t reclaimable_bytes() const override;
   Result<Batch> next(Offset end) override;
   Result<std::optional<BatchView>> next_stored(Offset end) override;
-  Offset position() const override { return stream_->position(); }
+  Offset position() const override {
+    return stream_ ? stream_->position() : stored_->next_offset();
+  }
   void reached_log_end() override;
   RecordStream* segments() override { return &*stream_; }
   Result<void> scan_newest(std::int64_t /*count*/, RecordTimes& times) override {

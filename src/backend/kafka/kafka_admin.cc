@@ -221,7 +221,7 @@ class KafkaAdmin final : public Admin {
   void probe_first_records(std::span<Probe> probes) override { first_records_.probe(probes); }
 
   Result<void> abort_transaction(const OpenTransaction& transaction) override {
-    backend_.set_native_required(std::nullopt);
+    backend_.limit_native(std::nullopt);
     TRY_ASSIGN(auto native, backend_.native_topic(transaction.at.topic));
     return remote::end_transaction(native, transaction);
   }
@@ -440,7 +440,7 @@ class KafkaAdmin final : public Admin {
       const TopicInfo& topic, const Partitions& partitions,
       std::optional<std::int64_t> timeout_ms = {}) {
     TRY(backend_.require_native("listing and aborting transactions"));
-    backend_.set_native_required(timeout_ms);
+    backend_.limit_native(timeout_ms);
     TRY_ASSIGN(auto native, backend_.native_topic(topic.name));
     return remote::open_transactions(native, partitions);
   }

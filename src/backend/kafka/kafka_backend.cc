@@ -2,16 +2,19 @@
 
 #include <fmt/format.h>
 
+#include "backend/kafka/kafka_fetcher.h"
 #include "backend/kafka/sender.h"
+#include "client/cluster/advertised.h"
 #include "client/cluster/fetch_group.h"
 #include "client/cluster/offset_finder.h"
+#include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 
 namespace spool {
 namespace {
 
-constexpr std::int64_t kNativePatienceMs = 2000;
-constexpr std::int64_t kNativeRetryMs = 30'000;
+/// After this long without success, the cause is looked for.
+constexpr std::int64_t kDiagnoseAfterMs = 2000;
 
 }  // namespace
 
@@ -27,6 +30,10 @@ KafkaBackend::KafkaBackend(remote::Client::Options options, NativeClient native,
 
 ClientChoice KafkaBackend::choice(ClientRole role, const SendNeeds& needs) {
   ClientChoice out = choose_client(role, options_.settings, native_mode_, needs);
+  if (out.client == ClientKind::kNative && !capabilities_.native())
+    out = {ClientKind::kLibrdkafka, capabilities_.no_native};
+  if (out.client == ClientKind::kNative && missing_apis_.contains(role))
+    out = {ClientKind::kLibrdkafka, missing_apis_.at(role)};
   if (!options_.log || !options_.tell) return out;
   const std::string text = fmt::format(
       "{} with {}", role == ClientRole::kSend ? "sending" : "fetching",
@@ -47,8 +54,14 @@ Result<std::unique_ptr<Sender>> KafkaBackend::sender(const ProducerOptions& opti
         chosen.ignored);
   const auto make =
       chosen.client == ClientKind::kNative ? make_native_sender : make_librdkafka_sender;
-  std::unique_ptr<Sender> out = make(*this, options, std::move(transactional_id));
+  std::unique_ptr<Sender> out = make(*this, options, transactional_id);
   TRY(out->open());
+  if (chosen.client == ClientKind::kNative && !probed_) {
+    // The sender's own connection tells, before anything is sent.
+    TRY(check_apis(*out->session()));
+    if (missing_apis_.contains(ClientRole::kSend))
+      return sender(options, std::move(transactional_id));
+  }
   return out;
 }
 
@@ -69,6 +82,8 @@ Result<remote::Client*> KafkaBackend::client(bool read_committed) {
   if (!client) {
     remote::Client::Options options = options_;
     options.overrides = {remote::isolation_level(read_committed), {"group.id", ""}};
+    // It fetches nothing, but librdkafka's default may exceed receive.message.max.bytes.
+    options.presets.emplace_back("fetch.max.bytes", "1048576");
     TRY_ASSIGN(client, remote::Client::open(remote::Client::Role::kConsumer, std::move(options)));
   }
   return client.get();
@@ -80,33 +95,82 @@ Result<std::string> KafkaBackend::cluster_id() {
   return asking->cluster_id();
 }
 
-void KafkaBackend::set_native_optional() {
-  native_required_ = false;
-  native_deadline_ms_ = steady_ms() + std::min(kNativePatienceMs, options_.reach_ms);
+Result<void> KafkaBackend::probe_cluster() {
+  if (probed_ || !capabilities_.native()) return {};
+  const auto cancelled = [this] { return options_.give_up && options_.give_up(); };
+  const bool has_librdkafka = options_.transport == nullptr;
+  limit_native(std::min(kDiagnoseAfterMs, options_.reach_ms));
+  auto opened = session();
+  if (!opened && has_librdkafka && !cancelled()) {
+    // librdkafka waits for a broker that is starting, and has advice if there is none.
+    TRY_ASSIGN(remote::Client* const asking, client());
+    TRY(asking->reach());
+  }
+  limit_native(std::nullopt, options_.reach_ms);
+  if (!opened) opened = remote::with_retries(options_, [this] { return session(); });
+  if (!opened && (!has_librdkafka || cancelled())) return fail(opened.error());
+  if (!opened) {
+    capabilities_.no_native = "spool's native client cannot connect: " + opened.error().message();
+    return {};
+  }
+  return check_apis(*session_);
 }
 
-void KafkaBackend::set_native_required(std::optional<std::int64_t> timeout_ms) {
-  native_required_ = true;
+Result<void> KafkaBackend::check_apis(remote::Session& session) {
+  using enum kafka::ApiKey;
+  for (const kafka::ApiKey key : {kMetadata, kListOffsets, kFetch, kProduce}) {
+    TRY_ASSIGN(const bool offered, session.supports(key));
+    if (offered) continue;
+    const std::string why =
+        fmt::format("the cluster has no version of {} that spool's native client supports",
+                    kafka::api_of(key).name);
+    if (key != kProduce) missing_apis_.try_emplace(ClientRole::kFetch, why);
+    if (key == kProduce || key == kMetadata) missing_apis_.try_emplace(ClientRole::kSend, why);
+  }
+  probed_ = true;
+  return {};
+}
+
+Result<std::unique_ptr<KafkaReads>> KafkaBackend::reads(const ConsumerOptions& options) {
+  if (options.stored) return make_native_reads(*this, options);
+  const ClientChoice by_properties =
+      choose_client(ClientRole::kFetch, options_.settings, native_mode_);
+  if (by_properties.client == ClientKind::kNative || options.batch_headers) TRY(probe_cluster());
+  if (options.batch_headers) {
+    const std::string unknown =
+        "the format's batch attributes, producer ids and epochs are unknown";
+    if (missing_apis_.contains(ClientRole::kFetch)) {
+      if (options_.tell) options_.tell(unknown + ": " + missing_apis_.at(ClientRole::kFetch));
+    } else if (native_or_warn(unknown)) {
+      return make_native_reads(*this, options);
+    }
+  }
+  return choice(ClientRole::kFetch).client == ClientKind::kNative
+             ? make_native_reads(*this, options)
+             : make_rdkafka_reads(*this, options);
+}
+
+void KafkaBackend::limit_native(std::optional<std::int64_t> timeout_ms, std::int64_t patience_ms) {
+  native_timeout_ms_ = timeout_ms;
   native_deadline_ms_ = timeout_ms ? steady_ms() + *timeout_ms : INT64_MAX;
+  native_patience_ms_ = patience_ms;
+  if (session_) session_->set_patience(patience_ms);
 }
 
 Result<std::shared_ptr<remote::Session>> KafkaBackend::session() {
   if (session_) return session_;
   TRY(require_native("reading stored batches"));
   remote::Client::Options options = options_;
-  options.tell = [this](const std::string& text) {
-    if (native_required_ && options_.tell) options_.tell(text);
-  };
   options.on_outage = [this](const std::string& text) {
-    if (native_required_) options_.tell_outage(text);
+    if (!looking_up_) options_.tell_outage(text);
   };
   options.give_up = [this] {
-    // librdkafka would be no faster over a slow link or under a quota.
-    if (!native_required_ && session_ && session_->fetches().progressing())
-      native_deadline_ms_ = steady_ms() + kNativePatienceMs;
+    if (native_timeout_ms_ && session_ && session_->fetches().progressing())
+      native_deadline_ms_ = steady_ms() + *native_timeout_ms_;
     return (options_.give_up && options_.give_up()) || steady_ms() > native_deadline_ms_;
   };
   TRY_ASSIGN(session_, remote::Session::open(options));
+  session_->set_patience(native_patience_ms_);
   return session_;
 }
 
@@ -116,17 +180,38 @@ Result<remote::RawTopic> KafkaBackend::native_topic(const std::string& name) {
   return remote::RawTopic(session_, name);
 }
 
-std::optional<Result<TopicInfo>> KafkaBackend::native_metadata(const std::string& name) {
-  if (choice(ClientRole::kFetch).client != ClientKind::kNative || steady_ms() < native_retry_ms_)
-    return std::nullopt;
-  set_native_optional();
-  if (session()) {
-    const auto topic = session_->find_topic(name);
-    if (topic) return topic_info(name, **topic);
-    if (topic.error().code == Errc::kNotFound) return fail(topic.error());
-  }
-  native_retry_ms_ = steady_ms() + kNativeRetryMs;
-  return std::nullopt;
+Result<remote::OffsetsFound> KafkaBackend::list_offsets_natively(
+    const remote::OffsetsWanted& wanted, bool stable) {
+  const auto ask = [&](std::int64_t patience_ms) -> Result<remote::OffsetsFound> {
+    limit_native(std::nullopt, patience_ms);
+    TRY(session());
+    std::vector<std::string> unknown;
+    for (const auto& [at, time] : wanted)
+      if (!session_->has_topic(at.topic) && (unknown.empty() || unknown.back() != at.topic))
+        unknown.push_back(at.topic);
+    if (!unknown.empty()) session_->find_topics(unknown);
+    looking_up_ = true;
+    auto found = remote::list_record_offsets(session_, wanted, stable);
+    looking_up_ = false;
+    if (found || (found.error().code != Errc::kDeleted && found.error().code != Errc::kNotFound))
+      return found;
+    // The broker may not know a new partition yet. A deletion is for the reader to report.
+    for (const auto& [at, time] : wanted)
+      forget_topic(at.topic);
+    return fail(Errc::kUnreachable, found.error().context);
+  };
+  const auto diagnose = [this](remote::Unreached report) -> Result<void> {
+    if (!session_ || options_.transport != nullptr) return {};
+    const std::string problem = remote::check_advertised(options_, session_->nodes(), report);
+    return problem.empty() ? Result<void>() : fail(Errc::kUnreachable, problem);
+  };
+  auto found = ask(std::min(kDiagnoseAfterMs, options_.reach_ms));
+  if (found || found.error().code != Errc::kUnreachable) return found;
+  if (session_ && session_->has_topic(wanted.front().first.topic))
+    TRY(diagnose(remote::Unreached::kAll));
+  found = remote::with_retries(options_, [&] { return ask(options_.reach_ms); });
+  if (!found && found.error().code == Errc::kUnreachable) TRY(diagnose(remote::Unreached::kAny));
+  return found;
 }
 
 Result<std::map<TopicPartition, Offset>> KafkaBackend::list_offsets(
@@ -135,22 +220,10 @@ Result<std::map<TopicPartition, Offset>> KafkaBackend::list_offsets(
   for (const TopicPartition& at : std::set(partitions.begin(), partitions.end()))
     wanted.emplace_back(at, when);
   if (wanted.empty()) return remote::OffsetsFound();
-  // Only the native client can tell a transaction marker from a record of that time.
-  if (capabilities_.native() && (when >= 0 || steady_ms() >= native_retry_ms_)) {
-    const auto alive = [this] { set_native_optional(); };
-    alive();
-    if (session()) {
-      std::vector<std::string> unknown;
-      for (const auto& [at, time] : wanted)
-        if (!session_->has_topic(at.topic) && (unknown.empty() || unknown.back() != at.topic))
-          unknown.push_back(at.topic);
-      if (!unknown.empty()) session_->find_topics(unknown);
-      if (auto found = remote::list_record_offsets(session_, wanted, stable, alive)) return found;
-      for (const TopicPartition& at : partitions)
-        forget_topic(at.topic);
-    }
-    native_retry_ms_ = steady_ms() + kNativeRetryMs;
-  }
+  // Also beside librdkafka, which cannot tell a transaction marker from a record of that time.
+  TRY(probe_cluster());
+  if (capabilities_.native() && !missing_apis_.contains(ClientRole::kFetch))
+    return list_offsets_natively(wanted, stable);
   TRY_ASSIGN(remote::Client* const asking, client(stable));
   TRY(asking->reach());
   TRY(asking->reach_advertised());

@@ -1,9 +1,9 @@
 #pragma once
 /// A Kafka cluster as a Backend, and the one place that chooses between its two clients.
 ///
-/// librdkafka is the complete data path and takes any client property. The native client supplies
-/// what librdkafka lacks, such as topic ids and stored batches, and is faster for bulk transfers,
-/// but it supports fewer properties.
+/// librdkafka takes any client property, and keeps the groups. The native client supplies what
+/// librdkafka lacks, such as topic ids and stored batches, and is faster for bulk transfers, but it
+/// supports fewer properties. A reader or a writer keeps the client that it starts with.
 
 #include <array>
 #include <atomic>
@@ -20,6 +20,7 @@
 
 namespace spool {
 
+class KafkaReads;
 class Sender;
 
 struct Capabilities {
@@ -64,21 +65,21 @@ class KafkaBackend final : public Backend {
   /// False if the native client cannot connect; then warns once of the `consequence`.
   [[nodiscard]] bool native_or_warn(const std::string& consequence);
 
+  /// The fetching side of a consumer, with the client that suits it. It borrows `options`.
+  [[nodiscard]] Result<std::unique_ptr<KafkaReads>> reads(const ConsumerOptions& options);
+
   /// librdkafka for metadata and admin requests, opened on first use. It never creates topics.
   [[nodiscard]] Result<remote::Client*> client(bool read_committed = false);
-  /// The native client, opened on first use. Call a set_native_*() before each use.
+  /// The native client, opened on first use. Call limit_native() before each use.
   [[nodiscard]] Result<std::shared_ptr<remote::Session>> session();
   /// Asks for the topic's metadata only the first time.
   [[nodiscard]] Result<remote::RawTopic> native_topic(const std::string& name);
-  /// Its metadata as it is now. nullopt if librdkafka is to be asked instead.
-  [[nodiscard]] std::optional<Result<TopicInfo>> native_metadata(const std::string& name);
   void forget_topic(const std::string& name) {
     if (session_) session_->forget(name);
   }
-  /// Native requests are cancelled soon and silently, for librdkafka to take over.
-  void set_native_optional();
-  /// Native requests are retried until a signal, or until `timeout_ms` from now.
-  void set_native_required(std::optional<std::int64_t> timeout_ms);
+  /// Native requests end with Errc::kCancelled at a signal or after `timeout_ms` without a
+  /// response, and with their own error once they have failed for `patience_ms`.
+  void limit_native(std::optional<std::int64_t> timeout_ms, std::int64_t patience_ms = INT64_MAX);
 
   /// The offsets at a time, remote::kAtStart or remote::kAtEnd. `stable`: the end is the last
   /// stable offset rather than the high watermark.
@@ -86,6 +87,13 @@ class KafkaBackend final : public Backend {
       const std::vector<TopicPartition>& partitions, std::int64_t when, bool stable);
 
  private:
+  /// Notes the APIs that the native client needs and the cluster lacks.
+  [[nodiscard]] Result<void> check_apis(remote::Session& session);
+  /// Connects once, to see whether the native client can talk to this cluster.
+  [[nodiscard]] Result<void> probe_cluster();
+  [[nodiscard]] Result<std::map<TopicPartition, Offset>> list_offsets_natively(
+      const std::vector<std::pair<TopicPartition, std::int64_t>>& wanted, bool stable);
+
   const remote::Client::Options options_;
   const NativeClient native_mode_;
   const std::string scratch_dir_;
@@ -94,10 +102,13 @@ class KafkaBackend final : public Backend {
   Capabilities capabilities_;
   std::array<std::unique_ptr<remote::Client>, 2> clients_;  ///< by read_committed
   std::shared_ptr<remote::Session> session_;
-  std::set<std::string> warned_;                      ///< or said with -v
+  std::set<std::string> warned_;  ///< or said with -v
+  bool probed_ = false;
+  std::map<ClientRole, std::string> missing_apis_;    ///< as the probe found
   std::atomic<std::int64_t> native_deadline_ms_ = 0;  ///< threads that connect read it
-  std::int64_t native_retry_ms_ = 0;  ///< after a failure, librdkafka is asked until then
-  bool native_required_ = false;
+  std::optional<std::int64_t> native_timeout_ms_;
+  std::int64_t native_patience_ms_ = INT64_MAX;
+  bool looking_up_ = false;  ///< a failure is returned soon, so an outage is not told
 };
 
 /// A topic as the cluster's metadata has it; its id and configs are unknown.

@@ -12,8 +12,8 @@
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
 #include "group/commit_witness.h"
-#include "rdkafka/admin.h"
 #include "rdkafka/group_reader.h"
+#include "rdkafka/reader.h"
 #include "rdkafka/transactions.h"
 
 namespace spool {
@@ -38,35 +38,44 @@ class KafkaConsumer final : public Consumer {
  public:
   KafkaConsumer(KafkaBackend& backend, ConsumerOptions given,
                 std::unique_ptr<remote::GroupReader> group)
-      : Consumer(std::move(given)),
-        backend_(backend),
-        reads_(backend, options),
-        group_(std::move(group)) {
+      : Consumer(std::move(given)), backend_(backend), group_(std::move(group)) {}
+
+  Result<void> open() {
+    TRY_ASSIGN(reads_, backend_.reads(options));
     // A commit would wait for ever: the group's client learns of this only while it is polled.
-    reads_.on_failure = [this](const Error& error) {
+    reads_->on_failure = [this](const Error& error) {
       if (group_ && error.code == Errc::kLoginRefused) group_->client().note_problem(error);
     };
+    return {};
   }
 
-  Result<TopicInfo> find_topic(const std::string& name) override;
-  Result<std::vector<TopicInfo>> list_topics() override { return metadata_of(std::nullopt); }
+  Result<TopicInfo> find_topic(const std::string& name) override {
+    auto found = reads_->find_topic(name);
+    next_metadata_ms_ = steady_ms() + kNewPartitionsMs;
+    return found;
+  }
+  Result<std::vector<TopicInfo>> list_topics() override {
+    auto found = reads_->list_topics();
+    next_metadata_ms_ = steady_ms() + kNewPartitionsMs;
+    return found;
+  }
   Result<void> load_config(TopicInfo& topic) override;
   Result<std::optional<Uuid>> subscribe(const TopicInfo& topic,
                                         const std::vector<PartitionId>& partitions) override;
   void unsubscribe(const std::string& topic) override {
-    reads_.forget(topic);
+    reads_->forget(topic);
     topics_.erase(topic);
-    replace_group_ = group_ && caches_topic_ids(group_->client());
+    replace_group_ = group_ && remote::caches_topic_ids(group_->client());
     resubscribe_ = true;
     std::erase_if(owned_, [&](const TopicPartition& at) { return at.topic == topic; });
   }
   std::set<std::string> deleted_topics(bool confirm) override {
-    if (!reads_.needs_watch() && !options.follow && !options.resumable) return {};
-    return reads_.watch.deleted(confirm ? 0 : KafkaReads::kWatchMs);
+    if (!reads_->needs_watch() && !options.follow && !options.resumable) return {};
+    return reads_->watch.deleted(confirm ? 0 : KafkaReads::kWatchMs);
   }
 
   std::unique_ptr<Fetcher> fetcher(const TopicInfo& topic, PartitionId partition) override {
-    return std::make_unique<KafkaFetcher>(reads_, topic, partition);
+    return reads_->fetcher(topic, partition);
   }
   Result<void> load_offsets(const std::vector<Fetcher*>& fetchers, OffsetsQuery query) override;
   Result<PartitionOffsets> offsets_for_time(const std::vector<Fetcher*>& fetchers,
@@ -76,11 +85,11 @@ class KafkaConsumer final : public Consumer {
   }
 
   Result<bool> poll() override {
-    TRY(reads_.poll());
+    TRY(reads_->poll());
     return options.follow && steady_ms() >= next_metadata_ms_;
   }
   void prepare_wait(WaitSet& wait) override {
-    reads_.prepare_wait(wait);
+    reads_->prepare_wait(wait);
     if (!group_) return;
     wait.add(group_->wake_fd());
     if (replace_group_ ? owned_.empty() : resubscribe_ || (owned_.empty() && group_->revoking()))
@@ -124,18 +133,11 @@ class KafkaConsumer final : public Consumer {
       if (f->available) partitions.push_back(f->at);
     return backend_.list_offsets(partitions, when, stable);
   }
-  Result<std::vector<TopicInfo>> metadata_of(const std::optional<std::string>& name);
-  Result<TopicInfo> metadata(const std::string& name) {
-    next_metadata_ms_ = steady_ms() + kNewPartitionsMs;
-    if (auto found = backend_.native_metadata(name)) return std::move(*found);
-    TRY_ASSIGN(auto topics, metadata_of(name));
-    return std::move(topics.front());
-  }
   Result<void> query_offsets(const std::vector<Fetcher*>& fetchers);
   Result<void> note_commit(Result<void> done);
 
   KafkaBackend& backend_;
-  KafkaReads reads_;
+  std::unique_ptr<KafkaReads> reads_;
   std::unique_ptr<remote::GroupReader> group_;
   std::map<std::string, std::vector<PartitionId>> topics_;  ///< the subscription
   std::set<TopicPartition> owned_;                          ///< assigned, and not yet released
@@ -146,42 +148,8 @@ class KafkaConsumer final : public Consumer {
   std::atomic<bool> fenced_{false};    ///< a commit was rejected since the revocation began
 };
 
-Result<std::vector<TopicInfo>> KafkaConsumer::metadata_of(const std::optional<std::string>& name) {
-  TRY_ASSIGN(remote::Reader* const reader, reads_.shared_reader());
-  const auto found = reader->client().metadata(name);
-  next_metadata_ms_ = steady_ms() + kNewPartitionsMs;
-  if (!found) return fail(found.error());
-  std::vector<TopicInfo> out;
-  for (const remote::TopicMeta& topic : found->topics)
-    out.push_back(topic_info(topic));
-  return out;
-}
-
-Result<TopicInfo> KafkaConsumer::find_topic(const std::string& name) {
-  if (!options.stored || (options.follow && topics_.contains(name))) return metadata(name);
-  backend_.set_native_required(options.timeout_ms);
-  const auto topic = backend_.native_topic(name);
-  if (topic) return topic_info(name, topic->session().topic(name));
-  if (topic.error().code == Errc::kCancelled && !backend_.options().give_up())
-    return fail(Errc::kTimeout,
-                fmt::format("the cluster did not respond for {} ms", *options.timeout_ms));
-  return fail(topic.error());
-}
-
 Result<void> KafkaConsumer::load_config(TopicInfo& topic) {
-  const auto overrides = [&]() -> Result<remote::Properties> {
-    if (options.stored) {
-      backend_.set_native_required(options.timeout_ms);
-      TRY_ASSIGN(auto native, backend_.native_topic(topic.name));
-      return native.configs();
-    }
-    TRY_ASSIGN(remote::Client* const client, backend_.client());
-    TRY_ASSIGN(const auto all, remote::Admin(*client).topic_configs(topic.name));
-    remote::Properties out;
-    for (const auto& [name, config] : all)
-      if (config.of_topic) out.emplace_back(name, config.value);
-    return out;
-  }();
+  const auto overrides = reads_->topic_configs(topic.name);
   if (!overrides && !remote::hides_configs(overrides.error())) return fail(overrides.error());
   topic.config_known = overrides.has_value();
   if (!overrides && options.stored)
@@ -199,12 +167,17 @@ Result<std::optional<Uuid>> KafkaConsumer::subscribe(const TopicInfo& topic,
   if (group_ && !replace_group_) (void)group_->client().metadata(topic.name);
   if (!topics_.insert_or_assign(topic.name, partitions).second)
     return std::nullopt;  // it has grown
-  const auto id = reads_.watch.add(topic.name, topic.id);
+  const auto id = reads_->watch.add(topic.name, topic.id);
   const std::string risk =
       "cannot detect that a topic is deleted and created again, which may skip records";
+  const std::string follower_risk =
+      "cannot detect that a topic is deleted and created again, or truncated by a new leader, "
+      "which "
+      "may skip records";
   // A cluster without ids still shows a deletion while this command runs, but not between runs.
-  if (!id && (options.follow || options.resumable) && backend_.native_or_warn(risk) &&
-      (!reads_.watch.connected() || (options.resumable && !group_)))
+  if (!id && (options.follow || options.resumable) &&
+      backend_.native_or_warn(options.follow ? follower_risk : risk) &&
+      (!reads_->watch.connected() || (options.resumable && !group_)))
     options.notice(fmt::format("{}: the cluster returned no id for topic '{}'", risk, topic.name));
   return id;
 }
@@ -231,7 +204,7 @@ Result<void> KafkaConsumer::load_offsets(const std::vector<Fetcher*>& fetchers,
     f->available = true;
     if (!query.may_defer) continue;
     if (!topics.contains(f->at.topic))
-      topics[f->at.topic] = metadata(f->at.topic).value_or(TopicInfo());
+      topics[f->at.topic] = find_topic(f->at.topic).value_or(TopicInfo());
     const auto& replicas = topics.at(f->at.topic).replicas;
     f->available = replicas.contains(f->at.partition) && replicas.at(f->at.partition).leader >= 0;
   }
@@ -279,7 +252,7 @@ Result<std::optional<Consumer::Rebalance>> KafkaConsumer::poll_group() {
     if (topics_.contains(at.topic) && owned_.insert(at).second) change.assigned.push_back(at);
   if (owned_.size() == change.assigned.size()) rejected_ = false;  // a new generation
   if (change.assigned.empty()) return std::nullopt;
-  (void)reads_.watch.deleted(0);  // the group may have seen first that a topic was created again
+  (void)reads_->watch.deleted(0);  // the group may have seen first that a topic was created again
   return change;
 }
 
@@ -294,7 +267,7 @@ Result<void> KafkaConsumer::note_commit(Result<void> done) {
 Result<void> KafkaConsumer::commit(const PartitionOffsets& offsets, const CommitTarget& target) {
   for (const std::int64_t since = steady_ms();;) {
     // An offset of a deleted topic would apply to a later topic of the same name.
-    const auto deleted = reads_.watch.deleted(0);
+    const auto deleted = reads_->watch.deleted(0);
     for (const auto& [at, offset] : offsets)
       if (deleted.contains(at.topic)) return fail(topic_deleted(at.topic));
     if (target.store) return target.store(offsets);
@@ -328,13 +301,13 @@ Result<std::unique_ptr<Consumer>> KafkaBackend::consumer(const ConsumerOptions& 
           remote::librdkafka_only_properties(options_.settings, remote::PropertyRole::kFetch);
       options.stored && !names.empty() && options_.tell)
     options_.tell("replay --verbatim fetches with the native client, which ignores: " + names);
-  if (options.batch_headers)
-    (void)native_or_warn("the format's batch attributes, producer ids and epochs are unknown");
   std::unique_ptr<remote::GroupReader> group;
   if (options.group) {
     TRY_ASSIGN(group, open_group_reader(*this, options));
   }
-  return std::make_unique<KafkaConsumer>(*this, options, std::move(group));
+  auto consumer = std::make_unique<KafkaConsumer>(*this, options, std::move(group));
+  TRY(consumer->open());
+  return consumer;
 }
 
 }  // namespace spool

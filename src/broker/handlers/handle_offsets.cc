@@ -191,6 +191,10 @@ kafka::OffsetForLeaderEpochResponse::Partition end_of_epoch(const Context& conte
   if (const auto found = cluster::end_of_epoch(*epochs, q.partition->log_end(), Epoch(q.epoch))) {
     out.leader_epoch = found->epoch.value();
     out.end_offset = found->end.value();
+  } else if (q.epoch >= 0) {
+    // As in Kafka, an epoch before all known ones ends where the first of them starts.
+    out.leader_epoch = q.epoch;
+    out.end_offset = epochs->front().start.value();
   }
   return out;
 }

@@ -19,14 +19,13 @@ constexpr std::int32_t kLookBytes = std::int32_t{16} << 10;
 
 /// The first record at or after `time`, where a server has found the marker at `found`.
 Result<Offset> pass_markers(const RawTopic& topic, PartitionId partition, Offset found, Offset end,
-                            TimestampMs time, const std::function<void()>& alive) {
+                            TimestampMs time) {
   Decompressor decompressor;
   Buffer scratch;
   RawBatches batches(topic, partition, found + 1, end);
   for (;;) {
-    alive();
     TRY_ASSIGN(const auto batch, batches.next());
-    if (!batch) return end;
+    if (!batch) return std::min(batches.position(), end);
     if (batch->header.control() || batch->header.max_timestamp < time) continue;
     const auto record = first_in_batch(*batch, found, time, decompressor, scratch);
     if (!record) return batch->header.base_offset;  // one of its records it is
@@ -62,6 +61,9 @@ Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted,
       for (const auto& topic : told.topics)
         for (const auto& p : topic.partitions) {
           const TopicPartition at{std::string(topic.name), PartitionId(p.partition_index)};
+          if (p.error_code == kafka::ErrorCode::kKafkaStorageError)
+            return fail(Errc::kUnreachable,
+                        name_of(at) + ": the broker cannot read its disk or tiered storage");
           if (p.error_code != kafka::ErrorCode::kNone)
             return check_code(p.error_code, name_of(at), {on_topic("DESCRIBE", at.topic)});
           out[at] = Offset(p.offset);
@@ -84,14 +86,12 @@ Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted,
 }
 
 Result<OffsetsFound> list_record_offsets(const std::shared_ptr<Session>& session,
-                                         const OffsetsWanted& wanted, bool stable,
-                                         const std::function<void()>& alive) {
+                                         const OffsetsWanted& wanted, bool stable) {
   TRY_ASSIGN(OffsetsFound out, list_offsets(*session, wanted, stable));
   OffsetsWanted ends;
   for (const auto& [at, when] : wanted)
     if (when >= 0) ends.emplace_back(at, kAtEnd);
   if (ends.empty()) return out;
-  alive();
   TRY_ASSIGN(const OffsetsFound end, list_offsets(*session, ends, true));
   std::list<RawBatches> looks;
   const auto needs_look = [&](const auto& w) {
@@ -104,13 +104,12 @@ Result<OffsetsFound> list_record_offsets(const std::shared_ptr<Session>& session
   for (const auto& w : wanted) {
     if (!needs_look(w)) continue;
     const auto& [at, when] = w;
-    alive();
     TRY_ASSIGN(const auto batch, looks.front().next());
     const bool marker = batch && batch->header.control();
     looks.pop_front();
     if (!marker) continue;
     TRY_ASSIGN(out.at(at), pass_markers(RawTopic(session, at.topic), at.partition, out.at(at),
-                                        end.at(at), TimestampMs(when), alive));
+                                        end.at(at), TimestampMs(when)));
   }
   return out;
 }

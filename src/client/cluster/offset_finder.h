@@ -6,7 +6,6 @@
 /// looked at.
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -27,10 +26,8 @@ using OffsetsFound = std::map<TopicPartition, Offset>;
 [[nodiscard]] Result<OffsetsFound> list_offsets(Session& session, const OffsetsWanted& wanted,
                                                 bool stable,
                                                 std::map<TopicPartition, Epoch>* epochs = nullptr);
-/// The same, but where only markers and older records follow a time, it is the stable end. `alive`
-/// is called whenever a server has answered.
+/// The same, but where only markers and older records follow a time, it is the stable end.
 [[nodiscard]] Result<OffsetsFound> list_record_offsets(const std::shared_ptr<Session>& session,
-                                                       const OffsetsWanted& wanted, bool stable,
-                                                       const std::function<void()>& alive);
+                                                       const OffsetsWanted& wanted, bool stable);
 
 }  // namespace spool::remote

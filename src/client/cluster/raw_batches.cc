@@ -12,10 +12,14 @@ namespace {
 
 using kafka::ErrorCode;
 
-/// A leader that has just become one may not give out all that was stable before.
-constexpr int kEmptyRepliesMax = 60;
-/// This many unthrottled empty responses below the last stable offset mean that no batch is left.
-constexpr int kEmptyRepliesCompacted = 4;
+/// On a compacted topic, empty responses are taken for an empty tail after this long, if there were
+/// FetchGroup::kQuickRefetches of them.
+constexpr std::int64_t kEmptyTailMs = 1000;
+/// Elsewhere they end a read after this long. A new leader may need as long to return all that was
+/// stable before.
+constexpr std::int64_t kEmptyRepliesMs = 30'000;
+constexpr std::int64_t kTellEmptyMs = 10'000;
+constexpr std::int64_t kPolicyRetryMs = 5000;
 
 }  // namespace
 
@@ -25,71 +29,103 @@ RawBatches::RawBatches(RawTopic topic, PartitionId partition, Offset from, Offse
       group_(topic_.session().fetches()),
       stream_{{topic_.name(), partition}, topic_.id(), from, until, reading, read_committed, bytes},
       position_(from) {
+  stream_.yields = reading == Reading::kInTurns;
   group_.add(stream_);
 }
 
 bool RawBatches::has_news() const {
-  return !stream_.chunks.empty() || stream_.error != ErrorCode::kNone ||
+  return !stream_.chunks.empty() || stream_.error != ErrorCode::kNone || stream_.failure ||
          stream_.empty_replies > explained_replies_;
 }
 
 /// nullopt if the topic's configs cannot be read.
-std::optional<bool> RawBatches::tiered() {
-  if (tiered_) return tiered_;
-  const auto set = topic_.configs();
-  if (!set) return std::nullopt;
+std::optional<RawBatches::Policy> RawBatches::policy() {
+  if (policy_ || steady_ms() < policy_retry_ms_) return policy_;
+  const auto all = topic_.configs(/*defaults=*/true);
+  policy_retry_ms_ = steady_ms() + kPolicyRetryMs;
+  if (!all) return std::nullopt;
   TopicConfig config;
-  for (const auto& [name, value] : *set)
+  for (const auto& [name, value] : *all)
     config.keep(name, value);
-  return tiered_ = config.remote_storage();
+  return policy_ = {config.compacts(), config.remote_storage()};
 }
 
-/// On return there are records, or the leader has none for now.
-Result<void> RawBatches::fetch() {
+/// Clears the error of the last response, and returns it. Errc::kUnreachable may pass, unless
+/// store_failed().
+Result<void> RawBatches::take_error() {
+  const ErrorCode code = std::exchange(stream_.error, ErrorCode::kNone);
+  last_error_ = LastError::kOther;
+  if (code == ErrorCode::kNone) return {};
   const std::string place = name_of(stream_.at);
-  TRY_ASSIGN(const ErrorCode code, topic_.session().retry([&]() -> Result<ErrorCode> {
-    if (stream_.error == ErrorCode::kNone) TRY(group_.fetch(stream_));
-    const ErrorCode got = std::exchange(stream_.error, ErrorCode::kNone);
-    store_failed_ = got == ErrorCode::kKafkaStorageError && tiered().value_or(false);
-    if (is_passing(got) && !store_failed_) TRY(check_code(got, place));
-    return got;
-  }));
-  if (store_failed_)
+  if (code == ErrorCode::kKafkaStorageError && policy().value_or(Policy()).tiered) {
+    last_error_ = LastError::kStoreFailed;
     return fail(
         Errc::kUnreachable,
         fmt::format("{}: the broker cannot read offset {} from its tiered storage; see its log",
                     place, position_.value()));
-  if (code == ErrorCode::kOffsetOutOfRange)
-    return fail(Errc::kOutOfRange, fmt::format("{}: offset {} was deleted before it was read",
-                                               place, position_.value()));
-  return check_code(code, place, {on_topic("READ", stream_.at.topic)});
+  }
+  if (code != ErrorCode::kOffsetOutOfRange)
+    return check_code(code, place, {on_topic("READ", stream_.at.topic)});
+  last_error_ = LastError::kOutOfRange;
+  return fail(Errc::kOutOfRange, fmt::format("{}: offset {} was deleted before it was read", place,
+                                             position_.value()));
 }
 
-/// Passes over an end that compaction has emptied, and gives up on a log that stays short.
-Result<void> RawBatches::explain_empty_replies() {
-  const int empty = explained_replies_ = stream_.empty_replies;
-  const Offset goal = stream_.reading == Reading::kInTurns ? std::min(stream_.until, stream_.stable)
-                                                           : stream_.until;
-  const bool reaches = stream_.stable >= goal;
-  // Kafka also answers without records while it waits for its remote store.
-  const bool gap = empty >= kEmptyRepliesCompacted && reaches;
-  const std::optional<bool> remote = gap ? tiered() : std::nullopt;
-  if (gap && !remote.value_or(!trusts_gaps_)) {
-    position_ = stream_.next = std::max(position_, goal);
-    explained_replies_ = stream_.empty_replies = 0;
+/// Waits for one response, unless the stream yields.
+Result<void> RawBatches::fetch() {
+  const auto may_pass = [&](const Result<void>& result) {
+    return !result && result.error().code == Errc::kUnreachable && !store_failed();
+  };
+  Result<void> result;
+  if (stream_.yields) {
+    if (stream_.reading != Reading::kInTurns && !has_news()) group_.await(stream_);
+    if (!stream_.chunks.empty()) return {};
+    result = take_error();
+    if (!may_pass(result)) return result;
+    group_.retry_later(stream_, result.error());
     return {};
   }
-  if (empty <= kEmptyRepliesMax && (!gap || remote.has_value())) return {};
-  if (reaches)
-    return fail(Errc::kUnreachable, fmt::format("{}: the broker returns no records at offset {}",
-                                                name_of(stream_.at), position_.value()));
-  return fail(Errc::kOutOfRange,
-              fmt::format("{} was truncated: it now ends at offset {} instead of {}",
-                          name_of(stream_.at), position_.value(), goal.value()));
+  TRY(topic_.session().retry([&]() -> Result<void> {
+    if (stream_.error == ErrorCode::kNone) TRY(group_.fetch(stream_));
+    result = take_error();
+    return may_pass(result) ? result : Result<void>();
+  }));
+  return result;
+}
+
+/// Recognizes a tail that compaction has emptied, and gives up on records that do not come.
+Result<void> RawBatches::explain_empty_replies() {
+  if (std::exchange(explained_replies_, stream_.empty_replies) == stream_.empty_replies ||
+      stream_.empty_replies < FetchGroup::kQuickRefetches)
+    return {};
+  const std::int64_t empty_ms = steady_ms() - stream_.empty_since_ms;
+  if (empty_ms < kEmptyTailMs) return {};
+  if (stream_.reading != Reading::kInTurns && stream_.stable < stream_.until) {
+    if (empty_ms < kEmptyRepliesMs) return {};
+    return fail(Errc::kOutOfRange,
+                fmt::format("{} was truncated: it now ends at offset {} instead of {}",
+                            name_of(stream_.at), stream_.stable.value(), stream_.until.value()));
+  }
+  const std::optional<Policy> known = policy();
+  if (known && known->compacted && !known->tiered) {
+    empty_tail_end_ = stream_.stable;
+    return {};
+  }
+  const std::string problem = fmt::format(
+      "{}: the broker returns no records at offset {}, although the partition ends at {}{}",
+      name_of(stream_.at), position_.value(), stream_.stable.value(),
+      known ? "" : ", and the topic's configs cannot be read to see whether it is compacted");
+  const bool follows = stream_.until == Offset(INT64_MAX);
+  if (empty_ms >= kEmptyRepliesMs && !follows) return fail(Errc::kUnreachable, problem);
+  const auto& tell = topic_.session().options().tell;
+  if (empty_ms >= kTellEmptyMs && tell && !std::exchange(told_empty_, true))
+    tell(problem + "; trying again");
+  return {};
 }
 
 Result<std::optional<BatchView>> RawBatches::next() {
-  for (stream_.evicted = false;;) {
+  stream_.evicted = false;
+  for (bool fetched = false;;) {
     BatchHeader header;
     Bytes& left = chunk_.records;
     const BatchState state = left.empty() ? BatchState::kPartial : check_batch(left, header);
@@ -102,6 +138,8 @@ Result<std::optional<BatchView>> RawBatches::next() {
       const Bytes batch = std::exchange(left, left.subspan(size)).first(size);
       if (header.next_offset() <= position_) continue;
       position_ = header.next_offset();
+      empty_tail_end_ = Offset(-1);
+      told_empty_ = false;
       return BatchView{header, batch};
     }
     chunk_ = {};
@@ -110,8 +148,13 @@ Result<std::optional<BatchView>> RawBatches::next() {
       aborting_.clear();
       continue;
     }
+    if (position_ >= stream_.until) return std::optional<BatchView>();
+    if (stream_.failure) {
+      last_error_ = LastError::kOther;
+      return fail(*stream_.failure);
+    }
     TRY(explain_empty_replies());
-    if (position_ >= stream_.until || (stream_.reading == Reading::kInTurns && !has_news()))
+    if (ended() || (stream_.yields && std::exchange(fetched, true)))
       return std::optional<BatchView>();
     TRY(fetch());
   }

@@ -1,6 +1,10 @@
 #pragma once
 /// The batches of one partition of a cluster, byte by byte as its leader stores them.
+///
+/// The position moves only past batches that were received. A response without records proves
+/// nothing: a busy broker sends one, and so does one that waits for its remote store.
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -27,27 +31,49 @@ class RawBatches {
   RawBatches(const RawBatches&) = delete;
   RawBatches& operator=(const RawBatches&) = delete;
 
-  /// The next batch, whole and with the right checksum, valid until the next call; nullopt at the
-  /// end, and in turns also while none has arrived. Errc::kOutOfRange when the offset has gone,
-  /// Errc::kCorrupt for what is no batch.
+  // Options, to be set before the first read of any partition of the session.
+  /// next() waits for a second at most, and FetchGroup::poll() fetches meanwhile.
+  void yield() { stream_.yields = true; }
+  /// Fails instead of converting messages in the formats v0 and v1.
+  void refuse_legacy_messages() { stream_.upgrades = false; }
+  /// Fails once a new leader has truncated what was fetched. `epochs` must outlive this, and may
+  /// come from an earlier read of the partition.
+  void check_epochs(ReadEpochs& epochs) {
+    epochs.seek(position_);
+    stream_.epochs = &epochs;
+  }
+
+  /// The next batch, whole and with the right checksum, valid until the next call; nullopt once it
+  /// has ended(), and if it yields also while none has arrived. Errc::kOutOfRange when the offset
+  /// has gone or the log was truncated, Errc::kCorrupt for what is no batch.
   [[nodiscard]] Result<std::optional<BatchView>> next();
   /// The same without markers and what belongs to aborted transactions.
   [[nodiscard]] Result<std::optional<BatchView>> next_committed();
   /// After the last batch that was returned or skipped.
   [[nodiscard]] Offset position() const { return position_; }
   [[nodiscard]] const FetchGroup::Stream& stream() const { return stream_; }
-  /// In turns: whether next() has something to do.
+  /// If it yields: whether next() has something to do.
   [[nodiscard]] bool has_news() const;
-  /// Offsets without records may be compacted, or in a slow remote store. Where the topic's configs
-  /// cannot be read to tell, next() then fails instead of passing over them.
-  void distrust_gaps() { trusts_gaps_ = false; }
+  /// The topic is compacted, and its leader keeps returning nothing from position() up to this
+  /// offset. That is enough to stop waiting, but not to commit. Negative if there is no such tail.
+  [[nodiscard]] Offset empty_tail_end() const { return empty_tail_end_; }
+  [[nodiscard]] bool ended() const { return std::max(position_, empty_tail_end_) >= stream_.until; }
   /// Whether the last error was the broker's failure to read its remote store.
-  [[nodiscard]] bool store_failed() const { return store_failed_; }
+  [[nodiscard]] bool store_failed() const { return last_error_ == LastError::kStoreFailed; }
+  /// Whether the last error was that the offset is outside the leader's log.
+  [[nodiscard]] bool out_of_range() const { return last_error_ == LastError::kOutOfRange; }
 
  private:
+  enum class LastError : std::uint8_t { kOther, kStoreFailed, kOutOfRange };
+  struct Policy {
+    bool compacted = false;
+    bool tiered = false;
+  };
+
   [[nodiscard]] Result<void> fetch();
+  [[nodiscard]] Result<void> take_error();
   [[nodiscard]] Result<void> explain_empty_replies();
-  [[nodiscard]] std::optional<bool> tiered();
+  [[nodiscard]] std::optional<Policy> policy();
 
   RawTopic topic_;
   FetchGroup& group_;
@@ -56,9 +82,11 @@ class RawBatches {
   FetchGroup::Chunk chunk_;          ///< its records and aborted transactions, as far as ahead
   std::set<std::int64_t> aborting_;  ///< producers in an aborted transaction
   int explained_replies_ = 0;
-  std::optional<bool> tiered_;
-  bool trusts_gaps_ = true;
-  bool store_failed_ = false;
+  bool told_empty_ = false;
+  Offset empty_tail_end_{-1};
+  std::optional<Policy> policy_;
+  std::int64_t policy_retry_ms_ = 0;
+  LastError last_error_ = LastError::kOther;
 };
 
 }  // namespace spool::remote

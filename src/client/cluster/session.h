@@ -59,6 +59,11 @@ class Session {
   void add_node(std::int32_t id, std::string_view host, int port);
   /// For connections that are opened from now on.
   void set_timeout(std::int64_t ms) { connecting_.timeout_ms = ms; }
+  /// For the failures from now on.
+  void set_patience(std::int64_t ms) {
+    patience_ms_ = ms;
+    trouble_since_ms_ = -1;
+  }
   /// Whether a broker offers the API in a version that spool knows. A connection's ApiVersions
   /// response says so, so this waits only if none is open. A failure is retried as by retry().
   [[nodiscard]] Result<bool> supports(kafka::ApiKey key);
@@ -66,6 +71,8 @@ class Session {
   [[nodiscard]] Result<kafka::MetadataResponse> ask_metadata(const std::vector<std::string>& names);
   /// Asks for its metadata. Errc::kNotFound; Errc::kDeleted for one that was found before.
   [[nodiscard]] Result<const Topic*> find_topic(const std::string& name);
+  /// As find_topic(), with one try.
+  [[nodiscard]] Result<void> refresh(const std::string& name);
   /// Finds those that it can with one request.
   void find_topics(const std::vector<std::string>& names);
   [[nodiscard]] bool has_topic(const std::string& name) const { return topics_.contains(name); }
@@ -149,12 +156,11 @@ class Session {
   [[nodiscard]] bool gives_up_on(const net::Address& silent, std::int64_t silent_ms);
   [[nodiscard]] bool is_superseded(const net::Address& silent);
   [[nodiscard]] Result<void> take_topic(const kafka::MetadataResponse::Topic& told);
-  [[nodiscard]] Result<void> refresh(const std::string& name);
   [[nodiscard]] Error unreachable(Error why) const;
 
   const ClientOptions options_;
   client::Connection::Options connecting_;
-  const std::int64_t patience_ms_;
+  std::int64_t patience_ms_;
   std::unique_ptr<client::Connection> bootstrap_;  ///< until a broker of that address needs it
   std::unique_ptr<client::Connection> witness_;    ///< is asked about a silent broker
   std::optional<std::int32_t> coordinator_;
