@@ -215,6 +215,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
     if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
       TRY(reject(refusal->second.code, refusal->second.context));
+      passed_refusal_ = program_ == nullptr;
       chose_partition_ = bad_.has_value();
       if (!bad_) numbers_->advance(1);
       return Flow::kOn;
@@ -323,9 +324,11 @@ Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool 
     TRY_ASSIGN(const Flow flow,
                take_step(step, text.substr(taken.used, step.consumed), record, taken));
     if (step.got == Framer::Got::kEnd) return flow;
-    taken.partial = numbers_ && step.got == Framer::Got::kRecord &&
-                    (options_.rate || (taken.used % kDueCheckBytes < step.consumed &&
-                                       downstream_.checkpoint_due(false)));
+    taken.passed_refusal = std::exchange(passed_refusal_, false);
+    taken.partial =
+        numbers_ && step.got == Framer::Got::kRecord &&
+        (options_.rate || taken.passed_refusal ||
+         (taken.used % kDueCheckBytes < step.consumed && downstream_.checkpoint_due(false)));
     if (flow == Flow::kStop || taken.partial || step.got == Framer::Got::kNeedMore) return flow;
   }
 }

@@ -208,6 +208,7 @@ class ProduceLoop final : private TextTaker {
   TopicProducer* dead_letters_ = nullptr;
   std::optional<Error> bad_;      ///< why the last record is to go there
   bool chose_partition_ = false;  ///< for that record
+  bool passed_refusal_ = false;   ///< see Taken
   bool skips_ = false;            ///< the present file's text existed before --skip-existing
   /// Its text so far, which may come in several pieces. Beyond a limit only `bad_bytes_` grows.
   std::string bad_text_;

@@ -127,7 +127,8 @@ Result<bool> FileLoader::take(Reading& r, std::size_t bytes, bool eof) {
     auto more = taker_.take(buffer_.text().substr(0, bytes), eof, taken);
     advance(r, taken);
     if (!more || !*more) return more;
-    TRY(checkpoint_if_due());
+    TRY(taken.passed_refusal && !in_delivery_ ? checkpoint(Producer::Save::kNow)
+                                              : checkpoint_if_due());
     if (!taken.partial) return true;
     bytes -= taken.used;
   }

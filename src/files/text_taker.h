@@ -17,6 +17,9 @@ class TextTaker {
     std::size_t settled = 0;           ///< the part of that which ends between records
     std::optional<Framer::Mark> mark;  ///< at `settled`; nullopt if no such place was reached
     bool partial = false;  ///< more records may follow `used`; a checkpoint may be due first
+    /// The last record is one that a broker has refused. A checkpoint must follow, or the next
+    /// refusal would abort the records before it once more.
+    bool passed_refusal = false;
 
     // The proof for --after. Text that is not counted here is not known to be stored.
     /// The bytes up to `settled` that are in a record, in a whole dead letter, or framing.

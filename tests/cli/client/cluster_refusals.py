@@ -79,6 +79,19 @@ def test_a_refused_record_is_named_and_loses_no_other(root):
             assert letter.startswith(b"%d " % n) and b"spool.dlq.offset=%d," % n in letter, letter
 
 
+def test_skipping_refused_records_does_not_resend_the_first_ones_each_time(root):
+    hub, text, wrong = f"{root}/hub", pathlib.Path(root, "input"), range(5, 100, 10)
+    proxy, _ = serve(hub)
+    text.write_bytes(with_wrong_clocks(random.Random(0), 100, wrong).replace(b'"0"', b'"00000000"'))
+    for topic, how in ("skipped", ["--on-bad", "skip"]), ("lettered", ["--dead-letter", "dead"]):
+        status, _, err = run(proxy.address, "produce", topic, "-J", text, "--resume", f"{root}/{topic}.state", *how)
+        assert status == 0, err
+        equal(numbers(hub, topic), [n for n in range(100) if n not in wrong])
+        # Once in the transaction that the first refusal aborted, and once for good.
+        equal(spool(hub, "consume", topic, "--isolation-level", "read_uncommitted").split().count(b"00000000"), 2)
+    equal(len(spool(hub, "consume", "dead", "-F", r"\n")), len(wrong))
+
+
 def test_the_broker_judges_sizes_that_may_not_be_described(root):
     hub = f"{root}/hub"
     spool(hub, "topics", "create", "low", "-c", "max.message.bytes=5000")
