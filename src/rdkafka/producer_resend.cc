@@ -123,6 +123,9 @@ bool Producer::outlast_error() {
   if (!erring_since_ms_) {
     erring_since_ms_ = steady_ms();
     options_.client.tell_outage(why.message() + ", trying again");
+    // The others are returned before a broker writes. The new client has another producer id.
+    if (refusal_ == kafka::ErrorCode::kUnknownServerError && options_.client.tell)
+      options_.client.tell("warning: if the broker has stored that batch, it is stored twice");
   }
   if (steady_ms() - *erring_since_ms_ > options_.timeout_ms.value_or(INT64_MAX)) {
     fail_with({Errc::kUnreachable, 0, why.context});
