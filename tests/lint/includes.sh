@@ -10,6 +10,16 @@ if files 'cmd/*' | xargs grep -n 'rd_kafka_\|librdkafka/'; then
 	echo "cmd must not use librdkafka"
 	exit 1
 fi
+if files 'cmd/*' 'src/*' | grep -vE '^src/backend/kafka/(client_choice|kafka_backend)\.' |
+	xargs grep -nE '\b(ClientKind|ClientRole|choose_client)\b'; then
+	echo "only KafkaBackend may know which client was chosen"
+	exit 1
+fi
+if files 'cmd/*' 'src/*' | grep -vE '^src/(client|rdkafka)/|^src/backend/kafka/(native|librdkafka)_sender\.cc' |
+	xargs grep -nE '\bremote::(NativeProducer|Producer)\b'; then
+	echo "only a Sender may use a client's producer"
+	exit 1
+fi
 if files 'lib/*.cc' 'lib/*.h' 'src/*.cc' 'src/*.h' | xargs grep -nE '\bArgs\b(&[^&]|;)'; then
 	echo "only cmd may know the command line"
 	exit 1
