@@ -133,8 +133,7 @@ class ResumeFile {
   [[nodiscard]] Result<void> accept_outdated(const std::string& evidence);
   void notice(const std::string& text) const { notice_(text); }
 
-  /// Replaces the file, or appends to a large one; durable on return. Any thread, one call at a
-  /// time.
+  /// Appends to the file, or replaces it; durable on return. Any thread, one call at a time.
   [[nodiscard]] Result<void> save(const ResumeState& saved);
 
  private:

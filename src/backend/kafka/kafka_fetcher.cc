@@ -73,10 +73,12 @@ void KafkaFetcher::set_range(Offset from, Offset until) {
 void KafkaFetcher::note_empty_tail(Offset end) {
   empty_tail_start_ = fetched_;
   if (std::exchange(empty_tail_end_, end) == end) return;
-  shared_.options.notice(
-      fmt::format("{}: the broker returns no records for offsets {} to {}; the topic is compacted, "
-                  "so they are taken to be removed",
-                  name(), fetched_.value(), end.value() - 1));
+  // Not the consumer's notice, which a reader of state turns off.
+  if (const auto& tell = shared_.backend.options().tell)
+    tell(fmt::format(
+        "{}: the broker returns no records for offsets {} to {}; the topic is compacted, "
+        "so they are taken to be removed",
+        name(), fetched_.value(), end.value() - 1));
 }
 
 bool KafkaFetcher::in_empty_tail(Offset end) const {
