@@ -12,6 +12,9 @@
 namespace spool {
 namespace {
 
+/// Up to this size, a log may well begin with all the text of its previous generation.
+constexpr std::int64_t kRepeatableBytes = std::int64_t{64} << 10;
+
 /// Whether `found` begins with all that is known of the text of `file`, or `exactly` is that text.
 Result<bool> holds_text(const FoundFile& found, const TrackedFile& file, bool exactly,
                         FileEvidence& evidence) {
@@ -183,9 +186,14 @@ void IdentityDecision::index_lost_files() {
   if (unknown_.empty()) return;
   std::optional<RestoredHomes> restored;
   for (const TrackedFile& f : files_) {
-    if (verdict_of(f).kind != Kind::kLost || !f.begun() ||
-        f.progress == TrackedFile::Progress::kLeaving)
-      continue;
+    if (!f.begun() || f.progress == TrackedFile::Progress::kLeaving) continue;
+    // If the job was copied and not moved, nothing continues its files, but the user is told.
+    if (const FoundFile* const at = verdict_of(f).at;
+        at != nullptr && !f.wanted() && !at->named()) {
+      if (!restored) restored.emplace(files_, snapshot_);
+      if (restored->find(f) != nullptr) lost_by_head_[f.head] = &f;
+    }
+    if (verdict_of(f).kind != Kind::kLost) continue;
     lost_by_head_[f.head] = &f;
     if (moved_away_.contains(&f)) continue;
     if (!f.wanted() && !restored) restored.emplace(files_, snapshot_);
@@ -471,14 +479,19 @@ Result<bool> IdentityDecision::judge_rotated_copy(FoundVerdict& verdict, const s
     return written || younger;
   }
   // If the original was written after the copy and is no longer, it was truncated in between.
-  if (copy && !(copy->whole && older)) {
+  // If it is longer, it has either grown on or begun anew with the same text, and nothing tells
+  // which. A small copy that is new since the last look then counts as the previous generation.
+  const bool seen_before = found.version.modified_ns < owner->version.modified_ns &&
+                           !has_same_time(found.version, owner->version);
+  const bool may_repeat = copy && !seen_before && copy->text != owner->copied &&
+                          copy->text.bytes >= std::max(owner->stored.bytes, owner->head.bytes) &&
+                          copy->text.bytes <= kRepeatableBytes;
+  if (copy && !(older && (copy->whole || may_repeat))) {
     verdict_of(*owner).copied = copy->text;
-    pass_over(found, Why::kCopy, home);
+    pass_over(found, older ? Why::kOutgrownCopy : Why::kCopy, home);
     return true;
   }
-  if (found.version.modified_ns < owner->version.modified_ns &&
-      !has_same_time(found.version, owner->version))
-    return false;
+  if (seen_before) return false;
   TRY_ASSIGN(const bool continues, holds_text(found, *owner, false, evidence_));
   if (!continues) return false;
   if (original->version.has_same_text(owner->version)) {
@@ -529,7 +542,8 @@ void IdentityDecision::report_if_stranger(const FoundFile& found) {
         return pass_over(found, Why::kStranger, home);
 }
 
-/// Gives a new file a reason if its text may have been stored from a file that has just left.
+/// Gives a new file a reason if its text may have been stored from a file that has just left,
+/// or from the original of a copied job.
 Result<void> IdentityDecision::note_likeness(FoundVerdict& verdict) {
   if (lost_by_head_.empty() || verdict.reason != Why::kNone) return {};
   TRY_ASSIGN(const std::string_view start, evidence_.start(*verdict.file, TrackedFile::kHeadBytes));

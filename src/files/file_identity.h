@@ -108,10 +108,11 @@ struct FoundVerdict {
   enum class Kind : std::uint8_t { kNew, kWaiting, kPassed };
   enum class Reason : std::uint8_t {
     kNone,
-    kBeginsAlike,  ///< new, but it begins like `other`
-    kCopy,         ///< of `other`
-    kBackup,       ///< it is named like an editor's backup of `other`
-    kStranger,     ///< it is not named, but may be a rotation of `other`
+    kBeginsAlike,   ///< new, but it begins like `other`
+    kCopy,          ///< of `other`
+    kOutgrownCopy,  ///< of `other`, unless that was truncated and repeats the text
+    kBackup,        ///< it is named like an editor's backup of `other`
+    kStranger,      ///< it is not named, but may be a rotation of `other`
   };
   const FoundFile* file = nullptr;
   Kind kind = Kind::kNew;

@@ -173,6 +173,11 @@ void FileTracker::report(const FoundVerdict& verdict) {
           verdict.other == file.path ? "the file it replaced" : "'" + verdict.other + "'"));
     case Reason::kCopy:
       return notice(fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other));
+    case Reason::kOutgrownCopy:
+      return notice(
+          fmt::format("warning: '{}' is a copy of '{}'; skipping it. If that log was truncated "
+                      "and then began with the same text again, the text is stored only once",
+                      file.path, verdict.other));
     case Reason::kBackup:
       return notice(fmt::format("'{}' is named like an editor's backup; skipping it", file.path));
     case Reason::kStranger:

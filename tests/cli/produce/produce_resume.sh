@@ -234,6 +234,52 @@ loaded 'head a b c head d e' 'log*'
 load 'log*' -q
 expect_err_has 'were not stored and are lost'
 
+# Each generation of the log begins with all the text of the one before.
+beats() {
+	yes beat | head -n "$1" >>log
+}
+copytruncate() {
+	[ ! -e log.1 ] || mv log.1 log.2
+	cp log log.1
+	until [ -n "$(find log -newer log.1)" ]; do
+		: >log
+	done
+}
+for pattern in log 'log*'; do
+	scene "repeats${#pattern}"
+	beats 1
+	loaded beat "$pattern"
+	copytruncate
+	beats 2
+	copytruncate
+	beats 3
+	loaded 'beat beat beat beat beat beat' "$pattern"
+	expect_err_has 'storing all of it as a new file'
+	loaded 'beat beat beat beat beat beat' "$pattern"
+done
+scene outgrown
+beats 20000
+load log
+copytruncate
+beats 20001
+load log
+expect_err_has "warning: '$PWD/log.1' is a copy of" 'stored only once'
+
+# A copy of a job whose files still exist, finished or not.
+for program in '' --pipe=cat; do
+	scene "copied${#program}"
+	mkdir job
+	cd job
+	echo a >f
+	loaded a f $program
+	cp -a . ../copy
+	cd ../copy
+	loaded 'a a' f $program
+	expect_err_has "copy/f' begins like" "job/f', but" 'storing all of it as a new file'
+	loaded 'a a' f $program
+	expect_err ''
+done
+
 # A rotation stays before the file that was seen first, while that was empty.
 scene order
 : >log
