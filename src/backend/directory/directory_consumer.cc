@@ -16,6 +16,7 @@
 #include "base/text_file.h"
 #include "group/commit_witness.h"
 #include "group/data_sync.h"
+#include "group/later_record.h"
 #include "log/appender.h"
 
 namespace spool {
@@ -127,7 +128,7 @@ class DirectoryConsumer final : public Consumer {
     if (group)
       for (const auto& [at, value] : group->offsets) {
         out[at] = value.offset;
-        group_witnesses_[at] = witness_in(value.metadata);
+        group_commits_[at] = value;
       }
     return out;
   }
@@ -164,7 +165,7 @@ class DirectoryConsumer final : public Consumer {
   DataSync sync_;
   std::optional<GroupSeat> member_;
   std::set<std::string> subscribed_;
-  std::map<TopicPartition, std::string> group_witnesses_;
+  std::map<TopicPartition, OffsetValue> group_commits_;
   std::mutex mutex_;  ///< guards the members below, which commit() uses
   std::map<TopicPartition, PartitionPlace> places_;
   std::set<std::string> deleted_;
@@ -248,10 +249,19 @@ std::string DirectoryConsumer::witness(const TopicPartition& at, Offset committe
 
 bool DirectoryConsumer::has_diverged(const TopicPartition& at, Offset committed,
                                      std::string_view witness) {
-  if (witness.empty()) witness = group_witnesses_[at];
-  if (witness.empty() || !options.resumable) return false;
+  if (!options.resumable) return false;
+  const auto commit = group_commits_.find(at);
+  const bool by_group = commit != group_commits_.end() && commit->second.offset == committed;
+  if (witness.empty() && by_group) witness = witness_in(commit->second.metadata);
+  if (witness.empty() && !by_group) return false;
   const std::string scope = witness_scope(place(at), committed);
-  if (!witness.starts_with(scope)) return false;
+  if (!witness.starts_with(scope)) {
+    const std::string warning =
+        by_group ? later_record_warning(store_.env(), place(at), *options.group, commit->second)
+                 : "";
+    if (!warning.empty()) options.notice(warning);
+    return false;
+  }
   witness.remove_prefix(scope.size());
   const std::size_t colon = witness.find(':');
   std::int64_t offset = 0;

@@ -3,31 +3,43 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "group/later_record.h"
 #include "log/lookup.h"
 
 namespace spool {
 
 std::vector<std::string> offsets_ahead(Store& store,
                                        const std::map<std::string, GroupRecord>& groups) {
-  std::map<TopicPartition, std::optional<Offset>> ends;
+  struct Log {
+    PartitionPlace place;
+    std::optional<Offset> end;
+  };
+  std::map<TopicPartition, Log> logs;
   for (const auto& [name, group] : groups)
     for (const auto& [at, value] : group.offsets)
-      ends.try_emplace(at);
+      logs.try_emplace(at);
   Result<TopicInfo> topic;
-  for (auto& [at, end] : ends) {
+  for (auto& [at, log] : logs) {
     if (!topic || topic->name != at.topic) topic = store.find_topic(at.topic);
     if (!topic) continue;
+    log.place = store.place(*topic, at.partition);
     // A log that cannot be read is reported when it is opened.
-    if (const auto view = view_partition(store.env(), store.place(*topic, at.partition)))
-      end = view->log_end;
+    if (const auto view = view_partition(store.env(), log.place)) log.end = view->log_end;
   }
   std::vector<std::string> out;
   for (const auto& [name, group] : groups) {
     std::vector<std::string> ahead;
-    for (const auto& [at, value] : group.offsets)
-      if (const auto end = ends.at(at); end && value.offset > *end)
+    for (const auto& [at, value] : group.offsets) {
+      const auto& [place, end] = logs.at(at);
+      if (!end) continue;
+      if (value.offset > *end) {
         ahead.push_back(fmt::format("offset {} of {}-{}, which ends at {}", value.offset.value(),
                                     at.topic, at.partition.value(), end->value()));
+      } else if (auto warning = later_record_warning(store.env(), place, name, value);
+                 !warning.empty()) {
+        out.push_back(std::move(warning));
+      }
+    }
     if (!ahead.empty())
       out.push_back(
           fmt::format("warning: group '{}' has committed {}; if the log was restored, reset the "

@@ -1,6 +1,7 @@
 #pragma once
 /// A Kafka client notices a committed offset beyond the log end only until the log has grown past
-/// it. So a standalone broker looks for such offsets before it accepts records.
+/// it. So a standalone broker looks for such offsets before it accepts records, and for
+/// those that local writers have already passed.
 
 #include <map>
 #include <string>

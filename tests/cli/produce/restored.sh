@@ -154,3 +154,29 @@ eventually 30 grep -q "group 'g' has committed offset 9 of t-0, which ends at 8"
 # Its limit on metadata does not keep a local commit from noting a record.
 run spool consume t -g new
 expect_ok
+
+# A commit over the network has no witness, but it is older than the records below its offset.
+D=$T/networked
+seq 3 | spool produce -d "$D" t
+cp -a "$D/t-0" older
+seq 4 6 | spool produce -d "$D" t
+serve_cluster "$D"
+for group in local remote; do
+	spool consume -b "$b" t -g $group >/dev/null
+done
+kill -9 "$server"
+finish "$server" 30
+echo 7 | spool produce -d "$D" t
+cp -a "$D" intact
+run spool consume -d intact t -g local
+expect_ok
+rm -r "$D/t-0"
+mv older "$D/t-0"
+seq 11 15 | spool produce -d "$D" t
+run spool consume -d "$D" t -g local
+expect_err_has "group 'local' committed offset 6 of t-0 before the record below it was made"
+: >address
+serve_cluster "$D" 2>served
+grep -q "group 'remote' committed offset 6 of t-0 before" served || fail "$(cat served)"
+kill "$server"
+finish "$server" 30
