@@ -4,6 +4,7 @@
 #include <filesystem>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "backup/closing.h"
 #include "backup/kept_topics.h"
@@ -156,6 +157,7 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
   const auto saved = saved_topics_.find(topic.name);
   const bool continues = saved != saved_topics_.end() && saved->second.id == topic.id;
   const SavedPartition none;
+  std::vector<std::string> dropped;
   for (const PartitionId partition : topic.partitions) {
     if (on_loss_ == OnLoss::kKeepCopy && lost_topics_.contains(topic.name) &&
         topic.name != kOffsetsTopic)
@@ -171,6 +173,8 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
     snapshot_.partitions.erase(source);  // the source can free its deleted segments
     next_.partitions[name] = std::move(staged.saved);
     report_.copied_bytes += staged.copied_bytes;
+    for (const auto& [from, to] : staged.dropped)
+      dropped.push_back(fmt::format("{} to {} of {}", from.value(), to.value() - 1, name));
     if (staged.lost)
       note_loss(saved->second,
                 fmt::format("has lost records in the source, where offset {} of {} is missing or "
@@ -182,6 +186,11 @@ Result<void> BackupUpdate::stage_topic(const TopicInfo& topic) {
            fmt::format("{} is damaged at offset {} in the source; run 'spool topics verify {}'",
                        name, staged.damage->value(), topic.name)});
   }
+  if (!dropped.empty() && !lost_topics_.contains(topic.name))
+    report_.notices.push_back(
+        fmt::format("'{}' drops offsets {}, which the source no longer has; a trim, retention or "
+                    "compaction may have deleted them",
+                    backup_.root(), fmt::join(dropped, ", ")));
   return {};
 }
 

@@ -10,8 +10,12 @@
 #include "base/crc32c.h"
 #include "log/appender.h"
 #include "log/checkpoint.h"
+#include "log/cursor.h"
 #include "log/epochs.h"
+#include "log/expiry.h"
 #include "log/lookup.h"
+#include "log/remote_log.h"
+#include "log/retention.h"
 
 namespace spool::backup {
 namespace {
@@ -62,7 +66,9 @@ class PartitionStager {
   Result<void> make_folder();
   Result<void> complete_folder();
   Result<void> sync_source();
-  [[nodiscard]] Offset deleted_below() const;
+  [[nodiscard]] Offset deleted_below(const RemoteLog& remote) const;
+  [[nodiscard]] bool has_records(Offset from, Offset to) const;
+  void note_dropped(const PartitionPlace& older, Offset base, Offset from, Offset to);
   [[nodiscard]] bool follows_untouched_segment(Offset offset) const;
   Result<void> find_loss();
 
@@ -156,14 +162,47 @@ Result<void> PartitionStager::sync_source() {
 }
 
 /// The offset up to which spool itself may have deleted the source's segments. It moves the first
-/// leader epoch along, except that a size limit does so later, and offloading never does.
-Offset PartitionStager::deleted_below() const {
+/// leader epoch along, except that a size limit and offloading may do so later.
+Offset PartitionStager::deleted_below(const RemoteLog& remote) const {
+  // A size limit leaves more than this share of itself, even if producer snapshots take half.
+  constexpr std::int64_t kLimitShare = 3;
   const Offset first = source_.segments.begin()->first;
-  if (!place_.ours || place_.config.retention_bytes >= 0 || place_.config.tier.enabled ||
-      source_.files.contains(kRemoteLogFile) || !source_.files.contains(kEpochFile))
-    return first;
+  std::int64_t bytes = remote.bytes() + place_.config.segment_bytes;
+  for (const auto& [base, segment] : source_.segments)
+    bytes += segment.bytes;
+  const std::int64_t limit = place_.config.retention_bytes;
+  const bool by_size = limit >= 0 && (!place_.dense || bytes >= limit / kLimitShare);
+  if (!place_.ours || by_size || !source_.files.contains(kEpochFile)) return first;
   const auto epochs = parse_epochs(source_.files.at(kEpochFile), kEpochFile);
-  return epochs && !epochs->empty() ? std::min(first, epochs->front().start) : first;
+  if (!epochs || epochs->empty()) return first;
+  return std::min(first, std::max(epochs->front().start, remote.end()));
+}
+
+/// In the staged partition. Damage counts as records, since it is reported as damage.
+bool PartitionStager::has_records(Offset from, Offset to) const {
+  Cursor cursor(env_, place_, from);
+  for (;;) {
+    const auto step = cursor.next();
+    if (!step) return true;
+    if (*step == Cursor::Step::kEnd || cursor.batch().header.base_offset >= to) return false;
+    if (cursor.batch().header.count > 0) return true;
+  }
+}
+
+/// Lists the offsets [from, to) of the previous backup's segment `base` if the source has none of
+/// them and they have not expired. A trim, a size limit and compaction leave no proof of that.
+void PartitionStager::note_dropped(const PartitionPlace& older, Offset base, Offset from,
+                                   Offset to) {
+  const Offset first = source_.segments.begin()->first;
+  if (from >= to || is_internal_topic(place_.topic) ||
+      (to > first && (place_.dense || has_records(std::max(from, first), to))))
+    return;
+  if (const auto cutoff = expiry_cutoff(env_, place_);
+      cutoff && segment_older(backup_, older, base, *cutoff).value_or(false))
+    return;
+  if (out_.dropped.empty() || out_.dropped.back().second != from)
+    out_.dropped.emplace_back(from, to);
+  out_.dropped.back().second = to;
 }
 
 /// Whether the source's last segment that begins at or before `offset` ends before it, and is the
@@ -185,7 +224,13 @@ bool PartitionStager::follows_untouched_segment(Offset offset) const {
 Result<void> PartitionStager::find_loss() {
   if (source_.segments.empty()) return {};
   TRY_ASSIGN(const auto trimmed, checkpoint_offset(env_, kLogStartCheckpoint, place_));
-  const Offset start = std::max(deleted_below(), trimmed.value_or(Offset(0)));
+  RemoteLogPtr remote = std::make_shared<RemoteLog>();
+  // A manifest that cannot be read is reported later, and vouches for nothing.
+  if (source_.files.contains(kRemoteLogFile))
+    remote = parse_remote_log(source_.files.at(kRemoteLogFile), kRemoteLogFile).value_or(remote);
+  const Offset first = source_.segments.begin()->first;
+  const Offset explained = std::max(trimmed.value_or(Offset(0)), std::min(first, remote->end()));
+  const Offset start = std::max(deleted_below(*remote), explained);
   PartitionPlace older = place_;
   older.dir = previous_dir_;
   for (const auto& [base, saved] : previous_.segments) {
@@ -193,14 +238,13 @@ Result<void> PartitionStager::find_loss() {
     const auto next = previous_.segments.upper_bound(base);
     const Offset end = next == previous_.segments.end() ? previous_.end : next->first;
     const Offset from = std::max(base, start);
+    note_dropped(older, base, std::max(base, explained), saved.end);
     if (from >= end) continue;
-    if (from < saved.end &&
-        (from < source_.segments.begin()->first || follows_untouched_segment(from))) {
+    if (from < saved.end && (from < first || follows_untouched_segment(from))) {
       out_.lost = from;
     } else {
       TRY_ASSIGN(out_.lost,
-                 first_lost_offset(backup_, older, env_, place_,
-                                   std::max(from, source_.segments.begin()->first), end));
+                 first_lost_offset(backup_, older, env_, place_, std::max(from, first), end));
     }
     if (out_.lost) break;
   }

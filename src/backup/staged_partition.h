@@ -3,6 +3,8 @@
 /// backup that the source still has, and copies of the rest.
 
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "backup/manifest.h"
 #include "backup/snapshot.h"
@@ -15,6 +17,9 @@ struct StagedPartition {
   std::optional<Offset> damage = {};  ///< the first in the source
   /// The first offset that the previous backup has and the source should have, but does not.
   std::optional<Offset> lost = {};
+  /// Ranges [from, to) of whole segments that only the previous backup has. spool may have deleted
+  /// them, but so may a user.
+  std::vector<std::pair<Offset, Offset>> dropped = {};
 };
 
 /// `place` is in `staging`. If the backup is up to date, no folder is made, except for an internal

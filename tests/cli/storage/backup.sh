@@ -139,7 +139,7 @@ segment() {
 }
 removed() {
 	seq -f '%0100g:' 40000 | spool produce "$1" -K: --config-topic segment.bytes=1048576 \
-		--config-topic "cleanup.policy=$2"
+		--config-topic "$2"
 	spool topics compact "$1" -q >/dev/null
 	backup
 	expect_ok
@@ -152,9 +152,40 @@ removed() {
 	backup -y
 	expect_status 0
 }
-removed oldest delete 1
-removed oldest-compacted compact,delete 1
-removed middle compact,delete 2
+removed oldest cleanup.policy=delete 1
+removed oldest-compacted cleanup.policy=compact,delete 1
+removed middle cleanup.policy=compact,delete 2
+removed far-below-limit retention.bytes=1000000000 1
+
+# Where spool may have deleted it, the run names the offsets that it drops.
+base() {
+	basename "$(segment "$1" "$2")" .log | sed 's/^0*\(.\)/\1/'
+}
+# named TOPIC CONFIG SEGMENT CMD..: CMD runs after the removal.
+named() {
+	topic=$1
+	seq -f '%0100g:' 40000 | spool produce "$1" -K: --config-topic segment.bytes=1048576 \
+		--config-topic "$2" --batch-bytes 16k
+	backup
+	expect_ok
+	range="$(base "$1" "$3") to $(($(base "$1" $(($3 + 1))) - 1)) of $1-0"
+	rm "$(segment "$1" "$3")"
+	shift 3
+	"$@" >/dev/null 2>&1
+	backup
+	expect_status 0
+	expect_err_has "drops offsets $range,"
+	backup
+	expect_ok
+	spool topics delete "$topic" -y
+	backup -y
+}
+rewrite() {
+	seq -f '%0100g:' 1 | spool produce rewritten -K:
+	spool topics compact rewritten
+}
+named near-limit retention.bytes=6000000 1 true
+named rewritten cleanup.policy=compact 2 rewrite
 
 # The backup follows what spool itself deletes in whole segments.
 seq -f '%0100g' 40000 | spool produce shrinks --config-topic segment.bytes=1048576 --timestamp 3d
@@ -162,10 +193,11 @@ for change in "trim shrinks -y -o $(basename "$(segment shrinks 2)" .log | sed '
 	'alter shrinks -c retention.bytes=2MB' 'alter shrinks --delete-config retention.bytes -c retention.ms=1d' \
 	'compact shrinks'; do
 	backup
-	expect_ok
+	expect_status 0
 	# shellcheck disable=SC2086  # several words
 	spool topics $change -q >/dev/null
 done
+# Expired records go without a message.
 backup
 expect_ok
 same shrinks-0
