@@ -182,8 +182,10 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()
   math(EXPR spool_schedules "${spool_schedules} / 2")
-  spool_test(sim.files COMMAND $<TARGET_FILE:spool_writer_sim> --files 1 ${spool_schedules}
-    LABELS sim COST 30 TIMEOUT 600)
+  foreach(kind files sources targets transactions)
+    spool_test(sim.${kind} COMMAND $<TARGET_FILE:spool_writer_sim> --${kind} 1 ${spool_schedules}
+      LABELS sim COST 30 TIMEOUT 600)
+  endforeach()
   foreach(seed 2546 4431 4492 10359)
     spool_test(sim.files_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --files ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)

@@ -144,6 +144,7 @@ Buffer Connection::take_response_buffer() {
 }
 
 bool Connection::readable() const {
+  if (stream_) return in_.size() > in_used_ || stream_->readable();
   pollfd p{fd_, POLLIN, 0};
   return fd_ < 0 || in_.size() > in_used_ || ::poll(&p, 1, 0) > 0;
 }

@@ -19,6 +19,8 @@ class Stream {
   [[nodiscard]] virtual Result<void> write(Bytes bytes) = 0;
   /// Appends at least one byte, or fails with Errc::kUnreachable within `timeout_ms`.
   [[nodiscard]] virtual Result<void> read(Buffer& to, std::int64_t timeout_ms) = 0;
+  /// Whether read() would return at once.
+  [[nodiscard]] virtual bool readable() = 0;
 };
 
 class Transport {

@@ -90,6 +90,12 @@ Result<remote::Client*> KafkaBackend::client(bool read_committed) {
 }
 
 Result<std::string> KafkaBackend::cluster_id() {
+  if (options_.transport != nullptr) {
+    TRY_ASSIGN(const auto own, remote::Session::create(options_, std::nullopt));
+    TRY_ASSIGN(const auto told,
+               remote::with_retries(options_, [&] { return own->ask_metadata({}); }));
+    return std::string(told.cluster_id.value_or(""));
+  }
   TRY_ASSIGN(remote::Client* const asking, client());
   TRY(asking->reach());
   return asking->cluster_id();

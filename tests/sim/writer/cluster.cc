@@ -8,8 +8,6 @@ using namespace kafka;
 
 namespace {
 
-const Uuid kTopicId = Uuid::from({1, 2, 3});
-
 template <class... Request>
 struct Served {
   static void each(auto call) { (call(Request{}), ...); }
@@ -19,20 +17,56 @@ using Requests = Served<ApiVersionsRequest, MetadataRequest, DescribeConfigsRequ
                         EndTxnRequest, DescribeTransactionsRequest, ProduceRequest,
                         ListOffsetsRequest, OffsetForLeaderEpochRequest, FetchRequest>;
 
+Bytes records_of(const FetchResponse::Partition& row) {
+  return std::get<Bytes>(row.records);
+}
+
 }  // namespace
 
 Cluster::Cluster(World& world, const Plan& plan)
     : brokers(world.pick(2, 3)),
-      topic(world, plan.target_partitions, brokers),
-      coordinator(world, topic, brokers),
+      target(world, kTargetTopic, plan.target_partitions, brokers),
+      coordinator(world, target, brokers),
       world_(world),
       plan_(plan),
-      verifies_(world.chance(70)) {}
+      verifies_(world.chance(70)),
+      newest_fetch_(plan.source_cluster ? world.pick<std::int16_t>(11, 13) : std::int16_t{12}) {
+  if (plan.source_cluster) source.emplace(world, kSourceTopic, plan.streams, brokers);
+}
 
-std::string Cluster::answer(int node, const std::string& request) {
+std::vector<ClusterTopic*> Cluster::topics() {
+  if (source) return {&target, &*source};
+  return {&target};
+}
+
+ClusterTopic& Cluster::find(std::string_view name, const Uuid& id) {
+  for (ClusterTopic* const topic : topics())
+    if (name.empty() ? topic->id == id : topic->name == name) return *topic;
+  throw Broken{fmt::format("a request for the unknown topic '{}'", name)};
+}
+
+std::vector<int> Cluster::target_partitions_in(const std::string& request) {
+  const Request parsed = must(read_request(as_bytes(request)));
+  const std::int16_t version = parsed.header.api_version;
+  std::vector<int> out;
+  if (parsed.header.api_key == ApiKey::kProduce) {
+    const auto produce = must(wire::read<ProduceRequest>(parsed.body, version));
+    for (const auto& data : produce.topic_data.at(0).partition_data)
+      out.push_back(data.index);
+  } else if (parsed.header.api_key == ApiKey::kListOffsets) {
+    const auto list = must(wire::read<ListOffsetsRequest>(parsed.body, version));
+    for (const auto& topic : list.topics)
+      for (const auto& wanted : topic.partitions)
+        if (topic.name == kTargetTopic) out.push_back(wanted.partition_index);
+  }
+  return out;
+}
+
+Cluster::Reply Cluster::answer(int node, const std::string& request) {
   const Request parsed = must(read_request(as_bytes(request)));
   const std::int16_t version = parsed.header.api_version;
   node_ = node;
+  delay_ms_ = 0;
   fetched_.clear();
   wire::Output out;
   Requests::each([&]<class M>(const M& /*type*/) {
@@ -45,15 +79,15 @@ std::string Cluster::answer(int node, const std::string& request) {
                  wire::dump(response, version));
   });
   if (out.bytes.empty()) throw Broken{fmt::format("{} is not simulated", parsed.api->name)};
-  return std::string(out.bytes.text());
+  return {std::string(out.bytes.text()), delay_ms_};
 }
 
 ApiVersionsResponse Cluster::handle(const ApiVersionsRequest& /*request*/) {
-  // The last versions before KIP-890's second part, and before topics were named by id.
+  // The last versions before KIP-890's second part.
   const std::map<ApiKey, std::int16_t> limits{{ApiKey::kProduce, 11},
                                               {ApiKey::kEndTxn, 3},
                                               {ApiKey::kAddPartitionsToTxn, 3},
-                                              {ApiKey::kFetch, 12}};
+                                              {ApiKey::kFetch, newest_fetch_}};
   ApiVersionsResponse out;
   for (const wire::Api& api : kApis) {
     const auto limit = limits.find(static_cast<ApiKey>(api.key));
@@ -69,14 +103,20 @@ MetadataResponse Cluster::handle(const MetadataRequest& request) {
   out.controller_id = 0;
   for (int node = 0; node < brokers; ++node)
     if (node != fenced) out.brokers.push_back({node, kBrokerHost, node + 1, std::nullopt});
-  if (request.topics && request.topics->empty()) return out;
-  auto& told = out.topics.emplace_back();
-  told.name = kTargetTopic;
-  told.topic_id = kTopicId;
-  for (int i = 0; i < topic.size(); ++i) {
-    const auto& p = topic.at(i);
-    const ErrorCode error = p.leader < 0 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kNone;
-    told.partitions.push_back({error, i, p.leader, p.epoch, {0, 1}, {0, 1}, {}});
+  std::vector<ClusterTopic*> wanted;
+  if (!request.topics) wanted = topics();
+  if (request.topics)
+    for (const auto& named : *request.topics)
+      wanted.push_back(&find(named.name.value_or(""), named.topic_id));
+  for (ClusterTopic* const topic : wanted) {
+    auto& told = out.topics.emplace_back();
+    told.name = topic->name;
+    told.topic_id = topic->id;
+    for (int i = 0; i < topic->size(); ++i) {
+      const auto& p = topic->at(i);
+      const ErrorCode error = p.leader < 0 ? ErrorCode::kLeaderNotAvailable : ErrorCode::kNone;
+      told.partitions.push_back({error, i, p.leader, p.epoch, {0, 1}, {0, 1}, {}});
+    }
   }
   return out;
 }
@@ -87,13 +127,15 @@ DescribeConfigsResponse Cluster::handle(const DescribeConfigsRequest& request) {
     auto& result = out.results.emplace_back();
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
-    if (plan_.faults.contains(Fault::kWriteOnly)) {
+    const bool is_target = &find(resource.resource_name) == &target;
+    if (is_target && plan_.faults.contains(Fault::kWriteOnly)) {
       result.error_code = ErrorCode::kTopicAuthorizationFailed;
       continue;
     }
     auto& config = result.configs.emplace_back();
     config.name = "cleanup.policy";
-    config.value = plan_.faults.contains(Fault::kCompactTarget) ? "compact,delete" : "delete";
+    const Fault compaction = is_target ? Fault::kCompactTarget : Fault::kCompactSource;
+    config.value = plan_.faults.contains(compaction) ? "compact,delete" : "delete";
     config.config_source = 1;  // set for the topic
   }
   return out;
@@ -164,14 +206,14 @@ DescribeTransactionsResponse Cluster::handle(const DescribeTransactionsRequest& 
   return out;
 }
 
-ErrorCode Cluster::leadership(int partition, std::int32_t known_epoch) {
-  const auto& p = topic.at(partition);
+ErrorCode Cluster::leadership(const ClusterTopic::Partition& p, std::int32_t known_epoch) const {
   if (known_epoch >= 0 && known_epoch < p.epoch) return ErrorCode::kFencedLeaderEpoch;
   return p.leader == node_ ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
 
 ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_offset) {
-  if (const ErrorCode error = leadership(partition); error != ErrorCode::kNone) return error;
+  const auto& p = target.at(partition);
+  if (const ErrorCode error = leadership(p); error != ErrorCode::kNone) return error;
   BatchHeader h;
   if (check_batch(as_bytes(batch), h) != BatchState::kWhole || h.size() != std::ssize(batch))
     throw Broken{"a Produce request does not hold one whole batch for a partition"};
@@ -180,7 +222,6 @@ ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_of
     if (h.count > 2 + 3 * partition) return ErrorCode::kMessageTooLarge;
   }
   const TxnRecord* const txn = coordinator.find();
-  const auto& p = topic.at(partition);
   const auto judged = p.producers.judge(h);
   using enum Producers::Verdict;
   base_offset = (judged.verdict == kDuplicate ? judged.stored.base_offset : p.end).value();
@@ -195,7 +236,7 @@ ErrorCode Cluster::store(int partition, std::string batch, std::int64_t& base_of
       return ErrorCode::kInvalidTxnState;
   }
   if (judged.verdict == kOutOfOrder) return ErrorCode::kOutOfOrderSequenceNumber;
-  topic.append(partition, std::move(batch));
+  target.append(partition, std::move(batch));
   return ErrorCode::kNone;
 }
 
@@ -208,7 +249,7 @@ ProduceResponse Cluster::handle(const ProduceRequest& request) {
     row.index = data.index;
     row.error_code =
         store(data.index, std::string(as_text(std::get<Bytes>(data.records))), row.base_offset);
-    row.log_start_offset = topic.at(data.index).start.value();
+    row.log_start_offset = target.at(data.index).start.value();
     if (row.error_code != ErrorCode::kNone) row.base_offset = -1;
   }
   return out;
@@ -216,48 +257,64 @@ ProduceResponse Cluster::handle(const ProduceRequest& request) {
 
 ListOffsetsResponse Cluster::handle(const ListOffsetsRequest& request) {
   ListOffsetsResponse out;
-  auto& told = out.topics.emplace_back();
-  told.name = kTargetTopic;
-  for (const auto& wanted : request.topics.at(0).partitions) {
-    auto& row = told.partitions.emplace_back();
-    row.partition_index = wanted.partition_index;
-    row.error_code = leadership(wanted.partition_index, wanted.current_leader_epoch);
-    if (row.error_code != ErrorCode::kNone) continue;
-    const auto& p = topic.at(wanted.partition_index);
-    const bool earliest = wanted.timestamp == kEarliestTimestamp;
-    row.offset = (earliest ? p.start : request.isolation_level == 1 ? p.stable() : p.end).value();
-    row.leader_epoch = earliest ? p.epoch_starts.begin()->first : p.epoch;
+  for (const auto& topic : request.topics) {
+    auto& told = out.topics.emplace_back();
+    told.name = topic.name;
+    for (const auto& wanted : topic.partitions) {
+      const auto& p = find(topic.name).at(wanted.partition_index);
+      auto& row = told.partitions.emplace_back();
+      row.partition_index = wanted.partition_index;
+      row.error_code = leadership(p, wanted.current_leader_epoch);
+      if (row.error_code != ErrorCode::kNone) continue;
+      const bool earliest = wanted.timestamp == kEarliestTimestamp;
+      row.offset = (earliest ? p.start : request.isolation_level == 1 ? p.stable() : p.end).value();
+      row.leader_epoch = earliest ? p.epoch_starts.begin()->first : p.epoch;
+    }
   }
   return out;
 }
 
 OffsetForLeaderEpochResponse Cluster::handle(const OffsetForLeaderEpochRequest& request) {
   OffsetForLeaderEpochResponse out;
-  auto& told = out.topics.emplace_back();
-  told.topic = kTargetTopic;
-  for (const auto& wanted : request.topics.at(0).partitions) {
-    const auto [epoch, end] = topic.at(wanted.partition).end_of_epoch(wanted.leader_epoch);
-    told.partitions.push_back({leadership(wanted.partition, wanted.current_leader_epoch),
-                               wanted.partition, epoch, end.value()});
+  for (const auto& topic : request.topics) {
+    auto& told = out.topics.emplace_back();
+    told.topic = topic.topic;
+    for (const auto& wanted : topic.partitions) {
+      const auto& p = find(topic.topic).at(wanted.partition);
+      const auto [epoch, end] = p.end_of_epoch(wanted.leader_epoch);
+      told.partitions.push_back(
+          {leadership(p, wanted.current_leader_epoch), wanted.partition, epoch, end.value()});
+    }
   }
   return out;
 }
 
-FetchResponse::Partition Cluster::read(const FetchRequest::Partition& wanted, bool committed) {
+FetchResponse::Partition Cluster::read(ClusterTopic& topic, const FetchRequest::Partition& wanted,
+                                       bool committed) {
+  const auto& p = topic.at(wanted.partition);
+  const Offset from(wanted.fetch_offset);
   FetchResponse::Partition out;
   out.partition_index = wanted.partition;
   out.records = Bytes();
-  out.error_code = plan_.faults.contains(Fault::kWriteOnly)
+  out.error_code = &topic == &target && plan_.faults.contains(Fault::kWriteOnly)
                        ? ErrorCode::kTopicAuthorizationFailed
-                       : leadership(wanted.partition, wanted.current_leader_epoch);
-  const auto& p = topic.at(wanted.partition);
-  const Offset from(wanted.fetch_offset);
-  if (out.error_code == ErrorCode::kNone && (from < p.start || from > p.end))
-    out.error_code = ErrorCode::kOffsetOutOfRange;
+                       : leadership(p, wanted.current_leader_epoch);
   if (out.error_code != ErrorCode::kNone) return out;
+  bool in_range = from >= p.start;
+  if (in_range && wanted.last_fetched_epoch >= 0) {
+    const auto [epoch, end] = p.end_of_epoch(wanted.last_fetched_epoch);
+    in_range = epoch >= 0;
+    if (in_range && (epoch < wanted.last_fetched_epoch || end < from))
+      out.diverging_epoch = {epoch, end.value()};
+  }
+  if (!in_range || (from > p.end && !out.diverging_epoch)) {
+    out.error_code = ErrorCode::kOffsetOutOfRange;
+    return out;
+  }
   out.high_watermark = p.end.value();
   out.last_stable_offset = p.stable().value();
   out.log_start_offset = p.start.value();
+  if (out.diverging_epoch) return out;
   std::string& records = fetched_.emplace_back();
   const auto bytes_max = static_cast<std::size_t>(world_.chance(70) ? 1 << 20 : 1);
   Offset upto = from;
@@ -276,12 +333,54 @@ FetchResponse::Partition Cluster::read(const FetchRequest::Partition& wanted, bo
   return out;
 }
 
+/// Takes the records out of a response, if an empty or a throttled reply is due.
+void Cluster::withhold(FetchResponse& response) {
+  if (throttled_replies > 0) {
+    --throttled_replies;
+    response.throttle_time_ms = world_.pick(1, world_.chance(80) ? 50 : 3000);
+    world_.inject(Fault::kThrottle);
+    // Kafka leaves out the partitions, which the protocol does not promise.
+    if (world_.chance(50)) response.responses.clear();
+  } else if (empty_replies > 0) {
+    --empty_replies;
+    ++withheld;
+    world_.inject(Fault::kEmptyReply);
+  } else {
+    return;
+  }
+  for (auto& topic : response.responses)
+    for (auto& row : topic.partitions) {
+      row.records = Bytes();
+      row.aborted_transactions->clear();
+    }
+}
+
 FetchResponse Cluster::handle(const FetchRequest& request) {
   FetchResponse out;
-  auto& told = out.responses.emplace_back();
-  told.topic = kTargetTopic;
-  for (const auto& wanted : request.topics.at(0).partitions)
-    told.partitions.push_back(read(wanted, request.isolation_level == 1));
+  for (const auto& topic : request.topics) {
+    ClusterTopic& found = find(topic.topic, topic.topic_id);
+    auto& told = out.responses.emplace_back();
+    told.topic = found.name;
+    told.topic_id = found.id;
+    for (const auto& wanted : topic.partitions)
+      told.partitions.push_back(read(found, wanted, request.isolation_level == 1));
+  }
+  if (out.responses.size() != 1 || out.responses.front().topic != kSourceTopic) return out;
+  if (std::ranges::any_of(out.responses.front().partitions,
+                          [](const auto& row) { return !records_of(row).empty(); }))
+    withhold(out);
+  bool waits = out.throttle_time_ms == 0;
+  for (const auto& topic : out.responses)
+    for (const auto& row : topic.partitions) {
+      if (row.error_code != ErrorCode::kNone || row.diverging_epoch) waits = false;
+      Offset& served = source->at(row.partition_index).served;
+      for (Bytes left = records_of(row); !left.empty(); waits = false) {
+        const BatchHeader h = BatchHeader::decode(left.data());
+        served = std::max(served, h.next_offset());
+        left = left.subspan(static_cast<std::size_t>(h.size()));
+      }
+    }
+  if (waits) delay_ms_ = request.max_wait_ms;
   return out;
 }
 

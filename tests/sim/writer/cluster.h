@@ -21,13 +21,25 @@ class Cluster {
  public:
   Cluster(World& world, const Plan& plan);
 
-  /// The response frame of broker `node`, for a request frame without its length.
-  [[nodiscard]] std::string answer(int node, const std::string& request);
+  struct Reply {
+    std::string frame;
+    std::int32_t delay_ms = 0;  ///< of a fetch that has waited for records
+  };
+  /// The response of broker `node`, for a request frame without its length.
+  [[nodiscard]] Reply answer(int node, const std::string& request);
+  /// The partitions of the target that a request writes to, or whose offsets it asks for.
+  [[nodiscard]] static std::vector<int> target_partitions_in(const std::string& request);
+  [[nodiscard]] std::vector<ClusterTopic*> topics();
 
   const int brokers;
-  ClusterTopic topic;
+  ClusterTopic target;
   Coordinator coordinator;
+  std::optional<ClusterTopic> source;
   int fenced = -1;  ///< a broker that the metadata leaves out
+  // So many of the next fetches that would return records of the source return none.
+  int empty_replies = 0;
+  int throttled_replies = 0;
+  int withheld = 0;  ///< how many empty replies there were, without the throttled ones
 
  private:
   using ErrorCode = kafka::ErrorCode;
@@ -44,15 +56,23 @@ class Cluster {
   kafka::OffsetForLeaderEpochResponse handle(const kafka::OffsetForLeaderEpochRequest& request);
   kafka::FetchResponse handle(const kafka::FetchRequest& request);
 
-  [[nodiscard]] ErrorCode leadership(int partition, std::int32_t known_epoch = -1);
+  /// By name, or by id if the name is empty.
+  [[nodiscard]] ClusterTopic& find(std::string_view name, const Uuid& id = {});
+  [[nodiscard]] ErrorCode leadership(const ClusterTopic::Partition& partition,
+                                     std::int32_t known_epoch = -1) const;
   [[nodiscard]] ErrorCode store(int partition, std::string batch, std::int64_t& base_offset);
-  [[nodiscard]] kafka::FetchResponse::Partition read(const kafka::FetchRequest::Partition& wanted,
+  [[nodiscard]] kafka::FetchResponse::Partition read(ClusterTopic& topic,
+                                                     const kafka::FetchRequest::Partition& wanted,
                                                      bool committed);
+  void withhold(kafka::FetchResponse& response);
 
   World& world_;
   const Plan& plan_;
   const bool verifies_;  ///< that a batch belongs to an ongoing transaction, as since Kafka 3.6
-  int node_ = 0;         ///< that is answering
+  /// Versions from 12 on can report a diverging epoch, and those from 13 on name topics by id.
+  const std::int16_t newest_fetch_;
+  int node_ = 0;                     ///< that is answering
+  std::int32_t delay_ms_ = 0;        ///< of its reply
   std::deque<std::string> fetched_;  ///< borrowed by the response
 };
 

@@ -21,7 +21,7 @@ void ClusterTopic::Partition::note(const std::string& batch) {
 
 Offset ClusterTopic::Partition::stable() const {
   Offset out = end;
-  for (const auto& [id, first] : open)
+  for (const auto& [producer_id, first] : open)
     out = std::min(out, first);
   return std::max(out, start);
 }
@@ -38,17 +38,34 @@ std::pair<std::int32_t, Offset> ClusterTopic::Partition::end_of_epoch(std::int32
   return {next == epoch_starts.begin() ? wanted : std::prev(next)->first, next->second};
 }
 
-ClusterTopic::ClusterTopic(World& world, int partitions, int brokers)
-    : world_(world), brokers_(brokers), partitions_(static_cast<std::size_t>(partitions)) {
-  for (Partition& p : partitions_)
-    p.leader = world.pick(0, brokers - 1);
+ClusterTopic::ClusterTopic(World& world, std::string topic, int partitions, int brokers)
+    : name(std::move(topic)),
+      id(Uuid::from({1, 2, static_cast<std::uint8_t>(name.front())})),
+      world_(world),
+      brokers_(brokers) {
+  while (size() < partitions)
+    add_partition();
+}
+
+void ClusterTopic::add_partition() {
+  partitions_.emplace_back().leader = world_.pick(0, brokers_ - 1);
+}
+
+std::vector<Record> ClusterTopic::readable(int partition) {
+  const Partition& p = at(partition);
+  std::vector<std::string> left;
+  for (const std::string& batch : p.batches)
+    if (!p.visible(batch).empty()) left.push_back(p.visible(batch));
+  std::vector<Record> out = committed_records(left);
+  std::erase_if(out, [&](const Record& r) { return r.offset < p.start; });
+  return out;
 }
 
 void ClusterTopic::append(int partition, std::string batch) {
   Partition& p = at(partition);
   place_batch(bytes_of(batch), p.end, Epoch(p.epoch));
   const BatchHeader h = view_of(batch).header;
-  world_.trace("out-{} has {} at {} to {}, by producer {} epoch {}", partition,
+  world_.trace("{}-{} has {} at {} to {}, by producer {} epoch {}", name, partition,
                h.control() ? "a marker" : "records", p.end.value(), h.last_offset().value(),
                h.producer_id, h.producer_epoch);
   p.note(p.batches.emplace_back(std::move(batch)));
@@ -57,7 +74,7 @@ void ClusterTopic::append(int partition, std::string batch) {
 void ClusterTopic::trim(int partition) {
   Partition& p = at(partition);
   p.start = std::min(p.start + world_.pick(0, 40), p.stable());
-  world_.trace("out-{} starts at {}", partition, p.start.value());
+  world_.trace("{}-{} starts at {}", name, partition, p.start.value());
   auto& starts = p.epoch_starts;
   while (starts.size() > 1 && std::next(starts.begin())->second <= p.start)
     starts.erase(starts.begin());
@@ -81,6 +98,7 @@ void ClusterTopic::compact(int partition) {
       if (!std::exchange(has_records[h.producer_id], false)) p.compacted[h.base_offset].clear();
       continue;
     }
+    if (p.visible(batch).empty()) continue;
     bool any = false;
     rewriter.begin(h, std::nullopt);
     each_record(batch, [&](const RecordView& r) {
@@ -93,13 +111,46 @@ void ClusterTopic::compact(int partition) {
   }
 }
 
+void ClusterTopic::empty_tail(int partition) {
+  Partition& p = at(partition);
+  if (p.batches.empty() || p.stable() < p.end) return;
+  const auto tail = std::span(p.batches).subspan(pick_cut(world_, p.batches));
+  world_.trace("{}-{} has no batches from {} on", name, partition,
+               view_of(tail.front()).header.base_offset.value());
+  for (const std::string& batch : tail)
+    p.compacted[view_of(batch).header.base_offset].clear();
+}
+
 bool ClusterTopic::truncate(int partition) {
   Partition& p = at(partition);
   if (p.batches.empty()) return false;
   const std::size_t cut = pick_cut(world_, p.batches);
+  if (view_of(p.batches[cut]).header.base_offset < p.start) return false;
+  cut_back(partition, cut);
+  return true;
+}
+
+bool ClusterTopic::lose_uncommitted(int partition, std::int64_t producer_id,
+                                    std::int16_t producer_epoch) {
+  const Partition& p = at(partition);
+  std::vector<std::size_t> cuts;
+  for (std::size_t i = 0; i < p.batches.size(); ++i) {
+    const BatchHeader h = view_of(p.batches[i]).header;
+    if (h.control()) {
+      cuts.clear();  // a transaction that lost its marker would stay open for ever
+    } else if (h.producer_id == producer_id && h.producer_epoch == producer_epoch) {
+      cuts.push_back(i);
+    }
+  }
+  if (cuts.empty()) return false;
+  cut_back(partition, cuts[world_.pick<std::size_t>(0, cuts.size() - 1)]);
+  return true;
+}
+
+void ClusterTopic::cut_back(int partition, std::size_t cut) {
+  Partition& p = at(partition);
   const Offset end = view_of(p.batches[cut]).header.base_offset;
-  if (end < p.start) return false;
-  world_.trace("out-{} ends at {}", partition, end.value());
+  world_.trace("{}-{} ends at {}", name, partition, end.value());
   p.batches.resize(cut);
   p.compacted.erase(p.compacted.lower_bound(end), p.compacted.end());
   p.end = end;
@@ -109,7 +160,6 @@ bool ClusterTopic::truncate(int partition) {
   for (const std::string& batch : p.batches)
     p.note(batch);
   elect(partition);
-  return true;
 }
 
 void ClusterTopic::elect(int partition) {
@@ -117,7 +167,7 @@ void ClusterTopic::elect(int partition) {
   std::erase_if(p.epoch_starts, [&](const auto& e) { return e.second >= p.end; });
   p.epoch_starts[++p.epoch] = p.end;
   p.leader = -1;
-  world_.after(world_.chance(70) ? 0 : world_.pick<std::int64_t>(1, 20 * kSecond),
+  world_.after(world_.chance(70) ? 0 : world_.pick<std::int64_t>(1, kElectionMaxMs),
                [this, &p] { p.leader = world_.pick(0, brokers_ - 1); });
 }
 

@@ -1,6 +1,9 @@
 #pragma once
-/// The one topic of the simulated cluster: logs, leaders and producer state as in Kafka.
+/// A topic of the simulated cluster: logs, leaders and producer state as in Kafka.
 
+#include <deque>
+
+#include "base/uuid.h"
 #include "log/producers.h"
 #include "topic.h"
 
@@ -8,6 +11,9 @@ namespace spool::sim {
 
 class ClusterTopic final : public Topic {
  public:
+  /// The longest time without a leader.
+  static constexpr std::int64_t kElectionMaxMs = 20 * kSecond;
+
   struct Partition {
     struct Aborted {
       std::int64_t producer_id = 0;
@@ -20,6 +26,7 @@ class ClusterTopic final : public Topic {
     Offset start;
     std::vector<std::string> batches;         ///< as they were appended
     std::map<Offset, std::string> compacted;  ///< what is left of some of them, if anything
+    Offset served;  ///< the end of the furthest batch that a fetch has ever returned
 
     // These follow from `batches`.
     Offset end;
@@ -35,7 +42,7 @@ class ClusterTopic final : public Topic {
     [[nodiscard]] std::pair<std::int32_t, Offset> end_of_epoch(std::int32_t wanted) const;
   };
 
-  ClusterTopic(World& world, int partitions, int brokers);
+  ClusterTopic(World& world, std::string topic, int partitions, int brokers);
 
   void append(int partition, std::string batch) override;
   void trim(int partition) override;
@@ -45,16 +52,29 @@ class ClusterTopic final : public Topic {
   std::vector<Record> history(int partition) override {
     return committed_records(at(partition).batches);
   }
+  std::vector<Record> readable(int partition) override;
+  int size() const override { return static_cast<int>(partitions_.size()); }
+  void add_partition() override;
 
+  /// An unclean election that loses only records of the producer's open transaction, and what
+  /// others wrote after them. False if the partition has no such records.
+  bool lose_uncommitted(int partition, std::int64_t producer_id, std::int16_t producer_epoch);
+  /// Compaction removes the last batches whole, as when their tombstones have expired.
+  void empty_tail(int partition);
   /// Begins a leader epoch, sometimes after a time without a leader.
   void elect(int partition);
   [[nodiscard]] Partition& at(int index) { return partitions_.at(static_cast<std::size_t>(index)); }
-  [[nodiscard]] int size() const { return static_cast<int>(partitions_.size()); }
+
+  const std::string name;
+  const Uuid id;
 
  private:
+  /// The log ends before the batch of that index, under a new leader.
+  void cut_back(int partition, std::size_t cut);
+
   World& world_;
   const int brokers_;
-  std::vector<Partition> partitions_;
+  std::deque<Partition> partitions_;  ///< events refer to them
 };
 
 }  // namespace spool::sim

@@ -24,7 +24,7 @@ std::vector<std::string> read_batches(const LogEnv& env, const PartitionPlace& p
 
 DirectoryTopic::DirectoryTopic(World& world, std::string dir, std::string name, int partitions,
                                bool compacted)
-    : world_(world), dir_(std::move(dir)), name_(std::move(name)) {
+    : world_(world), dir_(std::move(dir)), name_(std::move(name)), partitions_(partitions) {
   TopicConfig config;
   must(config.set("retention.ms", "-1"));
   if (compacted) must(config.set("cleanup.policy", "compact"));
@@ -42,6 +42,18 @@ DirectoryTopic::Opened DirectoryTopic::open(int partition) {
   TopicInfo topic = must(store->find_topic(name_));
   PartitionPlace place = store->place(topic, PartitionId(partition));
   return {std::move(store), std::move(topic), std::move(place)};
+}
+
+void DirectoryTopic::add_partition() {
+  TopicChange change;
+  change.partitions = ++partitions_;
+  must(open_store()->alter_topic(name_, change, /*dry_run=*/false));
+}
+
+void DirectoryTopic::limit_batches(int bytes) {
+  TopicChange change;
+  change.set.emplace_back("max.message.bytes", std::to_string(bytes));
+  must(open_store()->alter_topic(name_, change, /*dry_run=*/false));
 }
 
 void DirectoryTopic::append(int partition, std::string batch) {

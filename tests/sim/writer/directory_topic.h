@@ -16,8 +16,10 @@ class DirectoryTopic final : public Topic {
   void compact(int partition) override;
   bool truncate(int partition) override;
   std::vector<Record> history(int partition) override;
-  /// The committed records that are still there.
-  [[nodiscard]] std::vector<Record> readable(int partition);
+  std::vector<Record> readable(int partition) override;
+  int size() const override { return partitions_; }
+  void add_partition() override;
+  void limit_batches(int bytes);
 
  private:
   struct Opened {
@@ -33,6 +35,7 @@ class DirectoryTopic final : public Topic {
   World& world_;
   const std::string dir_;
   const std::string name_;
+  int partitions_;
   std::map<int, std::vector<Record>> removed_;
 };
 

@@ -163,7 +163,7 @@ void FileLoad::note_messages(const std::string& said) {
 
 WordCounts FileLoad::stored() {
   WordCounts out;
-  for (const Record& record : cluster_ ? cluster_->topic.history(0) : directory_->history(0))
+  for (const Record& record : cluster_ ? cluster_->target.history(0) : directory_->history(0))
     count_words(record.value, out);
   if (dead_letters_)
     for (const Record& record : dead_letters_->history(0))

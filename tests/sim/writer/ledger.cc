@@ -5,6 +5,8 @@
 
 #include <climits>
 
+#include "store/partitioner.h"
+
 namespace spool::sim {
 
 Record Ledger::add(int stream, bool aborted) {
@@ -35,6 +37,18 @@ void Ledger::keep_only(int stream, std::span<const Record> records) {
     if (entries_[i].stream == stream && !kept.contains(i)) entries_[i].least = 0;
 }
 
+void Ledger::expect_report(std::span<const Record> records) {
+  for (const Record& record : records) {
+    Entry& entry = entries_[index_of(record)];
+    entry.unreported = entry.least > 0;
+  }
+}
+
+void Ledger::note_report(int stream) {
+  for (Entry& entry : entries_)
+    if (entry.stream == stream) entry.unreported = false;
+}
+
 void Ledger::repeat(std::span<const Record> records) {
   for (const Record& record : records) {
     Entry& entry = entries_[index_of(record)];
@@ -49,14 +63,17 @@ void Ledger::allow_duplicates() {
 }
 
 void Ledger::allow_losses() {
-  for (Entry& entry : entries_)
+  for (Entry& entry : entries_) {
     entry.least = 0;
+    entry.unreported = false;
+  }
 }
 
 std::optional<std::string> Ledger::check(Topic& target, std::size_t count) {
   std::vector<int> copies(size());
-  std::map<std::pair<int, std::string>, int> partition_of_key;
-  for (int partition = 0; partition < plan_.target_partitions; ++partition) {
+  std::map<std::pair<int, std::string>, std::set<int>> partitions_of_key;
+  const int partition_counts = 1 + target.size() - plan_.target_partitions;  // that the target had
+  for (int partition = 0; partition < target.size(); ++partition) {
     std::map<int, std::size_t> last;  // by stream
     for (const Record& record : target.history(partition)) {
       if (record.value == kForeign) continue;
@@ -72,14 +89,29 @@ std::optional<std::string> Ledger::check(Topic& target, std::size_t count) {
       if (++copies[index] > entry.most) throw broken(entry.most > 0 ? "a duplicate" : "unwanted");
       if (!entry.loose && std::exchange(last[entry.stream], index) > index)
         throw broken("out of order");
-      const auto key = partition_of_key.try_emplace({entry.stream, record.key}, partition).first;
-      if (plan_.keyed && key->second != partition)
+      std::set<int>& of_key = partitions_of_key[{entry.stream, record.key}];
+      of_key.insert(partition);
+      if (plan_.keyed && std::ssize(of_key) > partition_counts)
         throw broken("in another partition than its key");
     }
   }
-  for (std::size_t i = 0; i < count; ++i)
-    if (copies[i] < entries_[i].least) return fmt::format("record {} is missing", i);
+  std::set<int> begun;  // streams
+  for (std::size_t i = 0; i < count; ++i) {
+    const Entry& entry = entries_[i];
+    if (copies[i] < entry.least) return fmt::format("record {} is missing", i);
+    if (copies[i] == 0 && entry.unreported && begun.contains(entry.stream))
+      return fmt::format("record {} was deleted, and its loss is not reported", i);
+    if (copies[i] > 0) begun.insert(entry.stream);
+  }
   return std::nullopt;
+}
+
+void Ledger::check_hashed(Topic& target, std::size_t first) const {
+  for (int partition = 0; partition < target.size(); ++partition)
+    for (const Record& record : target.history(partition))
+      if (record.value != kForeign && index_of(record) >= first &&
+          static_cast<int>(murmur2(record.key) & INT32_MAX) % target.size() != partition)
+        throw Broken{fmt::format("record {} ignores the added partitions", index_of(record))};
 }
 
 }  // namespace spool::sim

@@ -15,7 +15,8 @@ class Ledger {
     int stream = 0;
     int least = 1;
     int most = 1;
-    bool loose = false;  ///< exempt from the order
+    bool loose = false;       ///< exempt from the order
+    bool unreported = false;  ///< retention has deleted it, and no command has said so
   };
   /// The value of a record of another writer.
   static constexpr std::string_view kForeign = "foreign";
@@ -29,6 +30,10 @@ class Ledger {
 
   /// The stream has lost all its other records, perhaps before they were copied.
   void keep_only(int stream, std::span<const Record> records);
+  /// Retention has deleted these records. A job that had begun to copy their stream must report
+  /// those that it has not copied.
+  void expect_report(std::span<const Record> records);
+  void note_report(int stream);
   /// These records begin a new file too, which is stored whole unless it continues the old one.
   void repeat(std::span<const Record> records);
   // For the records that exist now.
@@ -38,6 +43,8 @@ class Ledger {
   /// Throws if a record is in the target too often or out of order. Otherwise returns the first
   /// one that it lacks among the first `count`, if any.
   [[nodiscard]] std::optional<std::string> check(Topic& target, std::size_t count);
+  /// Throws unless the records from index `first` on were hashed into all partitions of the target.
+  void check_hashed(Topic& target, std::size_t first) const;
 
  private:
   [[nodiscard]] std::size_t index_of(const Record& record) const;

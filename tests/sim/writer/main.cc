@@ -5,6 +5,7 @@
 ///     spool_writer_sim --trace SEED            what happens in one schedule
 ///
 /// With --workers, --memories or --files first, the schedules are those of the header of that name.
+/// schedule.h describes those of --sources, --targets and --transactions.
 
 #include <charconv>
 #include <chrono>
@@ -65,10 +66,13 @@ std::random_device::result_type std::random_device::_M_getval() {
 int main(int argc, char** argv) {
   using namespace spool::sim;
   const std::string_view kind = argc > 1 ? argv[1] : "";
-  const auto run = kind == "--workers"    ? run_workers
-                   : kind == "--memories" ? run_memories
-                   : kind == "--files"    ? run_files
-                                          : run_schedule;
+  const auto run = kind == "--workers"        ? run_workers
+                   : kind == "--memories"     ? run_memories
+                   : kind == "--files"        ? run_files
+                   : kind == "--sources"      ? run_sources
+                   : kind == "--targets"      ? run_targets
+                   : kind == "--transactions" ? run_transactions
+                                              : run_schedule;
   argc -= run != run_schedule ? 1 : 0;
   argv += run != run_schedule ? 1 : 0;
   const bool trace = argc == 3 && std::string_view(argv[1]) == "--trace";

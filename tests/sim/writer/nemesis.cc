@@ -7,9 +7,10 @@ using enum Fault;
 namespace {
 
 /// These may happen at any time.
-constexpr std::array kAnyTime{kOutage,     kFreeze,       kMove,       kExpire,
-                              kFence,      kOtherWriter,  kTrimTarget, kCompactTarget,
-                              kTrimSource, kCompactSource};
+constexpr std::array kAnyTime{
+    kOutage,        kFreeze,     kMove,          kExpire,     kFence,    kOtherWriter, kTrimTarget,
+    kCompactTarget, kTrimSource, kCompactSource, kEmptyReply, kThrottle, kGrowSource,  kGrowTarget};
+constexpr int kPartitionsMax = 5;
 
 }  // namespace
 
@@ -25,7 +26,8 @@ Nemesis::Nemesis(World& world, const Plan& plan, Ledger& ledger, Source& source,
   for (const Fault lasting : {kWriteOnly, kRefuse})
     if (plan.faults.contains(lasting)) world.inject(lasting);
   if (network == nullptr) return;
-  network->on_request = [this] {
+  network->on_request = [this](const std::string& request) {
+    if (uncommitted_losses_ > 0) lose_uncommitted(request);
     for (++requests_; at_request_.contains(requests_);)
       strike(at_request_.extract(requests_).mapped());
   };
@@ -45,16 +47,20 @@ void Nemesis::strike_between_runs() {
 
 World::Fate Nemesis::arm(std::int64_t ms) {
   requests_ = 0;
-  for (const Fault fault : kAnyTime)
+  const auto maybe_twice = [&](Fault fault) {
     for (int i = 0; i < 2 && wants(fault, 40); ++i) {
       if (network_ != nullptr && world_.chance(70)) {
-        at_request_.emplace(world_.pick(1, 40), fault);
+        at_request_.emplace(world_.pick(1, plan_.source_cluster ? 70 : 40), fault);
         continue;
       }
       world_.after(world_.pick<std::int64_t>(0, ms), [this, fault, round = round_] {
         if (round == round_) strike(fault);
       });
     }
+  };
+  std::ranges::for_each(kAnyTime, maybe_twice);
+  if (plan_.source_cluster) maybe_twice(kTruncateSource);
+  if (wants(kLoseUncommitted, 80)) uncommitted_losses_ = world_.pick(1, 2);
   if (network_ != nullptr) {
     if (wants(kTruncateTarget, 40)) at_request_.emplace(world_.pick(1, 40), kTruncateTarget);
     network_->disturb(world_.pick(0, 4));
@@ -69,12 +75,14 @@ World::Fate Nemesis::arm(std::int64_t ms) {
 void Nemesis::disarm() {
   ++round_;
   at_request_.clear();
+  uncommitted_losses_ = 0;
   if (network_ != nullptr) network_->disturb(0);
 }
 
 void Nemesis::strike(Fault fault) {
-  const int partition = world_.pick(0, plan_.target_partitions - 1);
+  const int partition = world_.pick(0, target_.size() - 1);
   const auto note = [&] { world_.inject(fault, std::to_string(partition)); };
+  const auto burst = [&] { return world_.pick(1, world_.chance(85) ? 12 : 100); };
   switch (fault) {
     case kOutage:
       return network_->begin_outage();
@@ -82,8 +90,7 @@ void Nemesis::strike(Fault fault) {
       return network_->freeze();
     case kMove:
       if (world_.chance(40)) return cluster_->coordinator.move();
-      note();
-      return cluster_->topic.elect(partition);
+      return move_leader(partition);
     case kExpire:
       return cluster_->coordinator.expire();
     case kFence:
@@ -104,17 +111,67 @@ void Nemesis::strike(Fault fault) {
       return;
     case kRestoreState:
       return restore_state();
+    case kEmptyReply:
+      cluster_->empty_replies = burst();
+      return;
+    case kThrottle:
+      cluster_->throttled_replies = burst();
+      return;
+    case kGrowTarget:
+      return grow_target();
+    case kGrowSource:
+      if (source_.streams() == kPartitionsMax) return;
+      // To add a partition to a cluster, replay would need librdkafka.
+      if (!plan_.hashed && target_.size() == source_.streams()) grow_target();
+      [[fallthrough]];
     default:
-      return source_.suffer(fault, world_.pick(0, plan_.streams - 1));
+      return source_.suffer(fault, world_.pick(0, source_.streams() - 1));
+  }
+}
+
+void Nemesis::move_leader(int target_partition) {
+  const bool of_source = plan_.source_cluster && (!plan_.cluster || world_.chance(70));
+  ClusterTopic& topic = of_source ? *cluster_->source : cluster_->target;
+  const int partition = of_source ? world_.pick(0, topic.size() - 1) : target_partition;
+  world_.inject(kMove, fmt::format("of {}-{}", topic.name, partition));
+  topic.elect(partition);
+}
+
+void Nemesis::grow_target() {
+  if (target_.size() == kPartitionsMax) return;
+  world_.inject(kGrowTarget);
+  target_.add_partition();
+}
+
+/// Strikes before a broker answers `request`. No checkpoint can be pending then, and the producer
+/// has yet to learn where the partition ends. So, unlike kTruncateTarget, this excuses nothing.
+void Nemesis::lose_uncommitted(const std::string& request) {
+  for (const int partition : Cluster::target_partitions_in(request)) {
+    const kafka::TxnRecord* const txn = cluster_->coordinator.find();
+    if (txn == nullptr || txn->state != kafka::TxnState::kOngoing || !world_.chance(40)) continue;
+    const ClusterTopic::Partition& log = cluster_->target.at(partition);
+    const Offset acknowledged = log.end;
+    if (!cluster_->target.lose_uncommitted(partition, txn->producer.id, txn->producer.epoch))
+      continue;
+    world_.inject(kLoseUncommitted, std::to_string(partition));
+    --uncommitted_losses_;
+    if (world_.chance(20)) return;
+    const auto count = static_cast<std::size_t>(acknowledged - log.end + world_.pick(0, 3));
+    return target_.append(partition, make_batch(foreign_records(count), world_.now(), 0));
   }
 }
 
 /// With the keys of the source, so that compaction removes copied records.
+std::vector<Record> Nemesis::foreign_records(std::size_t count) {
+  std::vector<Record> out(count);
+  for (Record& record : out)
+    record = {ledger_.random_key(), std::string(Ledger::kForeign)};
+  return out;
+}
+
 void Nemesis::write_as_another(int partition) {
   world_.inject(kOtherWriter, std::to_string(partition));
-  std::vector<Record> records(world_.pick<std::size_t>(1, 20));
-  for (Record& record : records)
-    record = {ledger_.random_key(), std::string(Ledger::kForeign)};
+  const std::vector<Record> records = foreign_records(world_.pick<std::size_t>(1, 20));
   const std::int64_t producer_id = world_.chance(40) ? ++producers_ : -1;
   target_.append(partition, make_batch(records, world_.now(), 0, producer_id));
   // Unless the target may have to be read, no progress depends on the transaction's end.

@@ -8,7 +8,7 @@ namespace spool::sim {
 
 class Nemesis {
  public:
-  /// `cluster` and `network` are null for a directory.
+  /// `cluster` and `network` are null if neither end of the job is a cluster.
   Nemesis(World& world, const Plan& plan, Ledger& ledger, Source& source, Topic& target,
           Cluster* cluster, Network* network);
 
@@ -26,6 +26,10 @@ class Nemesis {
     return plan_.faults.contains(fault) && world_.chance(percent);
   }
   void strike(Fault fault);
+  void move_leader(int target_partition);
+  void grow_target();
+  void lose_uncommitted(const std::string& request);
+  [[nodiscard]] std::vector<Record> foreign_records(std::size_t count);
   void write_as_another(int partition);
   void restore_state();
 
@@ -40,6 +44,7 @@ class Nemesis {
   std::multimap<int, Fault> at_request_;
   int requests_ = 0;
   int truncations_ = 0;
+  int uncommitted_losses_ = 0;  ///< that the running command may still meet
   std::int64_t producers_ = 1000;
   std::vector<std::string> backups_;  ///< of the state file
 };

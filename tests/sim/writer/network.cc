@@ -9,6 +9,7 @@ namespace spool::sim {
 namespace {
 
 constexpr std::int64_t kFailoverMs = 3 * kSecond;
+constexpr int kFreePolls = 64;
 
 tl::unexpected<Error> unreachable(int sys_errno) {
   return fail(Error{Errc::kUnreachable, sys_errno, "cannot reach the simulated broker"});
@@ -29,6 +30,7 @@ class Network::Socket final : public client::Stream {
   /// Takes one whole frame. It arrives even if the process dies at its next step.
   Result<void> write(Bytes bytes) override {
     if (!world_.step() || link_->reset) return unreachable(EPIPE);
+    polls_ = 0;
     world_.after(0, [&network = network_, link = link_,
                      request = std::string(as_text(bytes.subspan(kafka::kFrameLengthBytes)))] {
       network.carry(*link, request);
@@ -52,10 +54,19 @@ class Network::Socket final : public client::Stream {
     return {};
   }
 
+  /// Time must pass for a command that polls without waiting, or its reply would never come.
+  bool readable() override {
+    if (++polls_ > kFreePolls) (void)world_.step();
+    world_.pass(0);
+    return world_.dead() || link_->reset ||
+           (!link_->replies.empty() && link_->slow_until <= world_.now());
+  }
+
  private:
   Network& network_;
   World& world_;
   bool waiting_ = false;
+  int polls_ = 0;  ///< since the last request
   const std::shared_ptr<Link> link_ = std::make_shared<Link>();
 };
 
@@ -89,7 +100,7 @@ void Network::carry(Link& link, const std::string& request) {
   if (link.state == kOpen && is_down(link.node)) sever(kLosingRequests);
   if (const auto held = link.held.lock()) held->requests.push_back(request);
   if (link.state == kLosingRequests) return;
-  on_request();
+  on_request(request);
   const std::optional<Fault> fault = link.state == kOpen ? draw_fault(request) : std::nullopt;
   if (fault == Fault::kLose) sever(world_.chance(50) ? kLosingRequests : kLosingReplies);
   if (fault == Fault::kDelay && world_.chance(25)) {
@@ -99,8 +110,10 @@ void Network::carry(Link& link, const std::string& request) {
     link.held = hold(link.node, request);
   }
   if (link.state == kLosingRequests) return;
-  const std::string reply = cluster_.answer(link.node, request);
-  if (link.state == kOpen) link.replies += reply;
+  const Cluster::Reply reply = cluster_.answer(link.node, request);
+  if (link.state == kOpen) link.replies += reply.frame;
+  if (reply.delay_ms > 0)
+    link.slow_until = std::max(link.slow_until, world_.now() + reply.delay_ms);
   if (key_of(request) == kafka::ApiKey::kApiVersions) return;
   deliver_due();
   if (fault == Fault::kRepeat) hold(link.node, request);
@@ -148,8 +161,9 @@ void Network::freeze() {
     if (frozen_ != node) return;
     cluster_.fenced = node;
     if (cluster_.coordinator.node() == node) cluster_.coordinator.move();
-    for (int partition = 0; partition < cluster_.topic.size(); ++partition)
-      if (cluster_.topic.at(partition).leader == node) cluster_.topic.elect(partition);
+    for (ClusterTopic* const topic : cluster_.topics())
+      for (int partition = 0; partition < topic->size(); ++partition)
+        if (topic->at(partition).leader == node) topic->elect(partition);
   });
   world_.after(world_.pick<std::int64_t>(1, 200 * kSecond),
                [this] { frozen_ = cluster_.fenced = -1; });
@@ -157,7 +171,7 @@ void Network::freeze() {
 
 void Network::heal() {
   frozen_ = cluster_.fenced = -1;
-  faults_left_ = 0;
+  faults_left_ = cluster_.empty_replies = cluster_.throttled_replies = 0;
   down_until_.clear();
   while (!held_.empty())
     deliver_due();

@@ -27,7 +27,7 @@ class Network final : public client::Transport {
   void heal();
 
   /// Called before a broker handles a request.
-  std::function<void()> on_request = [] {};
+  std::function<void(const std::string& request)> on_request = [](const std::string&) {};
 
  private:
   class Socket;

@@ -7,7 +7,7 @@
 namespace spool::sim {
 namespace {
 
-Faults draw_faults(World& world, const Plan& plan) {
+Faults draw_faults(World& world, const Plan& plan, Focus focus) {
   using enum Fault;
   Faults out;
   const auto maybe = [&](int percent, std::initializer_list<Fault> faults) {
@@ -16,15 +16,34 @@ Faults draw_faults(World& world, const Plan& plan) {
   };
   maybe(70, {kKill});
   maybe(35, {kPowerCut, kOtherWriter});
-  maybe(20, {kStall, kTrimTarget, kCompactTarget});
-  if (plan.cluster) maybe(40, {kLose, kDelay, kRepeat, kOutage, kMove, kWriteOnly});
-  if (plan.cluster) maybe(12, {kExpire, kFence});
-  if (plan.cluster) maybe(25, {kFreeze, kRefuse});
-  if (plan.job != Job::kProduce) maybe(15, {kTrimSource, kCompactSource});
-  // These justify a status 4, so most schedules have none. A group keeps no evidence of them.
-  if (plan.job != Job::kConsume) maybe(10, {kTruncateTarget, kRestoreState});
-  if (plan.job == Job::kReplay) maybe(10, {kTruncateSource});
-  if (plan.job == Job::kProduce) maybe(20, {kReplaceFile});
+  switch (focus) {
+    case Focus::kNone:
+      maybe(20, {kStall, kTrimTarget, kCompactTarget});
+      if (plan.cluster) maybe(40, {kLose, kDelay, kRepeat, kOutage, kMove, kWriteOnly});
+      if (plan.cluster) maybe(12, {kExpire, kFence});
+      if (plan.cluster) maybe(25, {kFreeze, kRefuse});
+      if (plan.job != Job::kProduce) maybe(15, {kTrimSource, kCompactSource});
+      // These justify a status 4, so most schedules have none. A group keeps no evidence of them.
+      if (plan.job != Job::kConsume) maybe(10, {kTruncateTarget, kRestoreState});
+      if (plan.job == Job::kReplay) maybe(10, {kTruncateSource});
+      if (plan.job == Job::kProduce) maybe(20, {kReplaceFile});
+      break;
+    case Focus::kSource:
+      maybe(15, {kStall, kFreeze, kDelay, kOutage});
+      maybe(30, {kLose, kMove, kGrowSource, kGrowTarget, kTruncateSource});
+      maybe(40, {kEmptyReply, kThrottle, kTrimSource, kCompactSource});
+      break;
+    case Focus::kTarget:
+      maybe(plan.cluster ? 40 : 100, {kGrowTarget});
+      if (plan.job == Job::kReplay) maybe(30, {kGrowSource});
+      if (plan.cluster) maybe(75, {kLoseUncommitted});
+      if (plan.cluster) maybe(25, {kLose, kMove, kWriteOnly, kRefuse, kCompactTarget});
+      break;
+    case Focus::kTransaction:
+      maybe(40, {kLose, kDelay, kRepeat, kMove});
+      maybe(15, {kStall, kOutage, kFreeze, kFence, kRefuse});
+      break;
+  }
 
   // Known limits: the other faults would destroy all evidence of the first.
   const auto exclude = [&](Fault first, std::initializer_list<Fault> others) {
@@ -47,7 +66,8 @@ std::string_view name_of(Fault fault) {
        "repeat",         "outage",          "freeze",      "refuse",         "move",
        "expire",         "fence",           "write-only",  "other-writer",   "trim-target",
        "compact-target", "truncate-target", "trim-source", "compact-source", "truncate-source",
-       "replace-file",   "restore-state"});
+       "replace-file",   "restore-state",   "empty-reply", "throttle",       "grow-source",
+       "grow-target",    "lose-uncommitted"});
   return kNames.at(static_cast<std::size_t>(fault));
 }
 
@@ -58,21 +78,28 @@ std::string Faults::text() const {
   return out;
 }
 
-Plan Plan::draw(World& world) {
+Plan Plan::draw(World& world, Focus focus) {
   Plan out;
-  out.job = world.chance(10) ? Job::kConsume : world.chance(50) ? Job::kProduce : Job::kReplay;
-  out.cluster = out.job != Job::kConsume && world.chance(60);
-  if (out.job == Job::kReplay && world.chance(50)) out.target_dir = kRoot + "/target";
+  out.source_cluster = focus == Focus::kSource;
+  out.job = focus == Focus::kNone && world.chance(10) ? Job::kConsume
+            : !out.source_cluster && world.chance(50) ? Job::kProduce
+                                                      : Job::kReplay;
+  out.resumes = focus != Focus::kTransaction;
+  if (!out.resumes) out.job = Job::kProduce;
+  out.cluster =
+      out.job != Job::kConsume && (!out.resumes || world.chance(focus == Focus::kTarget ? 80 : 60));
+  if (out.job == Job::kReplay && (out.source_cluster || world.chance(50)))
+    out.target_dir = kRoot + "/target";
   out.streams = world.pick(1, 3);
   out.target_partitions = world.chance(50) ? out.streams : world.pick(1, 3);
-  out.faults = draw_faults(world, out);
+  out.faults = draw_faults(world, out, focus);
   out.keyed = world.chance(40) || out.faults.any(Fault::kCompactSource, Fault::kCompactTarget);
   out.filtered = out.job != Job::kProduce && world.chance(25);
   out.hashed = out.target_partitions < out.streams || world.chance(30);
   out.trickle = out.job == Job::kReplay && world.chance(4);
   out.follow_percent = 50 * world.pick(0, 2);
   out.resends = world.chance(50);
-  if (out.job != Job::kConsume && world.chance(30))
+  if (out.job != Job::kConsume && out.resumes && world.chance(30))
     out.program = world.chance(40)   ? Program::kStream
                   : world.chance(35) ? Program::kBatches
                                      : Program::kPipe;
@@ -80,6 +107,10 @@ Plan Plan::draw(World& world) {
   // Without the count, the target is the evidence.
   out.short_timeout = out.cluster && world.chance(25) &&
                       !out.faults.any(Fault::kWriteOnly, Fault::kTrimTarget, Fault::kCompactTarget);
+  if (focus == Focus::kNone) return out;
+  out.in_place = out.source_cluster && out.cluster && world.chance(30);
+  out.transactional = out.job == Job::kProduce && (!out.resumes || world.chance(30));
+  out.tuned = (out.cluster || out.source_cluster) && world.chance(30);
   return out;
 }
 
@@ -95,15 +126,18 @@ std::vector<std::string> Plan::options(World& world, bool follow) const {
   const bool paced = world.chance(50);
   switch (job) {
     case Job::kProduce:
-      add("-t", kTargetTopic, "--resume", kStateFile);
+      add("-t", kTargetTopic);
+      if (resumes) add("--resume", kStateFile);
       add(cluster ? "-b" : "-d", cluster ? bootstrap : target_dir);
       if (keyed) add("-K", ":");
+      if (transactional) add("--transaction");
       if (paced && program != Program::kPipe) add("--rate", "10");
       if (world.chance(30)) add("--batch-bytes", "1024");
       break;
     case Job::kReplay:
-      add("-d", kSourceDir, "--to-topic", kTargetTopic, "--resume", kStateFile);
-      if (cluster) add("--to-bootstrap-server", bootstrap);
+      add(source_cluster ? "-b" : "-d", source_cluster ? bootstrap : kSourceDir);
+      add("--to-topic", kTargetTopic, "--resume", kStateFile);
+      if (cluster && !in_place) add("--to-bootstrap-server", bootstrap);
       if (!cluster && target_dir != kSourceDir) add("--to-dir", target_dir);
       add("--partitions", hashed ? "hash" : "keep");
       if (!follow) add("--speed", paced ? "1" : "max");
@@ -121,6 +155,10 @@ std::vector<std::string> Plan::options(World& world, bool follow) const {
     if (program == Program::kPipe) add("--batch", "7");
   }
   if (short_timeout) add("-X", "transaction.timeout.ms=20000");
+  if (tuned && source_cluster)
+    add("-X", "max.partition.fetch.bytes=2000", "-X", "fetch.wait.max.ms=100");
+  if (tuned && cluster)
+    add("-X", "linger.ms=20", "-X", "compression.type=lz4", "-X", "batch.size=2000");
   if (filtered) add("--grep", kSelected);
   if (follow) add("-f");
   return out;

@@ -13,6 +13,14 @@ class World;
 
 enum class Job : std::uint8_t { kProduce, kReplay, kConsume };
 
+/// Where most faults of a schedule strike.
+enum class Focus : std::uint8_t {
+  kNone,
+  kSource,       ///< a topic of the cluster
+  kTarget,       ///< its leaders and its partitions change, but it loses nothing that was committed
+  kTransaction,  ///< the one transaction of a produce without a resume file
+};
+
 enum class Fault : std::uint8_t {
   kKill,
   kPowerCut,
@@ -36,6 +44,13 @@ enum class Fault : std::uint8_t {
   kTruncateSource,
   kReplaceFile,
   kRestoreState,
+  kEmptyReply,  ///< a fetch returns no records, although the source has some
+  kThrottle,    ///< the same, with a throttle time
+  kGrowSource,  ///< by a partition
+  kGrowTarget,
+  /// An unclean election takes acknowledged records of the open transaction, at a time when the
+  /// producer has yet to look at the partition. Other writers then fill the log again.
+  kLoseUncommitted,
 };
 [[nodiscard]] std::string_view name_of(Fault fault);
 
@@ -60,6 +75,8 @@ inline const std::string kNonce = " #";
 struct Plan {
   Job job = Job::kProduce;
   bool cluster = false;  ///< the target is one
+  bool source_cluster = false;
+  bool in_place = false;  ///< the command does not name the target's cluster, as it is the source's
   std::string target_dir = kSourceDir;
   int streams = 1;  ///< files, or partitions of the source
   int target_partitions = 1;
@@ -72,9 +89,16 @@ struct Plan {
   int follow_percent = 0;
   bool resends = false;        ///< the user's choice where both options are offered
   bool short_timeout = false;  ///< of transactions, too short to count the commits
+  bool transactional = false;  ///< produce --transaction
+  bool resumes = true;
+  bool tuned = false;  ///< with everyday client properties
   Faults faults;
 
-  [[nodiscard]] static Plan draw(World& world);
+  [[nodiscard]] static Plan draw(World& world, Focus focus);
+  /// Whether its key alone chooses a record's partition.
+  [[nodiscard]] bool hashes_keys() const {
+    return keyed && program == Program::kNone && (hashed || job == Job::kProduce);
+  }
   [[nodiscard]] std::string job_name() const;
   /// The words after the command's name, without the input.
   [[nodiscard]] std::vector<std::string> options(World& world, bool follow) const;

@@ -13,10 +13,13 @@ using enum Fault;
 
 const std::string kResend = "--resend-doubtful";
 const std::string kSkip = "--skip-doubtful";
+const std::string kEmptyTail = "the topic is compacted";
 /// The source of a follower grows, and faults happen, for this long.
 constexpr std::int64_t kBusyMs = 4 * kSecond;
 /// Longer than any outage and the retries after it.
 constexpr std::int64_t kCatchUpMs = 2000 * kSecond;
+/// Longer than metadata.max.age.ms, an election and an idle command's longest sleep together.
+constexpr std::int64_t kRefreshMs = 90 * kSecond;
 
 bool mentions(const std::string& said, std::string_view text) {
   return said.find(text) != std::string::npos;
@@ -29,10 +32,12 @@ class Schedule {
   std::string run();
 
  private:
-  void grow(int count) { source_->append(world_.pick(0, plan_.streams - 1), count); }
+  void grow(int count) { source_->append(world_.pick(0, source_->streams() - 1), count); }
   void grow_all();
   void feed_follower(std::int64_t& busy_ms);
-  void watch_follower(std::int64_t patience_ms);
+  /// `probes` is the index of the first record of probe_partitions().
+  void watch_follower(std::int64_t patience_ms, std::optional<std::size_t> probes = {});
+  void probe_partitions();
   [[nodiscard]] int execute(std::vector<std::string> words);
   /// Whether it ended with everything copied.
   bool run_command(bool follow, bool faulty);
@@ -41,6 +46,7 @@ class Schedule {
   [[nodiscard]] std::int64_t stored();
   void judge_account(std::int64_t stored_before, bool alone);
   void run_until_done();
+  std::string run_transaction();
   void judge_messages(const std::string& said);
   void judge_conflict(const std::string& said);
   [[nodiscard]] bool conflict_is_justified() const;
@@ -69,14 +75,16 @@ Schedule::Schedule(World& world, const Plan& plan, const std::string& folder)
   habits_.slowest_ms = std::min(habits_.slowest_ms, 200);  // a follower must catch up in time
   must(world.disk.make_dir(kRoot, 0));
   must(world.disk.sync_dir("/"));
-  if (plan.cluster) {
+  if (plan.cluster || plan.source_cluster)
     network_.emplace(world, plan, cluster_.emplace(world, plan));
-    target_ = &cluster_->topic;
+  if (plan.cluster) {
+    target_ = &cluster_->target;
   } else {
     target_ = &directory_.emplace(world, plan.target_dir, kTargetTopic, plan.target_partitions,
                                   plan.faults.contains(kCompactTarget));
   }
   source_ = plan.job == Job::kProduce ? make_files(world, plan, ledger_, folder)
+            : plan.source_cluster     ? make_cluster_source(world, plan, ledger_, *cluster_->source)
                                       : make_source_topic(world, plan, ledger_);
   nemesis_.emplace(world, plan, ledger_, *source_, *target_, cluster_ ? &*cluster_ : nullptr,
                    network_ ? &*network_ : nullptr);
@@ -111,15 +119,31 @@ std::optional<std::string> Schedule::missing_among(std::size_t records) {
 }
 
 /// Stops the follower once it has copied everything.
-void Schedule::watch_follower(std::int64_t patience_ms) {
-  world_.after(patience_ms, [this, patience_ms, run = runs_] {
+void Schedule::watch_follower(std::int64_t patience_ms, std::optional<std::size_t> probes) {
+  world_.after(patience_ms, [this, patience_ms, probes, run = runs_] {
     if (run != runs_) return;
     judge_messages(world_.said());
     const auto missing = missing_among(ledger_.size());
     if (missing && patience_ms > kCatchUpMs) throw Broken{"a follower is idle, but " + *missing};
-    if (missing) return watch_follower(2 * patience_ms);
+    if (missing) return watch_follower(2 * patience_ms, probes);
+    if (probes) {
+      ledger_.check_hashed(*target_, *probes);
+    } else if (world_.injected.contains(kGrowTarget) && plan_.hashes_keys() &&
+               !plan_.faults.any(kStall, kOutage, kFreeze, kDelay, kLose)) {
+      return probe_partitions();
+    }
     caught_up_ = true;
     world_.kill();
+  });
+}
+
+/// Gives the follower time to learn of the target's partitions, and then more records.
+void Schedule::probe_partitions() {
+  world_.after(kRefreshMs, [this, run = runs_] {
+    if (run != runs_) return;
+    const std::size_t first = ledger_.size();
+    grow_all();
+    watch_follower(kSecond, first);
   });
 }
 
@@ -149,7 +173,7 @@ int Schedule::execute(std::vector<std::string> words) {
 
 std::int64_t Schedule::stored() {
   std::int64_t sum = 0;
-  for (int partition = 0; partition < plan_.target_partitions; ++partition)
+  for (int partition = 0; partition < target_->size(); ++partition)
     for (const Record& record : target_->history(partition))
       sum += record.value == Ledger::kForeign ? 0 : 1;
   return sum;
@@ -191,6 +215,7 @@ bool Schedule::run_command(bool follow, bool faulty) {
     });
   const std::size_t records = ledger_.size();
   const std::int64_t stored_before = stored();
+  const int withheld = cluster_ ? cluster_->withheld : 0;
   const bool alone = std::exchange(settled_, false);
   const World::Exit exit =
       world_.run(faulty ? nemesis_->arm(busy_ms) : World::Fate(), [&] { return execute(words); });
@@ -198,10 +223,15 @@ bool Schedule::run_command(bool follow, bool faulty) {
   nemesis_->disarm();
 
   judge_messages(exit.said);
+  source_->judge_checkpoint();
   if (exit.killed || exit.status != status::kConflict) advice_.clear();
   if (exit.killed) return caught_up_;
   if (exit.status == status::kOk && !follow) {
     if (faulty && world_.chance(50)) return true;  // so that the next run may meet late markers
+    // No client can tell empty replies from the end of a compacted log. The next run goes on.
+    if (cluster_ && cluster_->withheld > withheld && plan_.faults.contains(kCompactSource) &&
+        mentions(exit.said, kEmptyTail))
+      return false;
     world_.pass(Coordinator::kMarkerDelayMaxMs);
     if (const auto missing = missing_among(records)) throw Broken{"status 0, but " + *missing};
     judge_account(stored_before, alone);
@@ -210,10 +240,17 @@ bool Schedule::run_command(bool follow, bool faulty) {
   }
   const bool gave_up =
       (exit.status == status::kUnreachable || exit.status == status::kTimeout) && faulty &&
-      world_.injected.any(kLose, kDelay, kOutage, kFreeze, kMove, kStall, kTruncateTarget);
+      world_.injected.any(kLose, kDelay, kOutage, kFreeze, kMove, kStall, kTruncateTarget,
+                          kEmptyReply, kThrottle, kLoseUncommitted);
+  // The next run must then find the change, or copy the new records.
+  const bool saw_truncation =
+      exit.status == status::kFailure && faulty && plan_.source_cluster &&
+      world_.injected.contains(kTruncateSource) &&
+      (mentions(exit.said, "truncated") || mentions(exit.said, "disappeared"));
   if (exit.status == status::kConflict) {
     judge_conflict(exit.said);
-  } else if (endless || !(gave_up || (follow && exit.status == status::kTimeout))) {
+  } else if (endless ||
+             !(gave_up || saw_truncation || (follow && exit.status == status::kTimeout))) {
     throw Broken{fmt::format("status {}: {}", exit.status, exit.said)};
   }
   return false;
@@ -221,6 +258,10 @@ bool Schedule::run_command(bool follow, bool faulty) {
 
 /// A warning of duplicates excuses them, if the evidence against them may be gone.
 void Schedule::judge_messages(const std::string& said) {
+  source_->read_messages(said);
+  // The user's answer also applies to a truncation during the run that has it.
+  if (plan_.source_cluster && mentions(said, "warning: the source has lost records"))
+    advice_.contains(kResend) ? ledger_.allow_duplicates() : ledger_.allow_losses();
   if (mentions(said, "start over")) throw Broken{"advice to start over: " + said};
   if (!mentions(said, "may be stored again") && !mentions(said, "are stored a second time")) return;
   const Faults& f = world_.injected;
@@ -262,13 +303,35 @@ void Schedule::run_until_done() {
     if (i == kRunsMax) throw Broken{"no run succeeds although the faults have stopped"};
 }
 
+std::string Schedule::run_transaction() {
+  grow_all();
+  std::vector<std::string> words = plan_.options(world_, false);
+  std::ranges::copy(source_->names(), std::back_inserter(words));
+  const World::Exit exit = world_.run(nemesis_->arm(kSecond), [&] { return execute(words); });
+  nemesis_->disarm();
+  network_->heal();
+  world_.pass(Coordinator::kMarkerDelayMaxMs);
+  const auto missing = ledger_.check(*target_, ledger_.size());
+  if (missing && stored() > 0) throw Broken{"a part is stored, but " + *missing};
+  if (exit.killed) return missing ? "killed, nothing stored" : "killed, all stored";
+  if (exit.status == status::kOk && missing) throw Broken{"status 0, but " + *missing};
+  if (exit.status == status::kOk) return "exactly once";
+  if (!world_.injected.any(kLose, kDelay, kRepeat, kOutage, kFreeze, kStall, kFence, kRefuse) ||
+      (!missing && mentions(exit.said, "none of")))
+    throw Broken{fmt::format("status {}: {}", exit.status, exit.said)};
+  return missing ? "failed, nothing stored" : "in doubt, all stored";
+}
+
 std::string Schedule::run() {
+  if (!plan_.resumes) return run_transaction();
   for (int rounds = world_.pick(1, 3); rounds > 0; --rounds) {
     grow_all();
     run_command((plan_.trickle && runs_ == 0) || world_.chance(plan_.follow_percent), true);
     nemesis_->strike_between_runs();
   }
   if (network_) network_->heal();
+  // Without -f, a reader gives up on a partition that has no leader sooner than a writer does.
+  if (plan_.source_cluster) world_.pass(ClusterTopic::kElectionMaxMs);
   world_.trace("the faults stop");
   if (world_.chance(50)) grow_all();
   run_until_done();
@@ -285,16 +348,16 @@ std::string Schedule::run() {
   return ending;
 }
 
-}  // namespace
-
-Outcome run_schedule(std::uint64_t seed, bool trace, const std::string& folder) {
+Outcome run_focused(Focus focus, std::uint64_t seed, bool trace, const std::string& folder) {
   World world(seed, trace);
-  const Plan plan = Plan::draw(world);
+  const Plan plan = Plan::draw(world, focus);
   Outcome out;
   out.job = plan.job_name() +
             (plan.program == Plan::Program::kPipe   ? " --pipe"
              : plan.program != Plan::Program::kNone ? " --exec"
                                                     : "") +
+            (plan.transactional ? " --transaction" : "") +
+            (plan.source_cluster ? " from a cluster" : "") +
             (plan.cluster ? " into a cluster" : " into a directory");
   world.trace("{}, with:{}", out.job, plan.faults.text());
   try {
@@ -305,6 +368,24 @@ Outcome run_schedule(std::uint64_t seed, bool trace, const std::string& folder) 
   }
   out.digest = world.digest();
   return out;
+}
+
+}  // namespace
+
+Outcome run_schedule(std::uint64_t seed, bool trace, const std::string& folder) {
+  return run_focused(Focus::kNone, seed, trace, folder);
+}
+
+Outcome run_sources(std::uint64_t seed, bool trace, const std::string& folder) {
+  return run_focused(Focus::kSource, seed, trace, folder);
+}
+
+Outcome run_targets(std::uint64_t seed, bool trace, const std::string& folder) {
+  return run_focused(Focus::kTarget, seed, trace, folder);
+}
+
+Outcome run_transactions(std::uint64_t seed, bool trace, const std::string& folder) {
+  return run_focused(Focus::kTransaction, seed, trace, folder);
 }
 
 }  // namespace spool::sim

@@ -16,5 +16,14 @@ struct Outcome {
 
 /// `folder` is a real one, for input files.
 [[nodiscard]] Outcome run_schedule(std::uint64_t seed, bool trace, const std::string& folder);
+/// replay from a cluster that withholds records, throttles, compacts, truncates and adds
+/// partitions. Each record is copied once or its loss is reported, and no checkpoint passes the
+/// last batch that a broker has sent.
+[[nodiscard]] Outcome run_sources(std::uint64_t seed, bool trace, const std::string& folder);
+/// Into a target that gains partitions, and loses records of open transactions in unclean
+/// elections. Each record is stored once, without a question to the user.
+[[nodiscard]] Outcome run_targets(std::uint64_t seed, bool trace, const std::string& folder);
+/// One `produce --transaction -b`. It stores all or nothing, and says nothing else.
+[[nodiscard]] Outcome run_transactions(std::uint64_t seed, bool trace, const std::string& folder);
 
 }  // namespace spool::sim

@@ -2,9 +2,11 @@
 
 #include <array>
 #include <fcntl.h>
+#include <sstream>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backend/resume_file.h"
 #include "base/check.h"
 #include "directory_topic.h"
 
@@ -22,6 +24,7 @@ class Files final : public Source {
   }
 
   std::vector<std::string> names() const override { return paths_; }
+  int streams() const override { return static_cast<int>(paths_.size()); }
 
   void append(int stream, int count) override {
     write(paths_[static_cast<std::size_t>(stream)], O_APPEND, add(stream, count));
@@ -69,17 +72,17 @@ class Files final : public Source {
   int writes_ = 0;  ///< makes each modification time unique
 };
 
-class SourceTopic final : public Source {
+class SourceTopic : public Source {
  public:
-  SourceTopic(World& world, const Plan& plan, Ledger& ledger)
+  SourceTopic(World& world, const Plan& plan, Ledger& ledger, Topic& topic)
       : world_(world),
         ledger_(ledger),
-        topic_(world, kSourceDir, kSourceTopic, plan.streams,
-               plan.faults.contains(Fault::kCompactSource)),
+        topic_(topic),
         transactions_(world.chance(40) && !plan.trickle &&
                       !plan.faults.any(Fault::kTrimSource, Fault::kTruncateSource)) {}
 
   std::vector<std::string> names() const override { return {kSourceTopic}; }
+  int streams() const override { return topic_.size(); }
 
   void append(int stream, int count) override {
     constexpr std::int64_t kSpacingMs = 100;
@@ -95,6 +98,11 @@ class SourceTopic final : public Source {
   }
 
   void suffer(Fault fault, int stream) override {
+    if (fault == Fault::kGrowSource) {
+      world_.inject(fault);
+      topic_.add_partition();
+      return append(topic_.size() - 1, world_.pick(1, 10));
+    }
     if (fault == Fault::kTrimSource) topic_.trim(stream);
     if (fault == Fault::kCompactSource) topic_.compact(stream);
     if (fault == Fault::kTruncateSource && !topic_.truncate(stream)) return;
@@ -103,15 +111,68 @@ class SourceTopic final : public Source {
     if (fault == Fault::kTruncateSource && world_.chance(60)) append(stream, world_.pick(1, 30));
   }
 
- private:
+ protected:
   World& world_;
   Ledger& ledger_;
-  DirectoryTopic topic_;
+
+ private:
+  Topic& topic_;
   /// Not with trimming or truncation, which have known faults: a reader waits for ever for a marker
   /// that was trimmed, and a checkpoint has no witness for aborted records that it has passed.
   const bool transactions_;
   const TimestampMs began_ = world_.now();
   std::int64_t producers_ = 2000;
+};
+
+class DirectorySource final : public SourceTopic {
+ public:
+  DirectorySource(World& world, const Plan& plan, Ledger& ledger, std::unique_ptr<Topic> topic)
+      : SourceTopic(world, plan, ledger, *topic), owned_(std::move(topic)) {}
+
+ private:
+  const std::unique_ptr<Topic> owned_;
+};
+
+class ClusterSource final : public SourceTopic {
+ public:
+  ClusterSource(World& world, const Plan& plan, Ledger& ledger, ClusterTopic& topic)
+      : SourceTopic(world, plan, ledger, topic), logs_(topic) {}
+
+  void suffer(Fault fault, int stream) override {
+    if (fault == Fault::kCompactSource && world_.chance(50)) logs_.empty_tail(stream);
+    if (fault != Fault::kTrimSource) return SourceTopic::suffer(fault, stream);
+    std::vector<Record> deleted = logs_.readable(stream);
+    logs_.trim(stream);
+    world_.inject(fault, std::to_string(stream));
+    std::erase_if(deleted, [&](const Record& r) { return r.offset >= logs_.at(stream).start; });
+    ledger_.expect_report(deleted);
+    ledger_.keep_only(stream, logs_.readable(stream));
+  }
+
+  /// A command names its first loss in each partition, and only counts the later ones.
+  void read_messages(const std::string& said) override {
+    std::istringstream lines(said);
+    for (std::string line; std::getline(lines, line);)
+      for (int stream = 0; stream < streams(); ++stream)
+        if (line.find(fmt::format("{}-{}: ", kSourceTopic, stream)) != std::string::npos &&
+            line.find("were deleted") != std::string::npos)
+          ledger_.note_report(stream);
+  }
+
+  void judge_checkpoint() override {
+    const auto state = must(ResumeFile::read(world_.disk, kStateFile, ResumeKind::kReplay));
+    if (!state) return;
+    for (const ResumePoint::Source& s : state->pending.value_or(state->done).sources) {
+      if (s.at.topic != kSourceTopic) continue;
+      const ClusterTopic::Partition& p = logs_.at(s.at.partition.value());
+      if (s.next > std::max(p.served, p.start))
+        throw Broken{fmt::format("the checkpoint of in-{} is at {}, but no batch after {} was sent",
+                                 s.at.partition.value(), s.next.value(), p.served.value())};
+    }
+  }
+
+ private:
+  ClusterTopic& logs_;
 };
 
 }  // namespace
@@ -122,7 +183,15 @@ std::unique_ptr<Source> make_files(World& world, const Plan& plan, Ledger& ledge
 }
 
 std::unique_ptr<Source> make_source_topic(World& world, const Plan& plan, Ledger& ledger) {
-  return std::make_unique<SourceTopic>(world, plan, ledger);
+  return std::make_unique<DirectorySource>(
+      world, plan, ledger,
+      std::make_unique<DirectoryTopic>(world, kSourceDir, kSourceTopic, plan.streams,
+                                       plan.faults.contains(Fault::kCompactSource)));
+}
+
+std::unique_ptr<Source> make_cluster_source(World& world, const Plan& plan, Ledger& ledger,
+                                            ClusterTopic& topic) {
+  return std::make_unique<ClusterSource>(world, plan, ledger, topic);
 }
 
 }  // namespace spool::sim

@@ -1,8 +1,10 @@
 #pragma once
-/// The input of a job, real files or a topic on the simulated disk. It keeps the ledger up to date.
+/// The input of a job: real files, or a topic on the simulated disk or in the simulated cluster. It
+/// keeps the ledger up to date.
 
 #include <memory>
 
+#include "cluster_topic.h"
 #include "ledger.h"
 
 namespace spool::sim {
@@ -12,9 +14,14 @@ class Source {
   virtual ~Source() = default;
   /// The command's arguments that name it.
   [[nodiscard]] virtual std::vector<std::string> names() const = 0;
+  [[nodiscard]] virtual int streams() const = 0;
   virtual void append(int stream, int count) = 0;
   /// `fault` is one of those of a source that the plan has.
   virtual void suffer(Fault fault, int stream) = 0;
+  /// Takes note of the losses that a command has reported.
+  virtual void read_messages(const std::string& /*said*/) {}
+  /// Throws if the job has saved a position that it cannot have reached.
+  virtual void judge_checkpoint() {}
 };
 
 /// Replaces the files in `folder`.
@@ -22,5 +29,7 @@ class Source {
                                                  const std::string& folder);
 [[nodiscard]] std::unique_ptr<Source> make_source_topic(World& world, const Plan& plan,
                                                         Ledger& ledger);
+[[nodiscard]] std::unique_ptr<Source> make_cluster_source(World& world, const Plan& plan,
+                                                          Ledger& ledger, ClusterTopic& topic);
 
 }  // namespace spool::sim

@@ -29,6 +29,10 @@ class Topic {
   virtual bool truncate(int partition) = 0;
   /// All committed records, including those that were trimmed or compacted away.
   [[nodiscard]] virtual std::vector<Record> history(int partition) = 0;
+  /// The committed records that are still there.
+  [[nodiscard]] virtual std::vector<Record> readable(int partition) = 0;
+  [[nodiscard]] virtual int size() const = 0;
+  virtual void add_partition() = 0;
 };
 
 /// With a producer id, the batch belongs to its transaction. Timestamps are `spacing_ms` apart.
