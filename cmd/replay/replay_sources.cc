@@ -97,17 +97,19 @@ Result<void> Replayer::add_sources() {
 
 namespace {
 
-Result<std::optional<Witness>> witness_at(Consumer& consumer, const ReplaySource& s,
-                                          Offset offset) {
-  PartitionReader reader(consumer, *s.info, s.at().partition);
-  reader.fetcher->log_start = s.fetcher->log_start;
-  reader.fetcher->last_stable = s.fetcher->last_stable;
-  reader.fetcher->high_watermark = s.fetcher->high_watermark;
-  reader.end = offset + 1;
-  TRY(reader.open(offset, Access::kScan, 1));
-  TRY_ASSIGN(const bool found, reader.next());
-  if (!found || reader.record().offset != offset) return std::nullopt;
-  return std::optional(Witness{offset, source_checksum(reader.record())});
+/// Uses the source's own fetcher, which then notices a truncation before its next read.
+Result<std::optional<Witness>> witness_at(ReplaySource& s, Offset offset) {
+  const Offset end = std::exchange(s.end, offset + 1);
+  const auto witness = [&]() -> Result<std::optional<Witness>> {
+    TRY(s.open(offset, Access::kScan, 1));
+    TRY_ASSIGN(const bool found, s.next());
+    if (!found || s.record().offset != offset) return std::nullopt;
+    return std::optional(Witness{offset, source_checksum(s.record())});
+  }();
+  s.close();
+  s.end = end;
+  s.rewind(s.start);
+  return witness;
 }
 
 }  // namespace
@@ -119,7 +121,7 @@ Result<std::string> Replayer::change_in(ReplaySource& s, const ResumePoint::Sour
     return fmt::format("now ends at {}", log.high_watermark.value());
   if (!saved.last || saved.last->offset < log.log_start) return std::string();
   const Offset offset = saved.last->offset;
-  TRY_ASSIGN(const auto now, witness_at(consumer_, s, offset));
+  TRY_ASSIGN(const auto now, witness_at(s, offset));
   if (now == saved.last) return std::string();
   if (now) return fmt::format("offset {} now has another record", offset.value());
   // Only in a directory is it known that no compaction has removed it.
@@ -145,7 +147,7 @@ Result<void> Replayer::resume_source(ReplaySource& s) {
     file_->restart_source(s.number,
                           answer == ResumeFile::Answer::kSkip ? later : s.fetcher->log_start);
     if (saved.next > s.fetcher->log_start) {
-      TRY_ASSIGN(saved.last, witness_at(consumer_, s, saved.next - 1));
+      TRY_ASSIGN(saved.last, witness_at(s, saved.next - 1));
     }
     s.resumed = false;
   }
@@ -159,28 +161,27 @@ Result<void> Replayer::announce_pace() {
   std::optional<TimestampMs> first;
   std::optional<TimestampMs> last;
   for (const bool at_start : {true, false}) {
-    const auto from = [&](const ReplaySource& s) {
-      return at_start ? s.start : std::max(s.start, s.limit() - kLastOffsets);
-    };
-    const auto until = [&](const ReplaySource& s) {
-      return std::min(s.limit(), from(s) + kLastOffsets);
-    };
-    for (ReplaySource& s : sources_)
-      if (s.start < s.limit()) s.fetcher->expect(from(s), until(s), Access::kScan);
-    for (ReplaySource& s : sources_) {
+    // Other readers than the sources, whose fetchers must stay at the positions that were checked.
+    std::list<PartitionReader> readers;
+    for (const ReplaySource& s : sources_) {
       if (s.start >= s.limit()) continue;
-      const Offset begin = from(s);
-      const Offset end = std::exchange(s.end, until(s));
+      PartitionReader& r = readers.emplace_back(consumer_, *s.info, s.at().partition);
+      r.fetcher->log_start = s.fetcher->log_start;
+      r.fetcher->last_stable = s.fetcher->last_stable;
+      r.fetcher->high_watermark = s.fetcher->high_watermark;
+      r.start = at_start ? s.start : std::max(s.start, s.limit() - kLastOffsets);
+      r.end = std::min(s.limit(), r.start + kLastOffsets);
+      r.expect(Access::kScan);
+    }
+    for (PartitionReader& r : readers) {
       // Whatever fails here is reported when it is replayed.
-      for (bool good = s.open(begin, Access::kScan, 1).has_value();
-           good && s.next().value_or(false);)
-        if (const TimestampMs time = s.record().timestamp; time >= TimestampMs(0)) {
+      for (bool good = r.open(r.start, Access::kScan, 1).has_value();
+           good && r.next().value_or(false);)
+        if (const TimestampMs time = r.record().timestamp; time >= TimestampMs(0)) {
           first = std::min(first.value_or(time), time);
           last = std::max(last.value_or(time), time);
         }
-      s.close();
-      s.end = end;
-      s.rewind(s.start);
+      r.close();
     }
   }
   const double seconds = first ? static_cast<double>(*last - *first) / 1000 / *options_.speed : 0;
