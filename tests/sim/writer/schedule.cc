@@ -240,8 +240,9 @@ bool Schedule::run_command(bool follow, bool faulty) {
   }
   const bool gave_up =
       (exit.status == status::kUnreachable || exit.status == status::kTimeout) && faulty &&
-      world_.injected.any(kLose, kDelay, kOutage, kFreeze, kMove, kStall, kTruncateTarget,
-                          kEmptyReply, kThrottle, kLoseUncommitted);
+      (world_.injected.any(kLose, kDelay, kOutage, kFreeze, kMove, kStall, kTruncateTarget,
+                           kEmptyReply, kThrottle, kLoseUncommitted) ||
+       (plan_.source_cluster && world_.injected.contains(kTruncateSource)));
   // The next run must then find the change, or copy the new records.
   const bool saw_truncation =
       exit.status == status::kFailure && faulty && plan_.source_cluster &&
