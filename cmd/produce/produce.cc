@@ -214,8 +214,8 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
   if (expiry_ms_ && now_ - record.timestamp > *expiry_ms_) cast_doubt(Doubt::kExpired);
   if (const auto& refusals = run_.restarts.refusals; !refusals.empty())
     if (const auto refusal = refusals.find(numbers_->upcoming()); refusal != refusals.end()) {
+      at_refusal_ = true;
       TRY(reject(refusal->second.code, refusal->second.context));
-      passed_refusal_ = program_ == nullptr;
       chose_partition_ = bad_.has_value();
       if (!bad_) numbers_->advance(1);
       return Flow::kOn;
@@ -324,7 +324,7 @@ Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool 
     TRY_ASSIGN(const Flow flow,
                take_step(step, text.substr(taken.used, step.consumed), record, taken));
     if (step.got == Framer::Got::kEnd) return flow;
-    taken.passed_refusal = std::exchange(passed_refusal_, false);
+    taken.passed_refusal = std::exchange(at_refusal_, false) && program_ == nullptr;
     taken.partial =
         numbers_ && step.got == Framer::Got::kRecord &&
         (options_.rate || taken.passed_refusal ||
@@ -590,7 +590,8 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
     say("run the same command again to store the rest");
   }
-  if (account_.totals().skipped > 0 && taken_ == 0 && options_.resume && !common_.quiet)
+  if (account_.totals().skipped > 0 && taken_ + taken_earlier_ == 0 && options_.resume &&
+      !common_.quiet)
     say("warning: every new record was bad, and a rerun will not read them again");
   if (const std::int64_t n = account_.totals().dead_lettered; n > 1 && !common_.quiet)
     say(fmt::format("{} records dead-lettered to '{}'", n, *options_.dead_letter));
@@ -669,6 +670,8 @@ int ProduceLoop::run() {
         return refusal.first.second < file->source(refusal.first.first).next;
       });
       count_stored(true);
+      std::erase_if(run_.counted_refusals,
+                    [&](const auto& record) { return !run_.restarts.refusals.contains(record); });
       const std::int64_t letters =
           account_.totals().dead_lettered - std::ssize(run_.unsaved_letters);
       if (!run_.stored_before) run_.stored_before = file->state.done.count;

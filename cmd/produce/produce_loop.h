@@ -35,6 +35,8 @@ struct ProduceRun {
   std::optional<std::int64_t> stored_before = {};  ///< by earlier commands with the resume file
   /// By source, the place of the last skipped record, which a restart may read again.
   std::map<std::int32_t, std::pair<std::int64_t, std::int64_t>> skipped = {};
+  /// Refused records are noted one by one, because brokers do not refuse them in input order.
+  std::set<std::pair<std::int32_t, Offset>> counted_refusals = {};
   std::map<std::pair<std::int32_t, Offset>, int> refused_letters = {};
   /// The sources and numbers of the dead letters that are counted, and in no checkpoint yet.
   std::deque<std::pair<std::int32_t, Offset>> unsaved_letters = {};
@@ -208,7 +210,7 @@ class ProduceLoop final : private TextTaker {
   TopicProducer* dead_letters_ = nullptr;
   std::optional<Error> bad_;      ///< why the last record is to go there
   bool chose_partition_ = false;  ///< for that record
-  bool passed_refusal_ = false;   ///< see Taken
+  bool at_refusal_ = false;       ///< a broker has refused the present record
   bool skips_ = false;            ///< the present file's text existed before --skip-existing
   /// Its text so far, which may come in several pieces. Beyond a limit only `bad_bytes_` grows.
   std::string bad_text_;

@@ -19,6 +19,7 @@ constexpr int kRefusedLettersMax = 20;
 /// Whether an earlier attempt has counted this bad record.
 bool ProduceLoop::is_counted() {
   if (!numbers_) return false;
+  if (at_refusal_) return !run_.counted_refusals.insert(numbers_->upcoming()).second;
   const std::int32_t source = numbers_->upcoming().first;
   const auto earlier = skipped_earlier_.find(source);
   if (earlier != skipped_earlier_.end() && framer_.position() <= earlier->second) return true;

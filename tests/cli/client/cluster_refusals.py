@@ -92,6 +92,16 @@ def test_skipping_refused_records_does_not_resend_the_first_ones_each_time(root)
     equal(len(spool(hub, "consume", "dead", "-F", r"\n")), len(wrong))
 
 
+def test_every_refused_record_is_counted_in_whatever_order_it_is_refused(root):
+    address, hub, text, wrong = broker(root), f"{root}/hub", pathlib.Path(root, "input"), range(2, 14)
+    text.write_bytes(with_wrong_clocks(random.Random(0), 30, wrong))
+    for topic, how in ("skipped", ["--on-bad", "skip"]), ("dead_lettered", ["--dead-letter", "dead"]):
+        spool(hub, "topics", "create", topic, "-p", "3")
+        status, _, err = run(address, "produce", topic, "-J", text, "--resume", f"{root}/{topic}", "--summary", *how)
+        summary = json.loads(err.splitlines()[-1])
+        equal((status, summary[topic], summary["written"], len(numbers(hub, topic))), (0, 12, 18, 18))
+
+
 def test_the_broker_judges_sizes_that_may_not_be_described(root):
     hub = f"{root}/hub"
     spool(hub, "topics", "create", "low", "-c", "max.message.bytes=5000")
