@@ -134,6 +134,16 @@ bool is_new_warning(const std::string& text) {
   return seen.insert(text).second;
 }
 
+/// librdkafka ignores what follows a number, such as a unit. Returns the number in that case.
+std::optional<std::int64_t> misread_number(const std::string& name, const std::string& value) {
+  char* end = nullptr;
+  (void)std::strtod(value.c_str(), &end);
+  if (*end == '\0') return std::nullopt;
+  Settings digits;
+  digits.set(name, std::string(value.c_str(), static_cast<std::size_t>(end - value.c_str())));
+  return property_use(name, value).native ? std::nullopt : number_property(digits, name);
+}
+
 }  // namespace
 
 Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
@@ -215,7 +225,12 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
   };
   const auto set = [&](const std::string& name, const std::string& value) -> Result<void> {
     const auto result = rd_.conf_set(conf, name.c_str(), value.c_str(), why.data(), why.size());
-    if (result == RD_KAFKA_CONF_OK) return {};
+    if (result == RD_KAFKA_CONF_OK) {
+      if (const auto read = misread_number(name, value))
+        warn(fmt::format("warning: property {}={} counts as {}, because it takes a plain number",
+                         name, value, *read));
+      return {};
+    }
     if (result == RD_KAFKA_CONF_UNKNOWN && is_recent_property(name)) {
       if (options_.log && options_.settings.find(name) != nullptr)
         warn(fmt::format("skipping {}: it needs a newer librdkafka", name));

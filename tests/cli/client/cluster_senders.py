@@ -62,6 +62,8 @@ def test_an_invalid_value_is_reported_whatever_its_role(root):
             "linger.ms=soon", "fetch.min.bytes=0", "compression.type=rar", "enable.idempotence=maybe", "lingre.ms=1"]):
         status, _, err = run(address, command, "t", "-X", wrong, stdin=b"x\n")
         assert status == 2 and wrong.split("=")[0].encode() in err, (command, wrong, err)
+    status, _, err = run(address, "produce", "t", "-Xbatch.size=1MB", "-Xclient.id=1st", "-Xlinger.ms=0.5", stdin=b"x")
+    equal((status, re.findall(rb"property (.*) counts as (\d+)", err)), (0, [(b"batch.size=1MB", b"1")]))
 
 
 def test_properties_shape_the_stored_batches(root):
