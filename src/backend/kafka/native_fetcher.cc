@@ -52,7 +52,7 @@ class NativeFetcher final : public KafkaFetcher {
   Result<std::optional<BatchView>> next_stored(Offset end) override;
 
   [[nodiscard]] bool has_news() const {
-    return !must_wait() && (log_is_short() || (batches_ && batches_->has_news()));
+    return !must_wait() && (batches_ ? batches_->has_news() : log_is_short());
   }
 
  private:
@@ -237,7 +237,13 @@ KafkaFetcher::MaybeBatch NativeFetcher::next_batch(Offset end) {
     auto batch = fetch();
     if (batch && *batch) return batch;
     position_ = std::max(position_, fetched_);
-    if (batch && batches_) return std::nullopt;
+    if (batch && batches_) {
+      // An unclean election may have removed records that were still to be read.
+      if (const Offset stable = batches_->stream().stable;
+          reads_.options.follow && end == kNoLimit && stable >= Offset(0) && fetched_ >= stable)
+        last_stable = std::min(last_stable, fetched_);
+      return std::nullopt;
+    }
     if (batch) continue;
     const bool out_of_range = batches_ && batches_->out_of_range();
     const Errc code = batch.error().code;
