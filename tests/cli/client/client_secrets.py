@@ -124,9 +124,10 @@ def test_compression_levels(root):
     Path(root, "in").write_text("x\n")
     count = 0
     for level in ("zstd:22", "zstd:-1", "zstd:-131072", "zstd:12", "lz4:17", "gzip:9"):
-        for how in ((), ("--transaction",), ("--report",), (f"--resume={root}/state{count}",)):
+        for how in ((), ("--transaction",), ("--report",), (f"--resume={root}/state{count}",),
+                    ("-Xbatch.num.messages=5",)):
             err = run("produce", "t", root + "/in", "-b", address, "-z", level, *how)[1]
-            by_librdkafka = how in (("--transaction",), ("--report",))
+            by_librdkafka = how == ("-Xbatch.num.messages=5",)
             equal((level, how, "using zstd level" in err),
                   (level, how, by_librdkafka and level.startswith("zstd") and level != "zstd:12"))
             count += 1

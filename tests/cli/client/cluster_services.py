@@ -124,8 +124,13 @@ class Follower:
             file.write(line := lines(self.count - 1, self.count))
         spool(self.root, "produce", "t", input=line)
 
+    def stored(self):
+        """Without the repeats of --at-least-once, where an error may come before the last record's checkpoint."""
+        text = spool(self.hub, "consume", "t")
+        return b"".join(dict.fromkeys(text.splitlines(keepends=True))) if "--at-least-once" in self.argv else text
+
     def has_all(self):
-        return spool(self.hub, "consume", "t") == lines(self.count)
+        return self.stored() == lines(self.count)
 
 
 def refusing(code, times):
@@ -149,12 +154,12 @@ def test_a_follower_outlasts_errors_and_names_one_that_persists(root):
         with running(job.err, *job.argv, env=env) as wait:
             if how in ("plain", "replay"):  # they start over
                 wait("the repeats", lambda: spool(job.hub, "consume", "t") == lines(job.count) * 2)
-            before = spool(job.hub, "consume", "t")
+            before = job.stored()
             job.proxy.fault = refusing(POLICY_VIOLATION, 10**9)
             job.feed()
             wait(f"the error's name with {job.argv}", lambda: "POLICY_VIOLATION" in job.err.read_text())
             job.proxy.fault = faults.Request.forward
-            wait("the last record", lambda: spool(job.hub, "consume", "t") == before + lines(job.count - 1, job.count))
+            wait("the last record", lambda: job.stored() == before + lines(job.count - 1, job.count))
     ways = [("plain",), ("resume",), ("least",), ("replay",), ("resume", LIBRDKAFKA_ONLY), ("least", LIBRDKAFKA_ONLY),
             ("plain", LIBRDKAFKA_ONLY)]
     with concurrent.futures.ThreadPoolExecutor(len(ways)) as pool:

@@ -113,8 +113,8 @@ def test_resume_after_kills(root):
     text = pathlib.Path(root, "input")
     text.write_bytes(keyed(3000))
     load = ["produce", "killed", text, "-K:", "--resume", f"{root}/state"]
-    if not broker.aborts_at_a_new_epoch:  # the records of a killed run then look like those of a later one
-        load.append("--resend-doubtful")
+    if not broker.aborts_at_a_new_epoch:  # then no client can take back the records of a killed run
+        load.append("--at-least-once")
     for _ in range(3):
         before = len(numbers("killed"))
         with start(broker.servers, *load, "--rate", "100") as process:
