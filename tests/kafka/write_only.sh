@@ -47,7 +47,7 @@ forward() {
 	forwarder=$pid
 }
 count() {
-	sed -n 's/^count //p' state
+	sed -n 's/^count //p' state | tail -n 1
 }
 beyond() {
 	[ "$(count)" -gt "$1" ] || ! kill -0 "$forwarder"
@@ -66,7 +66,7 @@ for round in $(seq "${SPOOL_KILLS:-20}"); do
 	sleep "0.$(printf %03d $((round * 379 % 500)))" # the moment of the kill
 	kill -9 "$forwarder" || fail "the forwarder has stopped: $(tail -n 1 said)"
 	finish "$forwarder" 30
-	! grep -q '^pending' state || echo "$round" >>pending
+	! tac state | sed '/^update$/q' | grep -q '^pending' || echo "$round" >>pending
 	# As a newer value of every key that repeats, so that the forwarder's last records vanish.
 	[ $((round % 5)) -ne 0 ] || seq 0 2 12 | awk '{ print "k" (-$1) ":0" }' | admin produce t -K:
 	forward

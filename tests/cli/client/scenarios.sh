@@ -37,7 +37,7 @@ follow() {
 	follower=$!
 	(
 		echo a
-		eventually 30 grep -q a followed
+		eventually 30 grep -qs a followed
 		echo b
 	) | spool produce typed
 	wait $follower
