@@ -190,7 +190,7 @@ if(NOT SPOOL_SANITIZE STREQUAL "thread")
     spool_test(sim.sources_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --sources ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()
-  foreach(seed 2546 4431 4492 10359)
+  foreach(seed 2546 4431 4492 7050 9819 10359)
     spool_test(sim.files_${seed} COMMAND $<TARGET_FILE:spool_writer_sim> --files ${seed} 1
       LABELS sim COST 1 TIMEOUT 60)
   endforeach()

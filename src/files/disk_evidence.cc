@@ -135,6 +135,7 @@ Result<std::optional<FileEvidence::Copy>> DiskEvidence::as_copy(const FoundFile&
       TRY_ASSIGN(more, read_intact(theirs, other, std::max<std::size_t>(got, 1) - other.size()));
     }
     result->whole = other.empty();
+    result->sealed = got == 0 && ours.packed() && !packing && ours.end();
     if (got == 0) break;
     result->text.extend(piece.text());
     if (piece.text() != other.text()) result.reset();

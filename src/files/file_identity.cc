@@ -84,9 +84,9 @@ class IdentityDecision {
   [[nodiscard]] Result<void> judge_unknown(const FoundFile& found);
   [[nodiscard]] FoundVerdict find_family(const FoundFile& found) const;
   [[nodiscard]] Result<bool> must_wait(const FoundFile& found);
-  [[nodiscard]] Result<const FoundFile*> packed_original(const FoundFile& found);
-  [[nodiscard]] Result<const FoundFile*> temporary_original(const FoundFile& found,
-                                                            const std::string& home);
+  [[nodiscard]] Result<bool> judge_copy(FoundVerdict& verdict, const FoundFile& original);
+  [[nodiscard]] Result<bool> judge_packed_copy(FoundVerdict& verdict);
+  [[nodiscard]] Result<bool> judge_packed_temporary(FoundVerdict& verdict, const std::string& home);
   [[nodiscard]] Result<bool> judge_rotated_copy(FoundVerdict& verdict, const std::string& home);
   [[nodiscard]] bool is_unseen_rotation(const FoundVerdict& verdict, const std::string& home);
   void report_if_stranger(const FoundFile& found);
@@ -410,8 +410,34 @@ Result<bool> IdentityDecision::must_wait(const FoundFile& found) {
   return false;
 }
 
-/// The file that `found` is a packed or unpacked copy of, under the same name.
-Result<const FoundFile*> IdentityDecision::packed_original(const FoundFile& found) {
+/// Passes over a file if it is a packed or unpacked copy of `original`, and says whether it has.
+Result<bool> IdentityDecision::judge_copy(FoundVerdict& verdict, const FoundFile& original) {
+  const FoundFile& found = *verdict.file;
+  TRY_ASSIGN(const auto copy, evidence_.as_copy(found, original, 0));
+  if (!copy) return false;
+  if (copy->whole || !copy->sealed) {
+    const bool doubtful = copy->sealed && !has_same_time(found.version, original.version);
+    pass_over(found, doubtful ? Why::kSameText : Why::kCopy, original.path);
+    return true;
+  }
+  // A packer copies all of a file. So one that has only its start is another file, unless the
+  // original has grown since.
+  const FileVersion& ours = found.version;
+  const FileVersion& theirs = original.version;
+  TRY_ASSIGN(const bool written, evidence_.is_being_written(original));
+  if (written || (theirs.modified_ns > ours.modified_ns &&
+                  (!ours.id.has_birth() || theirs.changed_ns >= ours.id.birth))) {
+    pass_over(found, Why::kOutgrownCopy, original.path);
+    return true;
+  }
+  verdict.reason = Why::kBeginsAlike;
+  verdict.other = original.path;
+  return false;
+}
+
+/// As judge_copy(), for the file that has the same name once both are unpacked.
+Result<bool> IdentityDecision::judge_packed_copy(FoundVerdict& verdict) {
+  const FoundFile& found = *verdict.file;
   const std::string plain(unpacked_name(found.path));
   const bool packed = plain != found.path;
   for (const std::string& name :
@@ -427,27 +453,28 @@ Result<const FoundFile*> IdentityDecision::packed_original(const FoundFile& foun
     if (packed ? predates(found, *original)
                : owner->home == found.path && !has_same_time(found.version, original->version))
       continue;
-    TRY_ASSIGN(const auto copy, evidence_.as_copy(found, *original, 0));
-    if (copy) return original;
+    TRY_ASSIGN(const bool copy, judge_copy(verdict, *original));
+    if (copy) return true;
   }
-  return static_cast<const FoundFile*>(nullptr);
+  return false;
 }
 
-/// The rotated file that is being packed into `found` from a temporary name.
-Result<const FoundFile*> IdentityDecision::temporary_original(const FoundFile& found,
-                                                              const std::string& home) {
-  const FoundFile* const none = nullptr;
-  if (rules_.whole || unpacked_name(found.path) == found.path) return none;
+/// As judge_copy(), for a rotated file that is being packed from a temporary name.
+Result<bool> IdentityDecision::judge_packed_temporary(FoundVerdict& verdict,
+                                                      const std::string& home) {
+  const FoundFile& found = *verdict.file;
+  if (rules_.whole || unpacked_name(found.path) == found.path) return false;
   for (const std::size_t i : homes_.with(home)) {
     const FoundFile* const original = out_.tracked[i].at;
     if (original == nullptr || original == &found || original->path == home ||
+        files_[i].progress == TrackedFile::Progress::kLeaving ||  // --after has set it aside
         is_rotation_name(original->path, home) ||
         found.version.modified_ns < original->version.modified_ns)
       continue;
-    TRY_ASSIGN(const auto copy, evidence_.as_copy(found, *original, 0));
-    if (copy) return original;
+    TRY_ASSIGN(const bool copy, judge_copy(verdict, *original));
+    if (copy) return true;
   }
-  return none;
+  return false;
 }
 
 /// For a file that is named as a rotation of one that is still at its home, as copytruncate makes
@@ -587,18 +614,13 @@ Result<void> IdentityDecision::judge_unknown(const FoundFile& found) {
   }
   const std::string& home = verdict.named != nullptr ? verdict.named->home : verdict.relative->home;
   const bool loads = found.named() || verdict.tracked || is_unseen_rotation(verdict, home);
-  const FoundFile* original = nullptr;
   if (loads) {
-    TRY_ASSIGN(original, packed_original(found));
+    TRY_ASSIGN(const bool packed, judge_packed_copy(verdict));
+    if (packed) return {};
+    TRY_ASSIGN(const bool packed_temporary, judge_packed_temporary(verdict, home));
+    if (packed_temporary) return {};
   }
-  if (loads && original == nullptr) {
-    TRY_ASSIGN(original, temporary_original(found, home));
-  }
-  if (original != nullptr) {
-    pass_over(found, Why::kCopy, original->path);
-    return {};
-  }
-  if (rules_.since_ns || found.named()) {
+  if (verdict.reason == Why::kNone && (rules_.since_ns || found.named())) {
     TRY_ASSIGN(const bool settled, judge_rotated_copy(verdict, home));
     if (settled) return {};
   }

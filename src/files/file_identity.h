@@ -52,7 +52,8 @@ class FileEvidence {
 
   struct Copy {
     Sample text;
-    bool whole = false;  ///< the original has no more than that
+    bool whole = false;   ///< the original has no more than that
+    bool sealed = false;  ///< it is packed, and its packer has finished
   };
   /// nullopt unless `original` begins with all the text of `copy`. Its first `unchanged` bytes are
   /// known to be as in any earlier call.
@@ -110,6 +111,7 @@ struct FoundVerdict {
     kNone,
     kBeginsAlike,   ///< new, but it begins like `other`
     kCopy,          ///< of `other`
+    kSameText,      ///< a packed copy of `other`, unless it is a delivery that repeats it
     kOutgrownCopy,  ///< of `other`, unless that was truncated and repeats the text
     kBackup,        ///< it is named like an editor's backup of `other`
     kStranger,      ///< it is not named, but may be a rotation of `other`

@@ -173,6 +173,11 @@ void FileTracker::report(const FoundVerdict& verdict) {
           verdict.other == file.path ? "the file it replaced" : "'" + verdict.other + "'"));
     case Reason::kCopy:
       return notice(fmt::format("'{}' is a copy of '{}'; skipping it", file.path, verdict.other));
+    case Reason::kSameText:
+      return notice(
+          fmt::format("warning: '{}' is a copy of '{}'; skipping it. If it is another delivery "
+                      "with the same text, rename it to have it loaded",
+                      file.path, verdict.other));
     case Reason::kOutgrownCopy:
       return notice(
           fmt::format("warning: '{}' is a copy of '{}'; skipping it. If that log was truncated "

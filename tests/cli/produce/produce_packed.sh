@@ -49,3 +49,23 @@ run spool produce week --value '{"at":"2020-01-01"}' --timestamp-from .at
 expect_err_has "topic 'week' has a retention of"
 run spool produce forever --value '{"at":"2020-01-01"}' --timestamp-from .at
 expect_ok
+
+# A finished archive with only the start of its namesake is another file, unless that has grown.
+mkdir drop
+seq 3 >drop/a.txt
+spool produce starts 'drop/*' --resume starts.state
+seq 2 | gzip >drop/a.txt.gz
+run spool produce starts 'drop/*' --resume starts.state
+expect_err_has "a.txt.gz' begins like" 'storing all of it as a new file'
+seq 4 5 >drop/b.txt
+spool produce starts 'drop/*' --resume starts.state
+gzip -k drop/b.txt
+echo 6 >>drop/b.txt
+touch -d '+1 second' drop/b.txt
+run spool produce starts 'drop/*' --resume starts.state
+expect_err_has "warning: " "b.txt.gz' is a copy of"
+seq 4 6 | zstd >drop/b.txt.zst
+touch -d '+1 minute' drop/b.txt.zst
+run spool produce starts 'drop/*' --resume starts.state
+expect_err_has "b.txt.zst' is a copy of" 'another delivery'
+expect_eq 1,2,3,1,2,4,5,6 "$(spool consume starts | paste -s -d ,)"
