@@ -237,17 +237,6 @@ ResumeDigest::ResumeDigest(const ResumePoint& point) {
     notes.push_back(item_hash(note));
 }
 
-std::uint64_t record_checksum(const std::optional<std::string_view>& key,
-                              const std::optional<std::string_view>& value) {
-  const std::uint64_t seed = key ? XXH3_64bits(key->data(), key->size()) : 0;
-  return value ? XXH3_64bits(value->data(), value->size()) - seed * 3 : ~seed;
-}
-
-std::uint64_t source_checksum(const RecordView& record) {
-  return record_checksum(record.key, record.value) +
-         static_cast<std::uint64_t>(record.timestamp.value());
-}
-
 bool ResumePoint::unfinished() const {
   return std::ranges::any_of(targets, [](const auto& t) { return t.second.partitions != 0; });
 }

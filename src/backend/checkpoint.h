@@ -16,7 +16,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "group/offset_store.h"
-#include "record/record.h"
+#include "record/record_checksum.h"
 
 namespace spool {
 
@@ -29,11 +29,6 @@ struct Witness {
   std::uint64_t value = 0;
   bool operator==(const Witness&) const = default;
 };
-[[nodiscard]] std::uint64_t record_checksum(const std::optional<std::string_view>& key,
-                                            const std::optional<std::string_view>& value);
-
-/// What a checkpoint notes of a record of a replay's source.
-[[nodiscard]] std::uint64_t source_checksum(const RecordView& record);
 
 /// The source that numbers a program's results in a directory. No topic can have this name.
 inline constexpr std::string_view kResultsTopic = "@results";

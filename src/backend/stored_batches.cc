@@ -12,7 +12,6 @@
 namespace spool {
 namespace {
 
-constexpr std::size_t kStoredBatchBytesMax = std::size_t{1} << 30;
 constexpr int kMarkerPollMs = 20;
 /// A dead run's transaction is ended at once. If no marker has come by then, it was removed.
 constexpr std::int64_t kMarkerWaitMs = 30'000;
@@ -73,20 +72,6 @@ Result<bool> may_be_witness(const BatchView& batch, const Witness& witness) {
 }
 
 }  // namespace
-
-Result<void> with_record(const BatchView& batch, Offset offset,
-                         const std::function<void(const RecordView&)>& visit) {
-  if (batch.header.base_offset > offset || batch.header.count == 0) return {};
-  Decompressor decompressor;
-  Buffer scratch;
-  TRY_ASSIGN(RecordIterator records,
-             open_records(batch, decompressor, kStoredBatchBytesMax, scratch));
-  const RecordView* record = records.next();
-  while (record != nullptr && record->offset < offset)
-    record = records.next();
-  if (record != nullptr && record->offset == offset) visit(*record);
-  return {};
-}
 
 Result<bool> was_committed(StoredBatches& log, ResumeFile& file,
                            const std::vector<TopicInfo>& targets) {

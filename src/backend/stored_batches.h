@@ -30,10 +30,6 @@ class StoredBatches {
   [[nodiscard]] virtual Result<void> end_abandoned() { return {}; }
 };
 
-/// Calls `visit` for the record at `offset`, if the batch has one.
-[[nodiscard]] Result<void> with_record(const BatchView& batch, Offset offset,
-                                       const std::function<void(const RecordView&)>& visit);
-
 /// Whether the transaction of the file's pending checkpoint was committed, by the markers in the
 /// `targets`, or else by the user's answer.
 [[nodiscard]] Result<bool> was_committed(StoredBatches& log, ResumeFile& file,

@@ -31,18 +31,4 @@ Result<void> DirectoryBatches::end_abandoned() {
   return {};
 }
 
-std::optional<LocalRecord> local_record(const LogEnv& env, const PartitionPlace& place,
-                                        Offset offset) {
-  constexpr std::size_t kOneBatchChunkBytes = std::size_t{8} << 10;
-  const auto files = list_partition(env.fs, place.dir);
-  if (!files || files->segments.empty() || offset < files->segments.front()) return std::nullopt;
-  Cursor cursor(env, place, offset, kOneBatchChunkBytes);
-  std::optional<LocalRecord> out;
-  if (cursor.next() == Cursor::Step::kBatch)
-    (void)with_record(cursor.batch(), offset, [&](const RecordView& record) {
-      out = {{offset, source_checksum(record)}, cursor.batch().header.next_offset()};
-    });
-  return out;
-}
-
 }  // namespace spool

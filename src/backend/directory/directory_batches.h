@@ -18,12 +18,4 @@ class DirectoryBatches final : public StoredBatches {
   Store& store_;
 };
 
-struct LocalRecord {
-  Witness witness;  ///< with its source_checksum()
-  Offset batch_end;
-};
-/// The record or marker at an offset; nullopt if no local segment has it, or it cannot be read.
-[[nodiscard]] std::optional<LocalRecord> local_record(const LogEnv& env,
-                                                      const PartitionPlace& place, Offset offset);
-
 }  // namespace spool

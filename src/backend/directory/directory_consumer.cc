@@ -16,7 +16,6 @@
 #include "base/text_file.h"
 #include "group/commit_witness.h"
 #include "group/data_sync.h"
-#include "group/later_record.h"
 #include "log/appender.h"
 
 namespace spool {
@@ -64,7 +63,7 @@ class DirectoryConsumer final : public Consumer {
     if (member_) member_->leave(topic);
     const std::lock_guard guard(mutex_);
     deleted_.erase(topic);
-    witnessed_.clear();
+    witnesses_ = {};
     std::erase_if(places_, [&](const auto& entry) { return entry.first.topic == topic; });
   }
 
@@ -169,7 +168,7 @@ class DirectoryConsumer final : public Consumer {
   std::mutex mutex_;  ///< guards the members below, which commit() uses
   std::map<TopicPartition, PartitionPlace> places_;
   std::set<std::string> deleted_;
-  std::map<TopicPartition, std::optional<LocalRecord>> witnessed_;  ///< by the last commit
+  CommitWitnesses witnesses_;
 };
 
 /// The directory of one cluster node only has the partitions that the node replicates.
@@ -228,23 +227,10 @@ Result<void> DirectoryConsumer::check_exists(const PartitionPlace& place) {
   return fail(topic_deleted(place.topic));
 }
 
-/// A witness counts only for its own topic and offset, because tools copy metadata to others.
-std::string witness_scope(const PartitionPlace& place, Offset committed) {
-  return fmt::format("{}{}:{}:", kWitnessPrefix, place.topic_id ? place.topic_id->text() : "-",
-                     committed.value());
-}
-
 std::string DirectoryConsumer::witness(const TopicPartition& at, Offset committed) {
   const std::lock_guard guard(mutex_);
   const auto log = places_.find(at);
-  if (log == places_.end()) return {};
-  // A log loses whole batches, so one record of each is enough.
-  std::optional<LocalRecord>& last = witnessed_[at];
-  if (!last || committed <= last->witness.offset || committed > last->batch_end)
-    last = local_record(store_.env(), log->second, committed - 1);
-  if (!last) return {};
-  return fmt::format("{}{}:{}", witness_scope(log->second, committed), last->witness.offset.value(),
-                     last->witness.value);
+  return log == places_.end() ? "" : witnesses_.of(store_.env(), log->second, committed);
 }
 
 bool DirectoryConsumer::has_diverged(const TopicPartition& at, Offset committed,
@@ -253,24 +239,7 @@ bool DirectoryConsumer::has_diverged(const TopicPartition& at, Offset committed,
   const auto commit = group_commits_.find(at);
   const bool by_group = commit != group_commits_.end() && commit->second.offset == committed;
   if (witness.empty() && by_group) witness = witness_in(commit->second.metadata);
-  if (witness.empty() && !by_group) return false;
-  const std::string scope = witness_scope(place(at), committed);
-  if (!witness.starts_with(scope)) {
-    const std::string warning =
-        by_group ? later_record_warning(store_.env(), place(at), *options.group, commit->second)
-                 : "";
-    if (!warning.empty()) options.notice(warning);
-    return false;
-  }
-  witness.remove_prefix(scope.size());
-  const std::size_t colon = witness.find(':');
-  std::int64_t offset = 0;
-  std::uint64_t checksum = 0;
-  if (colon == std::string_view::npos || !number(witness.substr(0, colon), offset) ||
-      !number(witness.substr(colon + 1), checksum))
-    return false;
-  const auto now = local_record(store_.env(), place(at), Offset(offset));
-  return now && now->witness.value != checksum;
+  return !witness.empty() && differs_from_witness(store_.env(), place(at), committed, witness);
 }
 
 Result<void> DirectoryConsumer::commit(const PartitionOffsets& offsets,

@@ -6,6 +6,7 @@
 #include "backend/directory/server_options.h"
 #include "base/check.h"
 #include "base/text_file.h"
+#include "group/commit_witness.h"
 #include "io/atomic_file.h"
 
 namespace spool {
@@ -111,7 +112,7 @@ Result<void> ResumedTransactions::save_pending(const kafka::TxnProducer& produce
     TRY_ASSIGN(const TopicInfo topic, store_.find_topic(at.topic));
     const auto record = local_record(store_.env(), store_.place(topic, at.partition), offset);
     tail_.note_transaction(
-        at, record ? record->witness : Witness{offset, static_cast<std::uint64_t>(producer.id)},
+        at, Witness{offset, record ? record->checksum : static_cast<std::uint64_t>(producer.id)},
         std::exchange(uncounted_[at], 0));
   }
   ResumeState& state = file_.state;

@@ -130,6 +130,13 @@ Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_her
   return {};
 }
 
+OffsetChange GroupService::witnessed(OffsetChange change, const Partition& partition) {
+  if (broker_.cluster() == nullptr && change.offset)
+    change.metadata = with_witness(
+        change.metadata, witnesses_.of(broker_.store().env(), partition.place(), *change.offset));
+  return change;
+}
+
 void GroupService::begin_elsewhere(net::Loop& loop) {
   loop_ = &loop;
   here_ = ErrorCode::kNotCoordinator;

@@ -14,6 +14,7 @@
 #include "broker/context.h"
 #include "broker/group/groups.h"
 #include "broker/group/regex_topics.h"
+#include "group/commit_witness.h"
 #include "net/loop.h"
 #include "net/workers.h"
 
@@ -47,6 +48,9 @@ class GroupService {
   void run(Turn turn);
   /// Runs `job` behind all that was to be written before.
   void write(std::function<void()> job) { writer_.run(std::move(job)); }
+  /// For such a job: the change with a witness, by which a later start notices a restored log. A
+  /// cluster adds none, because its coordinator need not have the partition.
+  [[nodiscard]] OffsetChange witnessed(OffsetChange change, const Partition& partition);
   /// For such a job that has removed a group, or tried to: the coordinator knows it again where
   /// something of it is stored still, and else forgets it, unless members have come.
   void take_up(const std::string& name);
@@ -100,6 +104,7 @@ class GroupService {
   std::map<const net::Connection*, Seat> seats_;  ///< of processes here
   std::set<std::string> read_here_;
   std::atomic<kafka::ErrorCode> here_{kafka::ErrorCode::kNone};
+  CommitWitnesses witnesses_;  ///< in the writer's thread
   net::Workers writer_{1};
 };
 

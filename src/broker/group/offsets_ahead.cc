@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "group/later_record.h"
+#include "group/commit_witness.h"
 #include "log/lookup.h"
 
 namespace spool {
@@ -35,9 +35,13 @@ std::vector<std::string> offsets_ahead(Store& store,
       if (value.offset > *end) {
         ahead.push_back(fmt::format("offset {} of {}-{}, which ends at {}", value.offset.value(),
                                     at.topic, at.partition.value(), end->value()));
-      } else if (auto warning = later_record_warning(store.env(), place, name, value);
-                 !warning.empty()) {
-        out.push_back(std::move(warning));
+      } else if (differs_from_witness(store.env(), place, value.offset,
+                                      witness_in(value.metadata))) {
+        out.push_back(fmt::format(
+            "warning: group '{}' committed offset {} of {}, which was restored or truncated and "
+            "now has other records below that offset; the group skips them until 'spool "
+            "reset-offsets' moves it back",
+            name, value.offset.value(), place.name()));
       }
     }
     if (!ahead.empty())

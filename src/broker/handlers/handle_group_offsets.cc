@@ -70,7 +70,8 @@ void write(const Context& context, const std::shared_ptr<Commit>& commit) {
     std::vector<OffsetChange> changes;
     for (const CommitTopic& t : commit->topics)
       for (const CommitRow& r : t.rows)
-        if (r.error == ErrorCode::kNone) changes.push_back(r.change);
+        if (r.error == ErrorCode::kNone)
+          changes.push_back(context.broker.groups().witnessed(r.change, *r.partition));
     const bool raise = !changes.empty() && commit->by_stranger &&
                        context.broker.groups().must_raise(commit->group);
     if (changes.empty()) return answer(context, *commit);
@@ -125,7 +126,7 @@ FetchPartition committed(const std::optional<GroupRecord>& record, const std::st
   if (at == record->offsets.end()) return out;
   out.committed_offset = at->second.offset.value();
   out.committed_leader_epoch = at->second.leader_epoch.value();
-  // Kafka Streams would fail to decode the witness of a local commit.
+  // Kafka Streams would fail to decode the witness.
   const std::string_view metadata = at->second.metadata;
   out.metadata = metadata.substr(0, without_witness(at->second.metadata).size());
   return out;

@@ -62,7 +62,9 @@ ErrorCode told(const Context& context, const TxnReply& reply) {
 void write_in_transaction(const Context& context, const TxnOffsetsPtr& commit) {
   context.broker.groups().write([context, commit] {
     std::vector<OffsetChange> changes;
-    commit->each([&](const TxnOffsetRow& row) { changes.push_back(row.change); });
+    commit->each([&](const TxnOffsetRow& row) {
+      changes.push_back(context.broker.groups().witnessed(row.change, *row.partition));
+    });
     const auto done = context.broker.offsets().commit_in_transaction(
         commit->caller.group_id, commit->transaction.producer.id,
         commit->transaction.producer.epoch, changes);

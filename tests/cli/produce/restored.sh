@@ -155,7 +155,7 @@ eventually 30 grep -q "group 'g' has committed offset 9 of t-0, which ends at 8"
 run spool consume t -g new
 expect_ok
 
-# A commit over the network has no witness, but it is older than the records below its offset.
+# A commit over the network has a witness too, whatever the timestamps of the new records.
 D=$T/networked
 seq 3 | spool produce -d "$D" t
 cp -a "$D/t-0" older
@@ -172,11 +172,12 @@ run spool consume -d intact t -g local
 expect_ok
 rm -r "$D/t-0"
 mv older "$D/t-0"
-seq 11 15 | spool produce -d "$D" t
+seq 11 15 | spool produce -d "$D" t --timestamp 1h
 run spool consume -d "$D" t -g local
-expect_err_has "group 'local' committed offset 6 of t-0 before the record below it was made"
+expect_err_has 'the committed offset 6 was ahead of the log, which was restored'
+expect_out '1\n2\n3\n11\n12\n13\n14\n15\n'
 : >address
 serve_cluster "$D" 2>served
-grep -q "group 'remote' committed offset 6 of t-0 before" served || fail "$(cat served)"
+grep -q "group 'remote' committed offset 6 of t-0, which was restored" served || fail "$(cat served)"
 kill "$server"
 finish "$server" 30
