@@ -131,6 +131,8 @@ class RdkafkaFetcher final : public KafkaFetcher {
   std::int64_t stalled_since_ms_ = 0;  ///< since when the backlog has not moved; 0: it just did
   std::optional<Error> error_;         ///< follows the queue
   std::optional<Error> truncated_;     ///< takes effect at once
+  remote::UnsampledRecords unsampled_;
+  bool watched_ = false;  ///< by TruncationWatch
   bool at_eof_ = false;
   std::optional<std::int64_t> starved_since_ms_;  ///< or since the last probe
   bool warned_starved_ = false;
@@ -198,6 +200,7 @@ void RdkafkaReads::receive(RdkafkaFetcher& f, const rd_kafka_message_t& message)
   if (building_ != &f || offset != f.fetched_ || append_time != append_time_ ||
       builder_.size() >= kCollectedBatchBytes)
     seal();
+  f.unsampled_.note(record);
   building_ = &f;
   append_time_ = append_time;
   builder_.add(record.timestamp, record.key, record.value, *record.headers);
@@ -248,10 +251,10 @@ std::unique_ptr<Fetcher> RdkafkaReads::fetcher(const TopicInfo& topic, Partition
 }
 
 void RdkafkaReads::check_truncations() {
-  remote::OffsetsFound positions;
+  remote::TruncationWatch::Readers readers;
   for (const auto& [number, f] : open_)
-    if (f->access_ == Access::kInterleaved) positions[f->at] = f->fetched_;
-  const auto lost = truncations_->check(positions);
+    if (f->access_ == Access::kInterleaved) readers[f->at] = {f->fetched_, &f->unsampled_};
+  const auto lost = truncations_->check(readers);
   for (const auto& [number, f] : open_) {
     if (f->access_ != Access::kInterleaved || !lost.contains(f->at)) continue;
     f->truncated_ = lost.at(f->at);
@@ -298,6 +301,8 @@ Result<void> RdkafkaFetcher::seek(Offset from, Access access, std::size_t peers)
   access_ = access;
   peers_ = peers;
   reads_.open_[number_ = reads_.next_number_++] = this;
+  if (reads_.truncations_ && access == Access::kInterleaved && !std::exchange(watched_, true))
+    reads_.truncations_->make_due();
   return start_fetching();
 }
 

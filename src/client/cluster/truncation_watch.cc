@@ -4,7 +4,11 @@
 #include <set>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include "client/cluster/raw_batches.h"
 #include "client/cluster/read_epochs.h"
+#include "record/record_checksum.h"
 
 namespace spool::remote {
 namespace {
@@ -13,36 +17,72 @@ constexpr std::int64_t kSampleEveryMs = 500;
 constexpr std::int64_t kSampleAnswerMs = 3000;
 /// The reader waits for the samples, for a fifth of the time at most.
 constexpr std::int64_t kSamplePauseFactor = 4;
+constexpr std::size_t kUnsampledRecordsMax = std::size_t{1} << 18;
+constexpr std::size_t kComparedBatchBytesMax = std::size_t{1} << 30;
 
 }  // namespace
 
-TruncationWatch::TruncationWatch(ClientOptions options) {
+void UnsampledRecords::note(const RecordView& record) {
+  if (record.offset < from_) return;
+  while (!seen_.empty() && seen_.back().offset >= record.offset)
+    seen_.pop_back();
+  overflowed_ = seen_.size() == kUnsampledRecordsMax;
+  if (!overflowed_) seen_.push_back({record.offset, source_checksum(record)});
+}
+
+TruncationWatch::TruncationWatch(ClientOptions options) : tell_(options.tell) {
   options.tell = options.on_outage = nullptr;
   session_ = Session::create(options, kSampleAnswerMs, 0).value_or(nullptr);
 }
 
-std::map<TopicPartition, Error> TruncationWatch::check(const OffsetsFound& positions) {
-  std::erase_if(samples_, [&](const auto& s) { return !positions.contains(s.first); });
+std::map<TopicPartition, Error> TruncationWatch::check(const Readers& readers) {
+  std::erase_if(samples_, [&](const auto& s) { return !readers.contains(s.first); });
   std::map<TopicPartition, Error> lost;
-  if (positions.empty()) return lost;  // so the first sample precedes the first record
+  if (readers.empty()) return lost;  // so the first sample precedes the first record
   const std::int64_t began = steady_ms();
-  if (const auto done = sample(positions, lost); !done && done.error().code == Errc::kDeleted)
-    for (const auto& [at, position] : positions)
+  if (const auto done = sample(readers, lost); !done && done.error().code == Errc::kDeleted)
+    for (const auto& [at, reader] : readers)
       session_->forget(at.topic);
   next_ms_ = steady_ms() + std::max(kSampleEveryMs, kSamplePauseFactor * (steady_ms() - began));
   return lost;
 }
 
-Result<void> TruncationWatch::sample(const OffsetsFound& positions,
+/// Whether the partition has all of these records from offset `from` on.
+Result<bool> TruncationWatch::log_has(const TopicPartition& at, const UnsampledRecords& records,
+                                      Offset from) {
+  const auto& seen = records.seen_;
+  auto next = std::ranges::lower_bound(seen, from, {}, &UnsampledRecords::Seen::offset);
+  if (next == seen.end()) return true;
+  RawBatches batches(RawTopic(session_, at.topic), at.partition, next->offset,
+                     seen.back().offset + 1, RawBatches::kBytes, /*read_committed=*/false);
+  Decompressor decompressor;
+  Buffer scratch;
+  while (next != seen.end()) {
+    TRY_ASSIGN(const auto batch, batches.next());
+    if (!batch) return false;
+    if (batch->header.count == 0) continue;
+    TRY_ASSIGN(RecordIterator stored,
+               open_records(*batch, decompressor, kComparedBatchBytesMax, scratch));
+    for (const RecordView* r = stored.next(); r != nullptr && next != seen.end();
+         r = stored.next()) {
+      if (r->offset < next->offset) continue;
+      if (r->offset != next->offset || source_checksum(*r) != next->checksum) return false;
+      ++next;
+    }
+  }
+  return true;
+}
+
+Result<void> TruncationWatch::sample(const Readers& readers,
                                      std::map<TopicPartition, Error>& lost) {
   std::set<std::string> unknown;
-  for (const auto& [at, position] : positions)
+  for (const auto& [at, reader] : readers)
     if (!session_->knows_leader(at)) unknown.insert(at.topic);
   for (const std::string& topic : unknown)
     session_->forget(topic);  // it may have been created again, which TopicWatch reports
   if (!unknown.empty()) session_->find_topics({unknown.begin(), unknown.end()});
   OffsetsWanted wanted;
-  for (const auto& [at, position] : positions)
+  for (const auto& [at, reader] : readers)
     if (session_->knows_leader(at)) wanted.emplace_back(at, kAtEnd);
   if (wanted.empty()) return {};
   std::map<TopicPartition, Epoch> epochs;
@@ -51,16 +91,26 @@ Result<void> TruncationWatch::sample(const OffsetsFound& positions,
     const Sample now{epochs.at(at), ends.at(at)};
     Sample& last = samples_.try_emplace(at, now).first->second;
     if (now.leader < last.leader) continue;  // a deposed leader has answered
+    const auto& [position, records] = readers.at(at);
+    std::optional<Offset> end;
     if (last.leader >= Epoch(0) && now.leader > last.leader) {
-      TRY_ASSIGN(const auto end,
-                 RawTopic(session_, at.topic).end_of_epoch(at.partition, last.leader));
-      // Records beyond the last sample may have come from the new leader, if it has that many.
-      const Offset position = positions.at(at);
-      const Offset from_old_leader =
-          position > now.high_watermark ? position : std::min(position, last.high_watermark);
-      if (end && *end < from_old_leader) lost.emplace(at, log_truncated(at, *end, position));
+      TRY_ASSIGN(end, RawTopic(session_, at.topic).end_of_epoch(at.partition, last.leader));
+    }
+    if (end && *end < position) {
+      bool intact = *end >= last.high_watermark && position <= now.high_watermark;
+      if (intact) {
+        TRY_ASSIGN(intact, log_has(at, *records, *end));
+      }
+      if (!intact) lost.emplace(at, log_truncated(at, *end, position));
+      if (intact && records->overflowed_ && tell_)
+        tell_(fmt::format(
+            "warning: {}-{} has a new leader; if it was elected uncleanly, records that were read "
+            "from offset {} on may be lost",
+            at.topic, at.partition.value(), end->value()));
     }
     last = now;
+    *records = {};
+    records->from_ = now.high_watermark;
   }
   return {};
 }

@@ -8,6 +8,7 @@ import gzip
 import itertools
 import os
 import select
+import signal
 import struct
 import subprocess
 import sys
@@ -286,6 +287,28 @@ def test_followers_notice_an_unclean_election(root):
             assert b"truncated it to offset %d;" % kept[topic] in err, (how, err)
             if "-g" in how:
                 equal(out, b"")
+
+
+def test_librdkafka_notices_the_loss_of_its_latest_record(root):
+    """The follower is stopped before it can sample the record, and the new log grows past it."""
+    with nodes(root=root) as cluster:
+        equal(create(cluster.servers[2], "t", assignment=[2, 3]), 0)
+        cluster.remote("topics", "alter", "t", "-c", "min.insync.replicas=1",
+                       "-c", "unclean.leader.election.enable=true")
+        cluster.remote("produce", "t", stdin=lines(3).decode())
+        cluster.stop(3)
+        with running(cluster.address(1), "consume", "t", "-f", native="minimal") as follower:
+            equal(next_lines(follower.stdout, 3), lines(3))
+            with running(cluster.address(1), "produce", "t", "--value", "3") as writer:
+                equal(next_lines(follower.stdout), b"3\n")
+                follower.send_signal(signal.SIGSTOP)
+                equal(writer.wait(), 0)
+            cluster.servers.pop(2).process.kill()
+            cluster.start(3)
+            cluster.remote("produce", "t", stdin=lines(100, 110).decode())
+            follower.send_signal(signal.SIGCONT)
+            _, err = follower.communicate(timeout=60 * SLOW)
+            assert follower.returncode not in (0, 7) and b"truncated it to offset 3;" in err, err
 
 
 def test_followers_outlast_a_clean_election(root):
