@@ -24,7 +24,10 @@ using kafka::ErrorCode;
 /// Compressed. Event Hubs takes no larger request.
 constexpr std::size_t kRequestBytesMax = 1'000'000;
 constexpr std::size_t kNativeBatchBytesMax = 1'000'000;
-constexpr std::size_t kSpareBuildersMax = 8;
+// Builders are kept for reuse: more of them if the batches are small.
+constexpr std::size_t kSpareBuildersMin = 8;
+constexpr std::size_t kSpareBuildersMax = 64;
+constexpr std::size_t kSpareBytesMax = std::size_t{8} << 20;
 /// A delimited piece has at most this fraction of max.message.bytes.
 constexpr std::size_t kPieceShare = 8;
 constexpr std::int16_t kAllReplicas = -1;
@@ -507,7 +510,11 @@ Result<bool> NativeProducer::send_request() {
     batch->error = ErrorCode::kNone;
     request.batches.push_back(std::move(*batch));
   }
-  std::erase_if(ready_, [](const Batch& batch) { return !batch.builder; });
+  // They are usually the first of many.
+  std::size_t taken = chosen.size();
+  for (; taken > 0 && !ready_.front().builder; --taken)
+    ready_.pop_front();
+  if (taken > 0) std::erase_if(ready_, [](const Batch& batch) { return !batch.builder; });
   if (!options_.transactional_id.empty()) {
     message.transactional_id = options_.transactional_id;
     version = kLastVersionOfPlainTransactions;
@@ -720,8 +727,11 @@ void NativeProducer::acknowledge(Batch batch, Offset base, TimestampMs append_ti
                        session_->topic(p.at.topic).leader_epochs.at(p.at.partition),
                        append_time < TimestampMs(0) ? std::nullopt : std::optional(append_time)});
   if (options_.wakes_for_stored) (void)::eventfd_write(wake_fd_, 1);
-  if (spare_.size() < kSpareBuildersMax) spare_.push_back(std::move(batch.builder));
-  progress_.notify_all();
+  if (spare_.size() < std::clamp(kSpareBytesMax / std::max<std::size_t>(batch.bytes, 1),
+                                 kSpareBuildersMin, kSpareBuildersMax))
+    spare_.push_back(std::move(batch.builder));
+  // The caller waits for half of the window. Waking it a little later lets it fill several batches.
+  if (queued_bytes_ < window_.bytes() * 7 / 16) progress_.notify_all();
 }
 
 /// Makes the batches in flight ready again, in their order.
