@@ -34,6 +34,9 @@ constexpr std::size_t kUnparkedMax = 32;
 constexpr int kDirectoryRetryMs = 250;
 constexpr int kCommitFailurePollMs = 1000;
 constexpr int kProgressPollMs = 200;
+/// Until a timed commit is due, a trickle of records is read at most this often. Waking for each
+/// of them would cost more than the commits.
+constexpr int kTrickleMs = 25;
 /// The member is reported as blocked after stdout stalls this long.
 constexpr std::int64_t kBlockedMs = 1000;
 /// At the end, a pipe's reader that has not begun to read is waited for this long.
@@ -292,6 +295,10 @@ void ConsumeLoop::wait() {
   if (progress_.enabled() && sink_->working()) wait.at_most(kProgressPollMs);
   subscription_.prepare_wait(wait);
   sink_->prepare_wait(wait);
+  if (sink_->awaits_commit() && wait.timeout_ms >= kTrickleMs) {
+    wait_for({}, kTrickleMs);
+    wait.timeout_ms -= kTrickleMs;
+  }
   wait.wait();
   stop_ = stdout_closed_ = pending_signal() == 0 && wait.fds.front().revents != 0;
 }
