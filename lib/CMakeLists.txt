@@ -6,7 +6,7 @@ spool_library(libspool
   HOT base/crc32c.cc base/csv.cc base/encoding.cc base/json_*.cc base/perl_regex.cc
       base/printable.cc io/read_ahead.cc record/*.cc store/partitioner.cc
       log/appender.cc log/batch_reader.cc log/cursor.cc log/index_file.cc log/lookup.cc
-      log/nth_newest.cc log/record*.cc log/slices.cc log/walk.cc log/compaction/compact_filter.cc
+      log/record*.cc log/slices.cc log/walk.cc log/compaction/compact_filter.cc
       log/compaction/key_map.cc
   PUBLIC tl::expected
   PRIVATE Snappy::snappy ZLIB::ZLIB PkgConfig::ZSTD PkgConfig::LZ4 PkgConfig::XXHASH PkgConfig::ISAL

@@ -21,6 +21,7 @@
 #include "reading/read_range.h"
 #include "reading/record_decoder.h"
 #include "reading/sink.h"
+#include "reading/topic_tail.h"
 #include "runtime/child.h"
 
 namespace spool {
@@ -74,13 +75,6 @@ class ConsumeLoop {
   int finish(Result<void> done, const std::int64_t& damages);
 
  private:
-  /// What -n leaves out of a topic, beyond the start offsets.
-  struct Skip {
-    std::int64_t records = 0;          ///< -n +N: so many more
-    std::optional<RecordTime> oldest;  ///< -n N: anything older, of the records below `ends`
-    std::map<PartitionId, Offset> ends;
-  };
-
   bool stopping() const {
     // A stream may have to read its records again.
     return stop_ || pending_signal() != 0 ||
@@ -120,8 +114,8 @@ class ConsumeLoop {
   Subscription subscription_;
   SinkContext context_;
   std::unique_ptr<Sink> sink_;
-  std::optional<ProcessWatch> process_;  ///< of --pid, until it has ended
-  std::map<std::string, Skip> skips_;
+  std::optional<ProcessWatch> process_;        ///< of --pid, until it has ended
+  std::map<std::string, std::int64_t> skips_;  ///< by topic, what -n +N has yet to leave out
   LastPerKey last_per_key_;
   bool stop_ = false;
   bool timed_out_ = false;
@@ -137,21 +131,17 @@ class ConsumeLoop {
 Result<void> ConsumeLoop::apply_tail(const std::string& topic) {
   const auto readers = subscription_.readers(topic);
   if (readers.empty()) return {};
-  Skip skip;
   for (PartitionReader* reader : readers)
-    skip.ends[reader->at().partition] = reader->end = reader->fetcher->last_stable;
-  if (options_.tail) {
-    TRY_ASSIGN(skip.oldest, start_at_newest(readers, *options_.tail));
-  } else {
-    skip.records = *options_.from_nth - 1;
-  }
-  TimeMerge merge(readers, group_.exec ? std::nullopt : std::exchange(skip.oldest, {}));
-  while (!stopping() && (!group_.exec || skip.records > 0)) {
+    reader->end = reader->fetcher->last_stable;
+  if (options_.tail) TRY(start_at_tail(readers, *options_.tail));
+  std::int64_t skip = options_.from_nth.value_or(1) - 1;
+  TimeMerge merge(readers);
+  while (!stopping() && (!group_.exec || skip > 0)) {
     TRY_ASSIGN(PartitionReader* const reader, merge.next());
     if (reader == nullptr) break;
     reader->start = reader->record().offset + 1;
-    if (skip.records > 0) {
-      --skip.records;
+    if (skip > 0) {
+      --skip;
     } else {
       deliver(static_cast<ConsumedPartition&>(*reader), false);
       if (context_.records % 4096 == 0) progress_.update(output_.bytes(), context_.records, {});
@@ -162,7 +152,7 @@ Result<void> ConsumeLoop::apply_tail(const std::string& topic) {
     reader->close();
     if (options_.follow) reader->end = kNoLimit;
   }
-  if (skip.records > 0 || skip.oldest) skips_[topic] = std::move(skip);
+  if (skip > 0) skips_[topic] = skip;
   return {};
 }
 
@@ -175,10 +165,7 @@ bool ConsumeLoop::skips(ConsumedPartition& p) {
   }
   const auto found = skips_.find(p.at().topic);
   if (found == skips_.end()) return false;
-  Skip& skip = found->second;
-  if (skip.oldest)
-    return p.record().offset < skip.ends[p.at().partition] && p.time() < *skip.oldest;
-  if (--skip.records == 0) skips_.erase(found);
+  if (--found->second == 0) skips_.erase(found);
   return true;
 }
 
@@ -330,6 +317,10 @@ Result<void> ConsumeLoop::run(Backend& backend) {
                                                      !options_.schemas.key)
                                 : apply_tail(topic));
     }
+  if (options_.tail && !group_.exec && !stopping()) {
+    flush();
+    explain_filtered_tail(context_.common);
+  }
   // Even with -c 0, so that an offsets file records the start.
   if (!group_.name && (group_.commits() || !stopping())) TRY(start_assigned());
   context_.activity_ms = steady_ms();
@@ -456,6 +447,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
     std::vector<const Fetcher*> logs;
     for (const ConsumedPartition& p : subscription_.partitions())
       logs.push_back(p.fetcher.get());
+    if (options_.tail && group_.exec && !options_.follow) explain_filtered_tail(context_.common);
     explain_empty(options_, context_.common, context_.printer, logs);
   }
 

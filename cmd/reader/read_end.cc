@@ -37,6 +37,15 @@ void explain_empty(const ConsumeOptions& options, const Common& common, const Pr
   }
 }
 
+void explain_filtered_tail(const Common& common) {
+  const Account::Totals t = common.account->totals();
+  if (common.quiet || ::isatty(STDERR_FILENO) != 1 || t.filtered == 0) return;
+  say(fmt::format(
+      "-n counts before the filters, which left {} of the last {}; for the last matches, leave out "
+      "-n and pipe to tail",
+      human_count(t.read - t.filtered), human_count(t.read)));
+}
+
 void say_damages(const ConsumeOptions& options, std::int64_t damages, bool and_more) {
   if (and_more && !options.skip_damaged)
     return say("use --skip-damaged to read the records after the damage (with -b, use -o OFFSET)");

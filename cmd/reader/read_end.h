@@ -14,6 +14,8 @@ namespace spool {
 /// On a terminal: says why no record of these partitions was delivered, if that is so.
 void explain_empty(const ConsumeOptions& options, const Common& common, const Printer& printer,
                    const std::vector<const Fetcher*>& logs);
+/// On a terminal, after the records of -n: says so if filters have left out some of them.
+void explain_filtered_tail(const Common& common);
 
 /// For an output whose finish() was false.
 [[nodiscard]] inline int report_unwritten(Output& output) {

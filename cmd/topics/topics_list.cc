@@ -85,7 +85,7 @@ Result<std::optional<std::int64_t>> newest_timestamp(Consumer& consumer, const T
   TRY(consumer.load_offsets(fetchers, {}));
   NewestRecords newest(1);
   for (Fetcher* fetcher : fetchers) {
-    TRY(fetcher->scan_newest(1, newest));
+    TRY(fetcher->scan_newest(newest));
     fetcher->close();
   }
   const auto found = newest.take();

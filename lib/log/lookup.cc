@@ -379,4 +379,16 @@ Result<void> find_newest(const LogEnv& env, const PartitionPlace& place, const P
   return {};
 }
 
+Result<void> offer_range(const LogEnv& env, const PartitionPlace& place, const PartitionView& view,
+                         Offset from, Offset to, bool read_committed, RecordTimes& times) {
+  TRY_ASSIGN(const auto bases, segments_to_search(env, place, view));
+  for (std::size_t i = 0; i < bases.size(); ++i) {
+    const Offset begin = std::max(bases[i], from);
+    const Offset end = i + 1 < bases.size() ? std::min(bases[i + 1], to) : to;
+    if (begin < end)
+      TRY(offer_block(env, place, view, bases[i], begin, end, read_committed, times));
+  }
+  return {};
+}
+
 }  // namespace spool

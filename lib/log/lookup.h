@@ -112,4 +112,10 @@ class NewestRecords : public RecordTimes {
                                        const PartitionView& view, Offset end, bool read_committed,
                                        RecordTimes& times);
 
+/// Offers the records of [from, to) that a consumer would see, in offset order. Damage is passed
+/// over.
+[[nodiscard]] Result<void> offer_range(const LogEnv& env, const PartitionPlace& place,
+                                       const PartitionView& view, Offset from, Offset to,
+                                       bool read_committed, RecordTimes& times);
+
 }  // namespace spool

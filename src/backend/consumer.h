@@ -99,11 +99,9 @@ class Fetcher {
   /// Whether next() may have something new. The backend sets it and the caller clears it.
   bool ready = true;
 
-  /// A hint that seek() follows with these arguments, to read below `until`. Where fetching takes
+  /// A hint that seek() or scan() follows, to read from `from` up to `until`. Where fetching takes
   /// round trips, the partitions that are expected or open share them.
   virtual void expect(Offset /*from*/, Offset /*until*/, Access /*access*/) {}
-  /// The same for scan_newest().
-  virtual void expect_scan(std::int64_t /*count*/) {}
   /// Starts reading at `from`. About `peers` partitions share the read-ahead memory.
   [[nodiscard]] virtual Result<void> seek(Offset from, Access access, std::size_t peers) = 0;
   /// Releases files, memory and fetches until the next seek().
@@ -139,10 +137,10 @@ class Fetcher {
   /// For bulk readers of the segment files; null where there are none.
   [[nodiscard]] virtual RecordStream* segments() { return nullptr; }
 
-  /// Offers the stable records that may be among the newest `count` of the topic.
-  [[nodiscard]] virtual Result<void> scan_newest(std::int64_t count, RecordTimes& times) = 0;
-  /// Extends scan_newest() to all records that are newer than `oldest`. False if it had them all.
-  [[nodiscard]] virtual Result<bool> widen_scan(const RecordTime& /*oldest*/) { return false; }
+  /// Offers the records of a stable range in offset order, for a fetcher that is closed.
+  [[nodiscard]] virtual Result<void> scan(Offset from, Offset to, RecordTimes& times) = 0;
+  /// Offers the stable record with the greatest timestamp, or on a cluster the last one.
+  [[nodiscard]] virtual Result<void> scan_newest(RecordTimes& times) = 0;
 
   [[nodiscard]] std::string name() const {
     return at.topic + "-" + std::to_string(at.partition.value());

@@ -4,9 +4,6 @@
 #include <sys/resource.h>
 #include <utility>
 
-#include "backend/signals.h"
-#include "log/nth_newest.h"
-
 namespace spool {
 namespace {
 
@@ -22,24 +19,10 @@ std::size_t merge_open_max(std::size_t readers) {
   return std::max<std::size_t>(most, 1);
 }
 
-/// Lowers a reader's start to its first record that is not older than `oldest`.
-class StartFinder final : public RecordTimes {
- public:
-  StartFinder(PartitionReader& reader, RecordTime oldest) : reader_(reader), oldest_(oldest) {}
-  void offer(const RecordTime& r) override {
-    if (r >= oldest_) reader_.start = std::min(reader_.start, r.offset);
-  }
-  [[nodiscard]] bool wants(TimestampMs time) const override { return time >= oldest_.timestamp; }
-
- private:
-  PartitionReader& reader_;
-  const RecordTime oldest_;
-};
-
 }  // namespace
 
-TimeMerge::TimeMerge(std::vector<PartitionReader*> readers, std::optional<RecordTime> oldest)
-    : unopened_(std::move(readers)), oldest_(oldest), open_max_(merge_open_max(unopened_.size())) {}
+TimeMerge::TimeMerge(std::vector<PartitionReader*> readers)
+    : unopened_(std::move(readers)), open_max_(merge_open_max(unopened_.size())) {}
 
 /// Records what the reader holds now, and closes the least recently used ones over the limits.
 void TimeMerge::account(PartitionReader& reader) {
@@ -63,17 +46,11 @@ void TimeMerge::account(PartitionReader& reader) {
 }
 
 Result<void> TimeMerge::advance(PartitionReader& reader) {
-  for (;;) {
-    TRY_ASSIGN(const bool got, reader.next());
-    if (!got) {
-      reader.close();
-      break;
-    }
-    if (!oldest_ || reader.time() >= *oldest_) {
-      heads_.push({reader.time(), &reader});
-      break;
-    }
-    if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
+  TRY_ASSIGN(const bool got, reader.next());
+  if (got) {
+    heads_.push({reader.time(), &reader});
+  } else {
+    reader.close();
   }
   account(reader);
   return {};
@@ -96,45 +73,6 @@ Result<PartitionReader*> TimeMerge::next() {
     TRY(advance(*head.reader));
   }
   return nullptr;
-}
-
-Result<std::optional<RecordTime>> start_at_newest(const std::vector<PartitionReader*>& readers,
-                                                  std::int64_t count) {
-  std::optional<RecordTime> oldest;
-  std::int64_t offsets = 0;
-  for (PartitionReader* reader : readers) {
-    reader->start = reader->fetcher->last_stable;
-    offsets += reader->start - reader->fetcher->log_start;
-  }
-  if (count == 0) return oldest;
-  const auto expect = [&] {
-    for (PartitionReader* reader : readers)
-      reader->fetcher->expect_scan(count);
-  };
-  const auto scan = [&](RecordTimes& times) -> Result<void> {
-    expect();
-    for (PartitionReader* reader : readers)
-      TRY(reader->fetcher->scan_newest(count, times));
-    return {};
-  };
-  for (bool again = offsets > count; std::exchange(again, false);) {
-    TRY_ASSIGN(oldest, nth_newest(scan, count));
-    if (!oldest) break;
-    for (PartitionReader* reader : readers) {
-      TRY_ASSIGN(const bool wider, reader->fetcher->widen_scan(*oldest));
-      again = again || wider;
-    }
-  }
-  if (oldest) expect();
-  for (PartitionReader* reader : readers) {
-    if (oldest) {
-      StartFinder finder(*reader, *oldest);
-      TRY(reader->fetcher->scan_newest(count, finder));
-    } else {
-      reader->start = reader->fetcher->log_start;
-    }
-  }
-  return oldest;
 }
 
 }  // namespace spool

@@ -2,7 +2,6 @@
 /// Several partitions in timestamp order, each of them in offset order.
 
 #include <list>
-#include <optional>
 #include <queue>
 #include <vector>
 
@@ -14,8 +13,7 @@ namespace spool {
 /// of them open as descriptors and memory allow.
 class TimeMerge {
  public:
-  /// Skips records that are older than `oldest`.
-  explicit TimeMerge(std::vector<PartitionReader*> readers, std::optional<RecordTime> oldest = {});
+  explicit TimeMerge(std::vector<PartitionReader*> readers);
 
   /// The reader that stands at the next record; null at the end.
   [[nodiscard]] Result<PartitionReader*> next();
@@ -38,17 +36,11 @@ class TimeMerge {
   void account(PartitionReader& reader);
 
   std::vector<PartitionReader*> unopened_;
-  const std::optional<RecordTime> oldest_;
   const std::size_t open_max_;
   PartitionReader* current_ = nullptr;
   std::priority_queue<Head, std::vector<Head>, std::greater<>> heads_;
   std::list<Open> open_;  ///< least recently used first
   std::size_t open_bytes_ = 0;
 };
-
-/// Moves the `start` of each reader of one topic to its first record among the topic's newest
-/// `count`. Returns the oldest of those records, or nullopt if the topic has no others.
-[[nodiscard]] Result<std::optional<RecordTime>> start_at_newest(
-    const std::vector<PartitionReader*>& readers, std::int64_t count);
 
 }  // namespace spool

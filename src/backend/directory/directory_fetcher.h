@@ -59,7 +59,10 @@ class DirectoryFetcher final : public Fetcher {
   }
   void reached_log_end() override;
   RecordStream* segments() override { return &*stream_; }
-  Result<void> scan_newest(std::int64_t /*count*/, RecordTimes& times) override {
+  Result<void> scan(Offset from, Offset to, RecordTimes& times) override {
+    return offer_range(env_, place_, view_, from, to, options_.read_committed, times);
+  }
+  Result<void> scan_newest(RecordTimes& times) override {
     return find_newest(env_, place_, view_, last_stable, options_.read_committed, times);
   }
 

@@ -13,12 +13,7 @@ namespace {
 constexpr std::size_t kFetchedBatchMax = std::size_t{1} << 30;
 /// A new leader may not know for this long how far its log reaches.
 constexpr std::int64_t kShortLogMs = 30'000;
-/// How far -n searches back in a partition for records that are out of timestamp order.
-constexpr std::int64_t kWidenMax = 100'000;
 constexpr std::size_t kScanPeers = 16;
-/// The first step back takes at most so many more offsets than records, for transaction markers.
-constexpr std::int64_t kScanSlackMax = 1000;
-constexpr std::size_t kScannedTimesMax = 512;
 
 }  // namespace
 
@@ -30,23 +25,6 @@ KafkaReads::KafkaReads(KafkaBackend& given_backend, const ConsumerOptions& given
 void KafkaReads::forget(const std::string& topic) {
   watch.remove(topic);
   backend.forget_topic(topic);
-}
-
-/// The first offset of a record that is newer than the given one.
-Result<Offset> KafkaReads::first_newer(KafkaFetcher& fetcher, const RecordTime& than) {
-  if (!first_newer_.contains(fetcher.at)) {
-    // Among records of the same time, those of the higher partition count as newer.
-    const std::int64_t time = std::clamp<std::int64_t>(than.timestamp.value(), 0, INT64_MAX - 1);
-    std::map<std::int64_t, std::vector<TopicPartition>> by_time;
-    for (const KafkaFetcher* f : scanned_)
-      if (f->at.topic == fetcher.at.topic)
-        by_time[time + (f->at.partition > than.partition ? 0 : 1)].push_back(f->at);
-    for (const auto& [when, partitions] : by_time) {
-      TRY_ASSIGN(auto found, backend.list_offsets(partitions, when, options.read_committed));
-      first_newer_.merge(found);
-    }
-  }
-  return first_newer_.extract(fetcher.at).mapped();
 }
 
 void KafkaFetcher::park() {
@@ -139,71 +117,35 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
                           header_.base_offset.value(), header_.last_offset().value()));
 }
 
-/// Offers the records of [from, to) and returns their number.
-Result<std::int64_t> KafkaFetcher::scan(Offset from, Offset to, RecordTimes& times) {
-  std::int64_t count = 0;
-  if (from >= to) return count;
+Result<void> KafkaFetcher::scan(Offset from, Offset to, RecordTimes& times) {
+  if (from >= to) return {};
+  scanned_ = true;
   expect(from, to, Access::kScan);
   TRY(seek(from, Access::kScan, kScanPeers));
   while (position_ < to) {
     TRY_ASSIGN(const Batch batch, next(to));
     if (batch.status == Status::kEnd) break;
-    for (const RecordView* r = batch.first; r != nullptr && r->offset < to;
-         r = batch.rest->next()) {
-      const RecordTime time{r->timestamp, at.partition, r->offset};
-      if (times.wants(r->timestamp)) times.offer(time);
-      if (scanned_times_ && scanned_times_->size() >= kScannedTimesMax) scanned_times_.reset();
-      if (scanned_times_) scanned_times_->push_back(time);
-      ++count;
-    }
+    for (const RecordView* r = batch.first; r != nullptr && r->offset < to; r = batch.rest->next())
+      if (times.wants(r->timestamp)) times.offer({r->timestamp, at.partition, r->offset});
   }
   close();
-  return count;
-}
-
-Offset KafkaFetcher::first_scan_start(std::int64_t count) const {
-  count = std::min(count, last_stable - log_start);
-  return std::max(log_start, last_stable - (count + std::min(count, kScanSlackMax)));
-}
-
-void KafkaFetcher::expect_scan(std::int64_t count) {
-  const Offset from = scan_start_.value_or(first_scan_start(count));
-  if (!scanned_times_ && from < last_stable) expect(from, last_stable, Access::kScan);
-}
-
-/// A broker's time index cannot be searched backwards, so this scans the last `count` records.
-Result<void> KafkaFetcher::scan_newest(std::int64_t count, RecordTimes& times) {
-  if (scanned_times_) {
-    for (const RecordTime& time : *scanned_times_)
-      if (times.wants(time.timestamp)) times.offer(time);
-    return {};
-  }
-  scanned_times_.emplace();
-  if (scan_start_) {
-    TRY(scan(*scan_start_, last_stable, times));
-    return {};
-  }
-  scan_start_ = last_stable;
-  // Offsets may have gaps, so it may take several steps back.
-  for (std::int64_t step = last_stable - first_scan_start(count);
-       count > 0 && *scan_start_ > log_start; step *= 2) {
-    const Offset to = *scan_start_;
-    scan_start_ = to - std::min(step, to - log_start);
-    TRY_ASSIGN(const std::int64_t found, scan(*scan_start_, to, times));
-    count -= found;
-  }
-  if (*scan_start_ > log_start) shared_.scanned_.insert(this);
   return {};
 }
 
-Result<bool> KafkaFetcher::widen_scan(const RecordTime& oldest) {
-  if (!shared_.scanned_.contains(this)) return false;
-  TRY_ASSIGN(const Offset first, shared_.first_newer(*this, oldest));
-  shared_.scanned_.erase(this);
-  if (first >= *scan_start_) return false;
-  scan_start_ = std::max(first, *scan_start_ - kWidenMax);
-  scanned_times_.reset();
-  return true;
+/// A broker's time index cannot be searched backwards. Offsets may have gaps, so it may take
+/// several steps back to find a record.
+Result<void> KafkaFetcher::scan_newest(RecordTimes& times) {
+  std::int64_t step = 2;  // a record and a transaction marker
+  for (Offset to = last_stable; to > log_start; step *= 2) {
+    const Offset from = to - std::min(step, to - log_start);
+    NewestRecords newest(1);
+    TRY(scan(from, std::exchange(to, from), newest));
+    if (const auto found = newest.take(); !found.empty()) {
+      times.offer(found.front());
+      break;
+    }
+  }
+  return {};
 }
 
 }  // namespace spool

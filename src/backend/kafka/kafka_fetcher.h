@@ -4,7 +4,6 @@
 
 #include <memory>
 #include <optional>
-#include <set>
 
 #include "backend/consumer.h"
 #include "backend/kafka/kafka_backend.h"
@@ -47,10 +46,6 @@ class KafkaReads {
  private:
   friend class KafkaFetcher;
 
-  [[nodiscard]] Result<Offset> first_newer(KafkaFetcher& fetcher, const RecordTime& than);
-
-  std::set<KafkaFetcher*> scanned_;  ///< whose scans are yet to be widened
-  PartitionOffsets first_newer_;     ///< for those, once the first of them has asked
   Buffer spare_scratch_;
   Decompressor decompressor_;
 };
@@ -69,15 +64,13 @@ class KafkaFetcher : public Fetcher {
  public:
   KafkaFetcher(KafkaReads& reads, TopicPartition partition)
       : Fetcher(std::move(partition)), shared_(reads) {}
-  ~KafkaFetcher() override { shared_.scanned_.erase(this); }
 
-  void expect_scan(std::int64_t count) final;
   void park() final;
   void close() override;
   Result<Batch> next(Offset end) final;
   Offset position() const final { return position_; }
-  Result<void> scan_newest(std::int64_t count, RecordTimes& times) final;
-  Result<bool> widen_scan(const RecordTime& oldest) final;
+  Result<void> scan(Offset from, Offset to, RecordTimes& times) final;
+  Result<void> scan_newest(RecordTimes& times) final;
 
  protected:
   using MaybeBatch = Result<std::optional<BatchView>>;
@@ -98,7 +91,7 @@ class KafkaFetcher : public Fetcher {
   [[nodiscard]] Result<void> skip_deleted(Offset end);
   [[nodiscard]] Result<void> check_short_log();
   [[nodiscard]] bool log_is_short() const { return short_since_ms_.has_value(); }
-  [[nodiscard]] bool is_scanned() const { return scan_start_.has_value(); }
+  [[nodiscard]] bool is_scanned() const { return scanned_; }
   /// The error of a wait that a signal or the timeout has ended.
   [[nodiscard]] Error interrupted() const;
 
@@ -107,11 +100,6 @@ class KafkaFetcher : public Fetcher {
   Offset until_ = kNoLimit;  ///< as expected
 
  private:
-  friend class KafkaReads;
-
-  [[nodiscard]] Offset first_scan_start(std::int64_t count) const;
-  [[nodiscard]] Result<std::int64_t> scan(Offset from, Offset to, RecordTimes& times);
-
   KafkaReads& shared_;
   std::optional<std::int64_t> short_since_ms_;  ///< the leader has less than it once had
   Offset empty_tail_start_ = kNoLimit;
@@ -120,9 +108,7 @@ class KafkaFetcher : public Fetcher {
   Buffer scratch_;
   BatchHeader header_;
   std::optional<RecordIterator> records_;
-  std::optional<Offset> scan_start_;
-  /// Of the records from `scan_start_` on, if they are few.
-  std::optional<std::vector<RecordTime>> scanned_times_;
+  bool scanned_ = false;
 };
 
 }  // namespace spool

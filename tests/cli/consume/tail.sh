@@ -1,5 +1,5 @@
 #!/bin/sh
-# -n: the last records of the whole topic by time, and +N from the Nth; where a time ends it.
+# -n: the last records of the whole topic, and +N from the Nth; where a time ends it.
 . "$(dirname "$0")/../common.sh"
 
 # The newest is in partition 3, the next ones in 6 and 0; written in another order.
@@ -44,7 +44,7 @@ run spool consume short -c 2
 expect_ok
 expect_out '1\n2\n'
 
-# Times that go back in a partition: the newest by time; +N counts as they are printed.
+# Times that go back in a partition: each gives its last records; +N counts as they are printed.
 for row in 0:30:a 0:10:b 1:20:c 1:40:d 0:35:e; do
 	at=${row#*:}
 	run spool produce mixed --partitions 2 -p "${row%%:*}" --timestamp "17000000${at%:*}" \
@@ -53,7 +53,7 @@ for row in 0:30:a 0:10:b 1:20:c 1:40:d 0:35:e; do
 done
 run spool consume mixed -n 3
 expect_ok
-expect_out 'a\ne\nd\n'
+expect_out 'c\ne\nd\n'
 run spool consume mixed -n +3
 expect_ok
 expect_out 'b\ne\nd\n'

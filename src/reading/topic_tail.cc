@@ -1,0 +1,123 @@
+#include "reading/topic_tail.h"
+
+#include <algorithm>
+#include <deque>
+#include <queue>
+#include <utility>
+
+#include "backend/signals.h"
+
+namespace spool {
+namespace {
+
+/// The records that the first scans of all partitions keep, and of one at least.
+constexpr std::int64_t kTailKept = std::int64_t{1} << 16;
+constexpr std::int64_t kTailKeptMin = 16;
+/// Later scans of a partition keep up to so many times more, to save round trips.
+constexpr std::int64_t kTailGrowthMax = 8;
+/// A scan takes at most so many more offsets than records, for transaction markers.
+constexpr std::int64_t kTailSlackMax = 1000;
+
+/// Goes through a partition from its end backwards, by scanning one block after another.
+class BackwardReader final : public RecordTimes {
+ public:
+  BackwardReader(PartitionReader& reader, std::int64_t kept)
+      : reader_(reader),
+        log_(*reader.fetcher),
+        kept_(kept),
+        kept_max_(kept * kTailGrowthMax),
+        unscanned_end_(log_.last_stable) {}
+
+  /// Lets the first scans of all partitions share their requests.
+  void expect(std::int64_t wanted) {
+    if (unscanned_end_ > log_.log_start)
+      log_.expect(block_start(first_step(wanted)), unscanned_end_, Access::kScan);
+  }
+  /// Whether there is a last(). Up to `wanted` more records will be taken.
+  Result<bool> has_record(std::int64_t wanted) {
+    if (!block_.empty()) return true;
+    // Offsets may have gaps, so it may take several steps back.
+    for (std::int64_t step = first_step(wanted); block_.empty() && unscanned_end_ > log_.log_start;
+         step *= 2) {
+      if (pending_signal() != 0) return fail(Errc::kCancelled, "cancelled");
+      const Offset from = block_start(step);
+      TRY(log_.scan(from, unscanned_end_, *this));
+      unscanned_end_ = std::ssize(block_) == kept_ ? block_.front().offset : from;
+    }
+    kept_ = std::min(2 * kept_, kept_max_);
+    return !block_.empty();
+  }
+  [[nodiscard]] const RecordTime& last() const { return block_.back(); }
+  void take_last() {
+    reader_.start = last().offset;
+    block_.pop_back();
+  }
+
+  void offer(const RecordTime& record) override {
+    if (std::ssize(block_) == kept_) block_.pop_front();
+    block_.push_back(record);
+  }
+  [[nodiscard]] bool wants(TimestampMs /*timestamp*/) const override { return true; }
+
+ private:
+  [[nodiscard]] std::int64_t first_step(std::int64_t wanted) const {
+    return std::min(wanted + std::min(wanted, kTailSlackMax), kept_);
+  }
+  [[nodiscard]] Offset block_start(std::int64_t step) const {
+    return unscanned_end_ - std::min(step, unscanned_end_ - log_.log_start);
+  }
+
+  PartitionReader& reader_;
+  Fetcher& log_;
+  std::int64_t kept_;
+  const std::int64_t kept_max_;
+  Offset unscanned_end_;
+  std::deque<RecordTime> block_;
+};
+
+/// Returns how many records it has found.
+Result<std::int64_t> take_from_ends(const std::vector<PartitionReader*>& readers,
+                                    std::int64_t count) {
+  std::deque<BackwardReader> partitions;
+  for (PartitionReader* reader : readers)
+    partitions.emplace_back(*reader, std::max(kTailKept / std::ssize(readers), kTailKeptMin))
+        .expect(count);
+  const auto is_older = [](const BackwardReader* a, const BackwardReader* b) {
+    return b->last() > a->last();
+  };
+  std::priority_queue<BackwardReader*, std::vector<BackwardReader*>, decltype(is_older)> ends;
+  for (BackwardReader& partition : partitions) {
+    TRY_ASSIGN(const bool any, partition.has_record(count));
+    if (any) ends.push(&partition);
+  }
+  std::int64_t taken = 0;
+  while (!ends.empty()) {
+    BackwardReader* const newest = ends.top();
+    ends.pop();
+    newest->take_last();
+    if (++taken == count) break;
+    TRY_ASSIGN(const bool more, newest->has_record(count - taken));
+    if (more) ends.push(newest);
+  }
+  return taken;
+}
+
+}  // namespace
+
+Result<void> start_at_tail(const std::vector<PartitionReader*>& readers, std::int64_t count) {
+  std::int64_t offsets = 0;
+  for (PartitionReader* reader : readers) {
+    reader->start = reader->fetcher->last_stable;
+    offsets += reader->start - reader->fetcher->log_start;
+  }
+  std::int64_t found = 0;
+  if (count > 0 && count < offsets) {
+    TRY_ASSIGN(found, take_from_ends(readers, count));
+  }
+  if (found < count)
+    for (PartitionReader* reader : readers)
+      reader->start = reader->fetcher->log_start;
+  return {};
+}
+
+}  // namespace spool

@@ -1,0 +1,18 @@
+#pragma once
+/// Where the last records of a topic begin, for -n.
+
+#include <cstdint>
+#include <vector>
+
+#include "backend/partition_reader.h"
+
+namespace spool {
+
+/// Moves the `start` of the closed readers of one topic, so that `count` stable records follow.
+/// They are taken from the ends of the partitions, each time from the one that ends with the
+/// greatest timestamp. So each partition gives its last records, whatever their timestamps. The
+/// memory does not grow with `count`.
+[[nodiscard]] Result<void> start_at_tail(const std::vector<PartitionReader*>& readers,
+                                         std::int64_t count);
+
+}  // namespace spool
