@@ -141,6 +141,7 @@ int run_program(int argc, char** argv) {
   if (parsed->has("--help")) return print_out(help_text(*command, parsed->words()));
   if (parsed->has("help")) return print_out(brief_help(*command, parsed->words()));
   if (parsed->has("version")) return print_out(version_text(parsed->has("verbose")));
+  if (!parsed->has("quiet")) std::ranges::for_each(parsed->warnings(), say);
   if (!parsed->has("quiet") && command->name != "serve")
     LongWait::report_by([](const std::string& message) { say(message); });
   const int result = run_command(command->name, *parsed);

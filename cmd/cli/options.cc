@@ -1,6 +1,8 @@
 #include "cli/options.h"
 
 #include <algorithm>
+#include <functional>
+#include <utility>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -69,6 +71,28 @@ Result<void> check_choice(const OptionDef& o, const std::vector<std::string>& gi
     if (std::find(choices.begin(), choices.end(), v) == choices.end())
       return fail(Errc::kUsage, fmt::format("--{} takes {}, not '{}'", o.name, o.choices, v));
   return {};
+}
+
+/// The values are not repeated here, because they may be secrets.
+void warn_of_replaced(const OptionDef& o, const std::vector<std::string>& given,
+                      std::vector<std::string>& warnings) {
+  const std::string name =
+      o.letter != '\0' ? fmt::format("-{} (--{})", o.letter, o.name) : fmt::format("--{}", o.name);
+  if (o.kind != OptionKind::kList) {
+    if (std::ranges::adjacent_find(given, std::not_equal_to()) != given.end())
+      warnings.push_back(
+          fmt::format("warning: {} is given more than once, and only the last value counts{}", name,
+                      o.value == "LIST" ? "; to use all, separate them with commas" : ""));
+    return;
+  }
+  if (o.value != "K=V") return;
+  std::map<std::string_view, std::string_view> by_key;
+  for (const std::string_view pair : given) {
+    const std::string_view key = pair.substr(0, pair.find('='));
+    if (const auto earlier = std::exchange(by_key[key], pair); !earlier.empty() && earlier != pair)
+      warnings.push_back(fmt::format(
+          "warning: {} sets {} more than once, and only the last value counts", name, key));
+  }
 }
 
 }  // namespace
@@ -229,6 +253,7 @@ Result<Args> parse_options(const CommandDef& command, const std::vector<std::str
     std::vector<std::string> given = option->results();
     if (def->kind == OptionKind::kFlag) given.clear();
     TRY(check_choice(*def, given));
+    warn_of_replaced(*def, given, out.warnings_);
     if (def->kind == OptionKind::kOptional && given.back() == "true") given.clear();
     if (def->means == "ARGUMENT" && !out.words_.empty())  // after the action
       out.words_.insert(out.words_.end(), given.begin(), given.end());

@@ -17,7 +17,7 @@ namespace spool {
 
 enum class OptionKind : std::uint8_t {
   kFlag,
-  kValue,     ///< the last one given counts
+  kValue,     ///< the last one given counts, with a warning
   kList,      ///< repeatable, order kept
   kOptional,  ///< a flag that may carry a value, with '=' only
   kRest,      ///< takes the rest of the command line
@@ -74,12 +74,15 @@ class Args {
   /// All values in order.
   [[nodiscard]] std::vector<std::string> list(std::string_view name) const;
   [[nodiscard]] const std::vector<std::string>& words() const { return words_; }
+  /// For each value that a later one has replaced.
+  [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
 
  private:
   friend Result<Args> parse_options(const CommandDef& command,
                                     const std::vector<std::string>& args);
   std::map<std::string, std::vector<std::string>, std::less<>> values_;
   std::vector<std::string> words_;
+  std::vector<std::string> warnings_;
 };
 
 /// Finds the command word; options may stand before it. `rest` is all the others, in order. An

@@ -1,4 +1,4 @@
-/// `spool produce`: splits the input into records and sends them to a Producer.
+/// The loop of `spool produce`: splits the input into records and sends them to a Producer.
 
 #include <algorithm>
 #include <cerrno>
@@ -11,7 +11,6 @@
 
 #include "base/clock.h"
 #include "base/long_wait.h"
-#include "commands.h"
 #include "endpoint/endpoint.h"
 #include "produce/bad_records.h"
 #include "produce/feed_run.h"
@@ -63,17 +62,6 @@ std::optional<std::int64_t> expiry_of_records(const TopicProducer& topic) {
   return ms ? std::optional(std::max(*ms, kFreshMs)) : std::nullopt;
 }
 
-NodeNeeds node_needs_of(const ProduceOptions& options) {
-  NodeNeeds out{.writes_any = !options.topic,
-                .transactions = options.producer.transactional,
-                .prefers_directory = options.producer.fsync == Fsync::kRecord};
-  for (const auto& topic : {options.topic, options.dead_letter})
-    if (topic) out.written.insert(*topic);
-  if (options.producer.partition && !options.dead_letter)
-    out.partition = options.producer.partition->value();
-  return out;
-}
-
 }  // namespace
 
 /// Sets the account to what the target has. Dead letters that it lacks stay counted only if the
@@ -83,6 +71,14 @@ void ProduceLoop::count_stored(bool goes_on) {
   account_.dead_letter(-std::ssize(run_.unsaved_letters));
   run_.restarts.count_stored(producer_, account_);
   if (goes_on) account_.dead_letter(std::ssize(run_.unsaved_letters));
+}
+
+Result<void> ProduceLoop::open_topic(std::string_view name) {
+  const std::size_t known = producer_.topics().size();
+  TRY_ASSIGN(topic_, producer_.open_topic(name));
+  if (producer_.topics().size() > known && run_.topics.emplace(name).second)
+    hint_if_topic_differs(options_, args_, common_, topic_->info());
+  return {};
 }
 
 /// A terminal gives one line to each read. One that it has cut is a bad record.
@@ -191,7 +187,7 @@ Result<ProduceLoop::Flow> ProduceLoop::accept(const ParsedRecord& parsed) {
     if (legal) legal = check_not_state(*parsed.topic);
     if (!legal) return reject(Errc::kInvalid, legal.error().context);
     TRY(encoder_.prepare(*parsed.topic));
-    TRY_ASSIGN(topic_, producer_.open_topic(*parsed.topic));
+    TRY(open_topic(*parsed.topic));
   }
   if (!parsed.value_given && !options_.framing.tombstones)
     return reject(Errc::kInvalid, framer_.json() != nullptr
@@ -596,7 +592,7 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (const std::int64_t n = account_.totals().dead_lettered; n > 1 && !common_.quiet)
     say(fmt::format("{} records dead-lettered to '{}'", n, *options_.dead_letter));
   const bool good = status_ == status::kOk && !interrupted_;
-  if (good) hint_after_input(options_, common_, framer_, taken_);
+  if (good) hint_after_input(options_, args_, common_, framer_, taken_);
   if (pending_signal() != 0) say_lost_output();
   const std::size_t unended = buffer_.size();
   if ((pending_signal() != 0 || timed_out_) && good && unended > 0 && !common_.quiet)
@@ -624,7 +620,7 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
     say(fmt::format("none of {} record{} is stored", taken_, taken_ == 1 ? "" : "s"));
   }
   if (!committed) account_.set_written(0);
-  if (committed) hint_after_input(options_, common_, framer_, taken_);
+  if (committed) hint_after_input(options_, args_, common_, framer_, taken_);
   interrupted_ = pending_signal() != 0;
 }
 
@@ -654,7 +650,7 @@ int ProduceLoop::run() {
       if (program_ == nullptr)
         framer_.csv().type_of =
             std::bind_front(&RecordEncoder::cell_type, &encoder_, *options_.topic);
-      TRY_ASSIGN(topic_, producer_.open_topic(*options_.topic));
+      TRY(open_topic(*options_.topic));
     }
     if (options_.dead_letter) {
       TRY_ASSIGN(dead_letters_,
@@ -705,89 +701,6 @@ int ProduceLoop::run() {
   if (!timed_out_) return status::kOk;
   say(fmt::format("no input for {} ms", *common_.timeout_ms));
   return status::kTimeout;
-}
-
-int produce_at(const Endpoint& given, const Args& args) {
-  Endpoint endpoint = given;
-  auto options = read_produce_options(args, SystemClock().now(), !endpoint.cluster);
-  if (!options) return usage_error("produce", options.error());
-  if (options->topic)
-    if (const auto legal = check_topic_name(*options->topic); !legal)
-      return usage_error("produce", legal.error());
-  if (const auto routed = endpoint.follow_leaders(node_needs_of(*options)); !routed)
-    return report_failure("produce", routed.error());
-  // A directory ignores --acks, and syncs instead.
-  if (endpoint.through_node) options->producer.acks.reset();
-  if (args.has("at-least-once") && !endpoint.cluster)
-    return usage_error(
-        "produce",
-        {Errc::kUsage, 0, "--at-least-once is for clusters: a directory needs no transactions"});
-  begin_account(*endpoint.common.account, args);
-  options->producer.on_created = endpoint.common.on_created;
-  options->producer.default_partitioner = endpoint.partitioner;
-  options->framing.padded = true;  // by take_records()
-  auto framer = Framer::make(options->of_input().framing);
-  if (!framer) return usage_error("produce", framer.error());
-  auto serdes = schema::open_serdes(endpoint.schemas, say);
-  if (!serdes) return report_failure("produce", serdes.error());
-  std::unique_ptr<Reporter> reporter;
-  if (options->report) {
-    auto made = Reporter::make(options->report_format, endpoint.schemas);
-    if (!made) return usage_error("produce", made.error());
-    reporter = std::move(*made);
-    options->producer.report_contents = reporter->needs_contents();
-    options->producer.on_stored = [&](const StoredRecord* stored) {
-      if (stored == nullptr || stored->topic != options->dead_letter) reporter->on_stored(stored);
-      return !reporter->failed();
-    };
-  }
-  hint_before_input(*options, endpoint.common);
-  install_signals();
-  std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
-  if (options->program.exec)
-    if (const auto ready = prepare_program(options->program, endpoint.common); !ready)
-      return report_failure("produce", ready.error());
-  ProduceRun run{Restarts(endpoint.common, options->follow, "loading")};
-  run.restarts.dead_letters_in_target = true;
-  if (options->resume) {
-    run.restarts.attach(endpoint);
-    options->producer.resume->fs = endpoint.common.fs;
-  }
-  if (!endpoint.common.quiet)
-    options->producer.notice = std::bind_front(&Restarts::say_once, &run.restarts);
-  options->producer.outlasts_outages = options->follow || options->live_pipe;
-  const auto not_opened = [&](const Error& error) {
-    if (pending_signal() != 0) die_of(pending_signal());
-    return run.restarts.absorb(error) ? status::kOk : report_failure("produce", error);
-  };
-  bool used = false;  // the framer and the schemas
-  const int result = run.restarts.run([&] {
-    const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
-    if (!backend) return not_opened(backend.error());
-    run.restarts.prepare(options->producer.resume);
-    auto producer = (*backend)->producer(options->producer);
-    if (!producer) return not_opened(producer.error());
-    const auto program = options->program.exec ? ProgramStage::open(**producer, options->program,
-                                                                    **backend, endpoint.common)
-                                               : nullptr;
-    if (!program) return not_opened(program.error());
-    if (std::exchange(used, true)) {
-      framer = Framer::make(options->of_input().framing);
-      serdes = schema::open_serdes(endpoint.schemas, say);
-    }
-    if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
-    return ProduceLoop(**producer, program->get(), run, *options, endpoint.common, args,
-                       std::move(*framer), std::move(*serdes), reporter.get())
-        .run();
-  });
-  if (result == status::kOk && pending_signal() != 0) die_of(pending_signal());
-  return result;
-}
-
-int run_produce(const Args& args) {
-  const auto endpoint = read_endpoint("produce", args);
-  if (!endpoint) return usage_error("produce", endpoint.error());
-  return produce_at(*endpoint, args);
 }
 
 }  // namespace spool

@@ -7,17 +7,31 @@
 #include <fmt/format.h>
 
 #include "files/unpacker.h"
+#include "format/human_numbers.h"
 #include "format/json_check.h"
 
 namespace spool {
 
 namespace {
 
-/// `produce access.log`, where the topic was forgotten.
-bool topic_may_be_file(const ProduceOptions& options) {
-  struct stat st{};
-  return options.topic && options.read_input && options.files.empty() && options.command.empty() &&
-         ::stat(options.topic->c_str(), &st) == 0 && S_ISREG(st.st_mode);
+/// `produce access.log` or `produce *.log`, where the topic was forgotten. A file that is loaded
+/// into the topic of its own name is no mistake.
+bool topic_may_be_file(const ProduceOptions& options, const Args& args) {
+  struct stat named{};
+  if (!options.topic || args.has("topic") || !options.read_input || !options.command.empty() ||
+      ::stat(options.topic->c_str(), &named) != 0 || !S_ISREG(named.st_mode))
+    return false;
+  struct stat input{};
+  const auto is_it = [&] { return input.st_dev == named.st_dev && input.st_ino == named.st_ino; };
+  if (options.files.empty()) return ::fstat(STDIN_FILENO, &input) != 0 || !is_it();
+  return std::ranges::none_of(options.files, [&](const std::string& file) {
+    return ::stat(file.c_str(), &input) == 0 && is_it();
+  });
+}
+
+/// A plain word is a usual name for both, so it takes more than that to suspect a mistake.
+bool has_extension(const std::string& topic) {
+  return topic.find('.') != std::string::npos;
 }
 
 void say_topic_first(const std::string& topic, std::string_view what) {
@@ -41,15 +55,35 @@ bool is_indented_json(std::string_view text) {
 
 }  // namespace
 
-void hint_before_input(const ProduceOptions& options, const Common& common) {
-  if (common.quiet || ::isatty(STDIN_FILENO) != 1 || !options.read_input ||
-      !options.command.empty() ||
-      (!options.files.empty() && std::ranges::count(options.files, "-") == 0))
-    return;
-  if (topic_may_be_file(options))
-    say_topic_first(*options.topic, "records are read from the terminal");
-  else
+void hint_before_input(const ProduceOptions& options, const Args& args, const Common& common) {
+  if (common.quiet) return;
+  const bool typed = ::isatty(STDIN_FILENO) == 1 && options.read_input && options.command.empty() &&
+                     (options.files.empty() || std::ranges::count(options.files, "-") > 0);
+  if (topic_may_be_file(options, args) && (typed || has_extension(*options.topic)))
+    say_topic_first(*options.topic,
+                    typed ? "records are read from the terminal" : "that file is not loaded");
+  else if (typed)
     say("reading records from the terminal; Ctrl-D ends the input");
+}
+
+void hint_if_topic_differs(const ProduceOptions& options, const Args& args, const Common& common,
+                           const TopicInfo& topic) {
+  if (common.quiet) return;
+  const TopicSpec& wanted = options.producer.new_topic;
+  if (args.has("partitions") && std::cmp_not_equal(wanted.partitions, topic.partitions.size()))
+    say(fmt::format("warning: --partitions {} is not applied, because topic '{}' exists and has {}",
+                    wanted.partitions, topic.name, topic.partitions.size()));
+  for (const auto& [name, value] : wanted.config.values()) {
+    if (topic.config_known && topic.config.text(name) == value) continue;
+    const std::string present = !topic.config_known ? ", and its configs cannot be read"
+                                : topic.config.is_set(name)
+                                    ? fmt::format(" with {}={}", name, *topic.config.text(name))
+                                    : " without it";
+    say(fmt::format(
+        "warning: --config-topic {0}={1} is not applied, because topic '{2}' exists{3}; use 'spool "
+        "topics alter {2} -c {0}={1}'",
+        name, value, topic.name, present));
+  }
 }
 
 void hint_at_start(const ProduceOptions& options, const Common& common, std::string_view name,
@@ -75,16 +109,25 @@ void hint_if_packed(const Common& common, std::string_view name, std::string_vie
       known ? "name the file to have it unpacked" : "unpack it first, or store it whole with -w"));
 }
 
-void hint_after_input(const ProduceOptions& options, const Common& common, const Framer& framer,
-                      std::int64_t taken) {
+void hint_after_input(const ProduceOptions& options, const Args& args, const Common& common,
+                      const Framer& framer, std::int64_t taken) {
   if (common.quiet) return;
-  if (taken == 0 && ::isatty(STDIN_FILENO) != 1 && topic_may_be_file(options))
+  if (taken == 0 && options.files.empty() && ::isatty(STDIN_FILENO) != 1 &&
+      topic_may_be_file(options, args) && !has_extension(*options.topic))
     say_topic_first(*options.topic, "standard input was empty");
   if (framer.lines_in_one() > 0)
     say(
         fmt::format("{} lines became one record because -F '{}' has no final delimiter; "
                     "for one record per line, use -F '{}\\n'",
                     framer.lines_in_one(), options.framing.format, options.framing.format));
+}
+
+void say_stored(const ProduceOptions& options, const Args& args, const Common& common) {
+  if (common.quiet || args.has("summary") || ::isatty(STDERR_FILENO) != 1) return;
+  const std::int64_t stored = common.account->totals().written;
+  say(fmt::format("stored {} {}record{}{}", human_count(stored), options.resume ? "new " : "",
+                  stored == 1 ? "" : "s",
+                  options.topic ? fmt::format(" in topic '{}'", *options.topic) : ""));
 }
 
 void say_counts(Producer& producer, std::int64_t read, bool closing_failed) {

@@ -44,6 +44,7 @@ struct ProduceRun {
   /// there, and the file may be corrected from there on.
   std::optional<Error> failure = {};
   std::set<std::string> started_within = {};  ///< the files of which the user knows that
+  std::set<std::string> topics = {};  ///< created, or compared with the options for a new one
 };
 
 class ProduceLoop final : private TextTaker {
@@ -116,6 +117,7 @@ class ProduceLoop final : private TextTaker {
   [[nodiscard]] Result<void> stop_if_failed_here() const {
     return run_.failure && !numbers_->is_ahead() ? fail(Errc::kCancelled, "") : Result<void>();
   }
+  [[nodiscard]] Result<void> open_topic(std::string_view name);
   [[nodiscard]] Result<void> on_skip(Error why);
   [[nodiscard]] bool is_counted();
   void forget_saved_letters();

@@ -20,10 +20,15 @@ namespace {
 
 constexpr std::int64_t kInt64Max = std::numeric_limits<std::int64_t>::max();
 
-/// The last one counts for each of both ends.
-void override_by(const OffsetSpec& spec, std::optional<Bound>& from, std::optional<Bound>& until) {
-  if (spec.from || spec.stored) from = spec.from;
-  if (spec.until) until = spec.until;
+/// The last one counts for each of both ends. Returns whether it has replaced another value.
+bool override_by(const OffsetSpec& spec, std::optional<Bound>& from, std::optional<Bound>& until) {
+  const auto replace = [](std::optional<Bound>& known, const std::optional<Bound>& given) {
+    const auto old = std::exchange(known, given);
+    return old && (!given || old->kind != given->kind || old->value != given->value);
+  };
+  const bool start_replaced = (spec.from || spec.stored) && replace(from, spec.from);
+  const bool end_replaced = spec.until && replace(until, spec.until);
+  return start_replaced || end_replaced;
 }
 
 OffsetSpec& for_partition(PartitionId partition, ConsumeOptions& out) {
@@ -46,12 +51,11 @@ Result<void> read_span(const Args& args, TimestampMs now, ConsumeOptions& out) {
   for (const std::string& text : args.list("offset")) {
     TRY_ASSIGN(const OffsetSpec spec, parse_offset_spec(text, now));
     if (spec.stored) out.group.stored = true;
-    if (spec.partition) {
-      OffsetSpec& known = for_partition(*spec.partition, out);
-      override_by(spec, known.from, known.until);
-    } else {
-      override_by(spec, out.from, out.until);
-    }
+    OffsetSpec* const own = spec.partition ? &for_partition(*spec.partition, out) : nullptr;
+    const bool replaces = own != nullptr ? override_by(spec, own->from, own->until)
+                                         : override_by(spec, out.from, out.until);
+    if (replaces && !args.has("quiet"))
+      say(fmt::format("warning: -o {} replaces the position of an earlier -o", text));
   }
   if (const auto from = args.value("from")) {
     TRY_ASSIGN(out.from, parse_bound(*from, now));

@@ -60,9 +60,9 @@ TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
 }
 
 void TopicProducer::reseed(std::uint64_t seed, std::size_t partitions) {
-  partitioner_ =
-      Partitioner(options_.partitioner.value_or(options_.default_partitioner),
-                  static_cast<std::int32_t>(std::min(partitions, partition_count())), seed);
+  chosen_from_ = std::min(partitions, partition_count());
+  partitioner_ = Partitioner(options_.partitioner.value_or(options_.default_partitioner),
+                             static_cast<std::int32_t>(chosen_from_), seed);
 }
 
 void TopicProducer::warn_if_expired(TimestampMs timestamp) {
@@ -93,6 +93,19 @@ bool TopicProducer::fits_compressed(const ProducerRecord& record) const {
   return batch && batch->size() <= record_bytes_max_ + kRecordOverhead;
 }
 
+/// The records of one partition stay together, and so in order.
+PartitionId TopicProducer::fold(PartitionId named) {
+  const PartitionId instead =
+      info_.partitions[static_cast<std::size_t>(named.value()) % chosen_from_];
+  if (std::exchange(folds_, Folds::kReported) != Folds::kReported && options_.notice)
+    options_.notice(
+        fmt::format("warning: topic '{}' has fewer partitions than the input, so the records of "
+                    "partition {} go "
+                    "to partition {}; to keep them apart, create the topic with --partitions N",
+                    info_.name, named.value(), instead.value()));
+  return instead;
+}
+
 Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
                                           std::optional<PartitionId> named, const Hints& hints) {
   if (!record.key && needs_key_) return fail(missing_key(info_.name, hints.key));
@@ -101,6 +114,8 @@ Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
                 fmt::format("{} bytes exceed the topic's max.message.bytes={}", record.bytes(),
                             info_.config.max_message_bytes().value_or(0)));
   if (!named || options_.partition || options_.partitioner) return partition_for(record.key);
+  if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), chosen_from_))
+    return fold(*named);
   TRY(check_partition(info_, *named, Errc::kInvalid, hints.partition));
   return *named;
 }
@@ -128,6 +143,7 @@ Result<TopicInfo> Producer::find_or_create(const std::string& name, TopicSpec sp
       options_.notice(
           fmt::format("the target has no tiered storage, so '{}' is not tiered there", name));
   }
+  if (created) created_.insert(name);
   if (created && options_.on_created) options_.on_created(name);
   if (created || created.error().code != Errc::kExists) return created;
   // Either another process created it first, or the name collides with that of another topic.
@@ -145,6 +161,8 @@ Result<TopicProducer*> Producer::open_topic(const TopicInfo& info) {
   if (options_.partition) TRY(check_partition(info, *options_.partition, Errc::kNotFound, {}));
   if (resume_) TRY(resume_->check_target(info.name, &info));
   TRY_ASSIGN(TopicProducer* const topic, add_topic(info));
+  if (options_.folds_partitions && (resume_ || created_.contains(info.name)))
+    topic->folds_ = TopicProducer::Folds::kYes;
   if (topics_.empty() && !options_.partition) next_look_ms_ = steady_ms() + metadata_age_ms();
   return topics_[info.name] = topic;
 }

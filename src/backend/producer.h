@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -75,6 +76,9 @@ struct ProducerOptions {
 
   bool create = true;  ///< missing topics, as the next says
   TopicSpec new_topic;
+  /// A topic that this producer has created also takes records that name a partition it lacks. With
+  /// `resume` any topic does, because an earlier run may have created it.
+  bool folds_partitions = false;
   std::function<void(const std::string& topic)> on_created;  ///< may be empty
   /// For warnings, such as that records will expire on arrival. May be empty.
   std::function<void(const std::string&)> notice;
@@ -222,6 +226,9 @@ class TopicProducer {
  private:
   friend class Producer;
 
+  enum class Folds : std::uint8_t { kNo, kYes, kReported };
+
+  [[nodiscard]] PartitionId fold(PartitionId named);
   [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
   [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;
   [[nodiscard]] virtual std::optional<BatchBuilder::Taken> write_delimited(
@@ -239,6 +246,8 @@ class TopicProducer {
   const bool needs_key_;
   std::size_t record_bytes_max_ = SIZE_MAX;
   Partitioner partitioner_;
+  std::size_t chosen_from_ = info_.partitions.size();  ///< the partitions that it knows
+  Folds folds_ = Folds::kNo;
 };
 
 /// For one thread.
@@ -320,6 +329,7 @@ class Producer : public Downstream {
   void tell_of_partitions(const TopicInfo& topic) const;
 
   std::map<std::string, TopicProducer*, std::less<>> topics_;
+  std::set<std::string> created_;
   std::int64_t next_look_ms_ = INT64_MAX;
   bool must_reopen_ = false;
 };

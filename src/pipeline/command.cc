@@ -104,9 +104,44 @@ std::vector<std::string> command_words(const GroupOptions& options, int statuses
 
 }  // namespace
 
+namespace {
+
+/// Whether the command has a `{}` that is neither part of a script nor meant for another program.
+bool has_xargs_placeholder(const GroupOptions& options) {
+  std::vector<std::string> words = options.run;
+  if (words.empty()) {
+    char quote = '\0';
+    words.emplace_back();
+    for (const char c : *options.exec) {
+      if (quote == '\0' && std::string_view(" \t\n|;&").find(c) != std::string_view::npos) {
+        words.emplace_back();
+        continue;
+      }
+      if (c == quote || (quote == '\0' && (c == '\'' || c == '"'))) quote = c == quote ? '\0' : c;
+      words.back() += c;
+    }
+  }
+  for (const std::string_view word : words) {
+    const std::string_view program = word.substr(word.rfind('/') + 1);
+    for (const std::string_view user : {"xargs", "parallel", "find", "fd", "jq"})
+      if (program == user) return false;
+    if (word.find("{}") != std::string_view::npos &&
+        word.find_first_of(" \t\n(") == std::string_view::npos && word != "'{}'" &&
+        word.find("\":") == std::string_view::npos)
+      return true;
+  }
+  return false;
+}
+
+}  // namespace
+
 Result<void> prepare_program(const GroupOptions& options, const Common& common) {
   if (options.grace_ms) set_signal_grace(*options.grace_ms);
   std::signal(SIGPIPE, SIG_IGN);
+  if (!common.quiet && has_xargs_placeholder(options))
+    common.say(
+        "warning: spool does not replace {} as xargs does; the command gets the records on its "
+        "standard input, so a shell command can use \"$(cat)\" instead");
   if (!options.run.empty() || common.make_process) return {};
   const std::string& command = *options.exec;
   if (command.find_first_not_of(" \t\n") == std::string::npos)

@@ -1,0 +1,115 @@
+/// `spool produce`: opens what the options name, and runs a ProduceLoop for each attempt.
+
+#include <csignal>
+
+#include "base/clock.h"
+#include "commands.h"
+#include "endpoint/endpoint.h"
+#include "produce/produce_hints.h"
+#include "produce/produce_loop.h"
+
+namespace spool {
+namespace {
+
+NodeNeeds node_needs_of(const ProduceOptions& options) {
+  NodeNeeds out{.writes_any = !options.topic,
+                .transactions = options.producer.transactional,
+                .prefers_directory = options.producer.fsync == Fsync::kRecord};
+  for (const auto& topic : {options.topic, options.dead_letter})
+    if (topic) out.written.insert(*topic);
+  if (options.producer.partition && !options.dead_letter)
+    out.partition = options.producer.partition->value();
+  return out;
+}
+
+}  // namespace
+
+int produce_at(const Endpoint& given, const Args& args) {
+  Endpoint endpoint = given;
+  auto options = read_produce_options(args, SystemClock().now(), !endpoint.cluster);
+  if (!options) return usage_error("produce", options.error());
+  if (options->topic)
+    if (const auto legal = check_topic_name(*options->topic); !legal)
+      return usage_error("produce", legal.error());
+  if (const auto routed = endpoint.follow_leaders(node_needs_of(*options)); !routed)
+    return report_failure("produce", routed.error());
+  // A directory ignores --acks, and syncs instead.
+  if (endpoint.through_node) options->producer.acks.reset();
+  if (args.has("at-least-once") && !endpoint.cluster)
+    return usage_error(
+        "produce",
+        {Errc::kUsage, 0, "--at-least-once is for clusters: a directory needs no transactions"});
+  begin_account(*endpoint.common.account, args);
+  options->producer.folds_partitions = options->framing.mode == FramingOptions::Mode::kJson;
+  options->producer.default_partitioner = endpoint.partitioner;
+  options->framing.padded = true;  // by take_records()
+  auto framer = Framer::make(options->of_input().framing);
+  if (!framer) return usage_error("produce", framer.error());
+  auto serdes = schema::open_serdes(endpoint.schemas, say);
+  if (!serdes) return report_failure("produce", serdes.error());
+  std::unique_ptr<Reporter> reporter;
+  if (options->report) {
+    auto made = Reporter::make(options->report_format, endpoint.schemas);
+    if (!made) return usage_error("produce", made.error());
+    reporter = std::move(*made);
+    options->producer.report_contents = reporter->needs_contents();
+    options->producer.on_stored = [&](const StoredRecord* stored) {
+      if (stored == nullptr || stored->topic != options->dead_letter) reporter->on_stored(stored);
+      return !reporter->failed();
+    };
+  }
+  hint_before_input(*options, args, endpoint.common);
+  install_signals();
+  std::signal(SIGPIPE, SIG_IGN);  // a reader that leaves must not cost the records that were read
+  if (options->program.exec)
+    if (const auto ready = prepare_program(options->program, endpoint.common); !ready)
+      return report_failure("produce", ready.error());
+  ProduceRun run{Restarts(endpoint.common, options->follow, "loading")};
+  run.restarts.dead_letters_in_target = true;
+  options->producer.on_created = [&](const std::string& topic) {
+    run.topics.insert(topic);
+    if (endpoint.common.on_created) endpoint.common.on_created(topic);
+  };
+  if (options->resume) {
+    run.restarts.attach(endpoint);
+    options->producer.resume->fs = endpoint.common.fs;
+  }
+  if (!endpoint.common.quiet)
+    options->producer.notice = std::bind_front(&Restarts::say_once, &run.restarts);
+  options->producer.outlasts_outages = options->follow || options->live_pipe;
+  const auto not_opened = [&](const Error& error) {
+    if (pending_signal() != 0) die_of(pending_signal());
+    return run.restarts.absorb(error) ? status::kOk : report_failure("produce", error);
+  };
+  bool used = false;  // the framer and the schemas
+  const int result = run.restarts.run([&] {
+    const auto backend = endpoint.open(options->producer.create ? Intent::kCreate : Intent::kWrite);
+    if (!backend) return not_opened(backend.error());
+    run.restarts.prepare(options->producer.resume);
+    auto producer = (*backend)->producer(options->producer);
+    if (!producer) return not_opened(producer.error());
+    const auto program = options->program.exec ? ProgramStage::open(**producer, options->program,
+                                                                    **backend, endpoint.common)
+                                               : nullptr;
+    if (!program) return not_opened(program.error());
+    if (std::exchange(used, true)) {
+      framer = Framer::make(options->of_input().framing);
+      serdes = schema::open_serdes(endpoint.schemas, say);
+    }
+    if (!framer || !serdes) return not_opened(framer ? serdes.error() : framer.error());
+    return ProduceLoop(**producer, program->get(), run, *options, endpoint.common, args,
+                       std::move(*framer), std::move(*serdes), reporter.get())
+        .run();
+  });
+  if (result == status::kOk && pending_signal() != 0) die_of(pending_signal());
+  if (result == status::kOk) say_stored(*options, args, endpoint.common);
+  return result;
+}
+
+int run_produce(const Args& args) {
+  const auto endpoint = read_endpoint("produce", args);
+  if (!endpoint) return usage_error("produce", endpoint.error());
+  return produce_at(*endpoint, args);
+}
+
+}  // namespace spool
