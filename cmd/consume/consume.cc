@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "backend/time_merge.h"
 #include "cli/progress.h"
@@ -44,6 +45,9 @@ constexpr std::int64_t kBlockedMs = 1000;
 constexpr std::int64_t kPipeStallMs = 5000;
 /// After a signal, any reader that stalls is.
 constexpr std::int64_t kPipeStallSignalMs = 500;
+/// A reader such as head(1) takes a moment to exit after its last read.
+constexpr int kReaderExitMs = 50;
+constexpr std::size_t kPlacesShownMax = 4;
 /// librdkafka's maximum. If jobs outlasted it, members would evict each other and never commit.
 constexpr std::int32_t kExecRebalanceTimeoutMs = 86'400'000;
 
@@ -99,6 +103,7 @@ class ConsumeLoop {
   void report_blocked();
   std::int64_t await_pipe_reader();
   Result<void> commit_final(Extent extent);
+  void explain_early_exit();
 
   Consumer& consumer_;
   const ConsumeOptions& options_;
@@ -415,6 +420,33 @@ Result<void> ConsumeLoop::commit_final(Extent extent) {
   }
 }
 
+/// On a terminal: how far the commits go, if the reader of the pipe has left before its end of
+/// file.
+void ConsumeLoop::explain_early_exit() {
+  if (context_.common.quiet || !group_.commits_printed() || !delivery_.is_pipe() ||
+      pending_signal() != 0 || output_.written() == 0 || ::isatty(STDERR_FILENO) != 1)
+    return;
+  std::vector<pollfd> pipe{{STDOUT_FILENO, 0, 0}};
+  wait_for(pipe, kReaderExitMs);
+  if (!delivery_.reader_gone()) return;
+  std::vector<std::string> places;
+  for (const ConsumedPartition& p : subscription_.partitions())
+    if (const Offset next = p.owned() ? committer_.committed(p.id) : Offset(-1); next >= Offset(0))
+      places.push_back(fmt::format("{} up to offset {}", p.name(), next.value()));
+  const std::string holder = group_.name ? fmt::format("group '{}'", *group_.name)
+                                         : fmt::format("'{}'", group_.offsets_file.value_or(""));
+  if (places.empty())
+    return say(fmt::format("the downstream process exited early; {} has no new commit", holder));
+  if (const std::size_t all = places.size(); all > kPlacesShownMax) {
+    places.resize(kPlacesShownMax - 1);
+    places.push_back(fmt::format("and {} more partitions", all - places.size()));
+  }
+  say(fmt::format(
+      "the downstream process exited early; {} has committed {}, which includes records that it "
+      "read and did not use (-c N consumes exactly N)",
+      holder, fmt::join(places, ", ")));
+}
+
 int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   if (sink_)
     if (auto finished = sink_->finish(done.has_value()); done) done = finished;
@@ -432,6 +464,7 @@ int ConsumeLoop::finish(Result<void> done, const std::int64_t& damages) {
   const bool reader_gone = closed || (unread > 0 && delivery_.reader_gone());
   const Result<void> committed = commit_final(extent);
   committer_.stop();
+  if (committed) explain_early_exit();
   if (committed && subscription_.undo) subscription_.undo->finish();
   // The last records may have come from a new topic of the same name.
   if (done && committed)

@@ -373,6 +373,7 @@ int run_reset_offsets(const Args& args) {
         report_time(say, Bound{Bound::Kind::kTime, time.value()},
                     fmt::format("group '{}': the time of the undo point", group));
       };
+    if (!endpoint.common.quiet) options.notice = say;
     return run_resets(*admin, options, endpoint.common, format);
   };
   const auto result = run();

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "backend/undo_point.h"
 #include "cli/hints.h"
@@ -243,7 +244,39 @@ class Planner {
       for (const auto& [at, offset] : before_)
         out.insert(at);
     }
+    if (options_.all_topics || (options_.mode == Mode::kGroup && options_.topics.empty()))
+      TRY(add_uncommitted(out));
     return std::vector<TopicPartition>(out.begin(), out.end());
+  }
+
+  /// The group reads all partitions of its topics, also those for which nothing is committed. Where
+  /// the new position is relative to a commit, there is none for them.
+  Result<void> add_uncommitted(std::set<TopicPartition>& chosen) {
+    const Mode mode = options_.mode;
+    if (mode == Mode::kCurrent || mode == Mode::kFile || mode == Mode::kUndo) return {};
+    std::set<std::string> names;
+    for (const TopicPartition& at : chosen)
+      names.insert(at.topic);
+    ends_.load(names);
+    for (const std::string& name : names) {
+      TRY_ASSIGN(const TopicInfo* const topic, ends_.topic(name));
+      if (topic == nullptr) continue;
+      std::vector<std::int32_t> left_out;
+      for (const PartitionId p : topic->partitions) {
+        if (mode != Mode::kShift && mode != Mode::kGroup) chosen.insert({name, p});
+        if (chosen.contains({name, p})) continue;
+        TRY_ASSIGN(const auto log, ends_.of({name, p}));
+        if (log && log->end > log->start) left_out.push_back(p.value());
+      }
+      if (!left_out.empty() && options_.notice)
+        options_.notice(fmt::format(
+            "group '{}': partition{} {} of topic '{}' {} not reset, because group '{}' has no "
+            "offset "
+            "there",
+            group_, left_out.size() == 1 ? "" : "s", fmt::join(left_out, ","), name,
+            left_out.size() == 1 ? "is" : "are", mode == Mode::kGroup ? options_.source : group_));
+    }
+    return {};
   }
 
   Result<ResetRow> plan_row(const TopicPartition& at) {

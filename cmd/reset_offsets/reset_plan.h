@@ -44,6 +44,7 @@ struct ResetOptions {
   bool force = false;
   /// Told when the undo point that a plan uses was recorded; may be empty.
   std::function<void(const std::string& group, TimestampMs time)> on_undo_point;
+  std::function<void(std::string_view)> notice;  ///< may be empty
 };
 
 /// Errc::kUsage.

@@ -172,7 +172,9 @@ int run_serve(const Args& args) {
   running = &broker;
   if (const auto started = broker.start(); !started) return report_error(started.error());
   if (const auto told = tell_ready(*serve, broker); !told) return report_error(told.error());
-  log(broker::LogLevel::kInfo, fmt::format("serving '{}' on {}", common->dir, addresses(broker)));
+  const std::string serving = fmt::format("serving '{}' on {}", common->dir, addresses(broker));
+  log(broker::LogLevel::kInfo, serving);
+  if (!common->quiet && !common->verbose && ::isatty(STDERR_FILENO) == 1) say(serving);
   wait_for_end(broker, sighup, serve->stdin_eof_exits);
   notify_manager("STOPPING=1");
   log(broker::LogLevel::kInfo, "stopping");

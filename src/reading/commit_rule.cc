@@ -137,6 +137,11 @@ Offset Committer::ready(int number) {
   return lane(number).ready;
 }
 
+Offset Committer::committed(int number) {
+  const std::lock_guard guard(mutex_);
+  return lane(number).committed;
+}
+
 bool Committer::due() {
   const std::lock_guard guard(mutex_);
   return policy_.wait_ms(steady_ms(), true) == 0;

@@ -108,6 +108,8 @@ class Committer {
 
   /// What may be committed of the lane; -1 if nothing.
   [[nodiscard]] Offset ready(int lane);
+  /// What this run has committed of the lane; -1 if nothing.
+  [[nodiscard]] Offset committed(int lane);
 
   /// Commits now what counts by now.
   [[nodiscard]] Result<void> commit_now(Extent extent = Extent::kGivenUp);

@@ -370,6 +370,37 @@ void Subscription::report_move(const Starts& starts, const PartitionOffsets& com
            : ""));
 }
 
+/// --reset is meant for a new group. In a topic that the group has begun, a partition without a
+/// commit was added later or not reached, and its records may still be wanted.
+void Subscription::report_uncommitted(const Starts& starts, const PartitionOffsets& committed) {
+  std::map<std::string, std::vector<const ConsumedPartition*>> by_topic;
+  for (const auto& [p, reason] : starts)
+    if (reason == Start::Reason::kLatest && !committed.contains(p->at()) && !p->uncommitted &&
+        p->start > p->fetcher->log_start)
+      by_topic[p->at().topic].push_back(p);
+  if (by_topic.empty()) return;
+  // Other members, or nobody, may have the partitions with commits.
+  std::vector<ConsumedPartition*> all;
+  for (ConsumedPartition& p : partitions_)
+    if (by_topic.contains(p.at().topic)) all.push_back(&p);
+  const auto known = this->committed(all, false).value_or(committed);
+  for (const auto& [topic, skipping] : by_topic) {
+    const auto begun = known.lower_bound({topic, PartitionId(0)});
+    if (begun == known.end() || begun->first.topic != topic) continue;
+    std::int64_t skipped = 0;
+    std::vector<std::int32_t> numbers;
+    for (const ConsumedPartition* p : skipping) {
+      skipped += p->start - p->fetcher->log_start;
+      numbers.push_back(p->at().partition.value());
+    }
+    consumer_.options.notice(fmt::format(
+        "topic '{}' has committed offsets, but none for partition{} {}, so --reset skips {} "
+        "record{} there",
+        topic, numbers.size() == 1 ? "" : "s", fmt::join(numbers, ","), human_count(skipped),
+        skipped == 1 ? "" : "s"));
+  }
+}
+
 Result<void> Subscription::record_undo(const Starts& starts, const PartitionOffsets& committed) {
   OffsetsBefore before;
   PartitionOffsets chosen;
@@ -487,6 +518,7 @@ Result<void> Subscription::try_start_assigned() {
   }
   if (undo) TRY(record_undo(starts, offsets));
   if (group_.rule() != CommitRule::kNever) report_move(starts, offsets);
+  report_uncommitted(starts, offsets);
   for (const auto& [p, reason] : starts) {
     p->explicit_start = false;
     {

@@ -153,6 +153,7 @@ class Subscription {
                                                    const PartitionOffsets& at_reset_time);
   using Starts = std::vector<std::pair<ConsumedPartition*, Start::Reason>>;
   void report_move(const Starts& starts, const PartitionOffsets& committed) const;
+  void report_uncommitted(const Starts& starts, const PartitionOffsets& committed);
   [[nodiscard]] Result<void> record_undo(const Starts& starts, const PartitionOffsets& committed);
   [[nodiscard]] Result<bool> others_finished(const std::vector<ConsumedPartition*>& others);
   [[nodiscard]] bool only_empty_tail_is_left(ConsumedPartition& partition, Offset committed);
