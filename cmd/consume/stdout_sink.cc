@@ -31,6 +31,7 @@ class StdoutSink final : public Sink {
           committer_.publish();
         }) {
     if (context.options.group.ack_fd) acks_.emplace(*context.options.group.ack_fd);
+    if (context.options.unbuffered) output_.write_directly();
     // Acknowledgements and rebalances must be handled while the reader is behind.
     if (acks_ || (context.options.group.name && !stdout_is_file())) output_.never_block();
   }

@@ -133,7 +133,9 @@ class Replayer {
         printer_(printer),
         decoder_(std::move(serdes), printer, options.read.skip_undecodable, *common.account),
         output_(::isatty(STDOUT_FILENO) == 1 && !options.read.raw),
-        pacer_(options.speed) {}
+        pacer_(options.speed) {
+    if (options.read.unbuffered) output_.write_directly();
+  }
 
   struct Outcome {
     std::vector<Error> errors;

@@ -95,7 +95,7 @@ bool Output::hand_over(bool wait) {
   // The first piece is written at once, for most outputs have no second one; and a very large one,
   // which must not be there twice.
   const bool large = text_.size() > kLargeBytes;
-  if (wait && (!std::exchange(threaded_, true) || large)) {
+  if (wait && (!std::exchange(threaded_, true) || large || direct_)) {
     const std::size_t before = block_.size();
     const bool good = (before == 0 || write_now(block_.text(), before)) &&
                       (text_.empty() || write_now(text_, unescaped - before));

@@ -47,6 +47,9 @@ class Output {
   [[nodiscard]] bool escapes() const { return escape_; }
   /// Hands over what is pending.
   [[nodiscard]] bool flush();
+  /// From now on a flush() that may block writes by itself. Where each record is flushed, waking
+  /// the other thread costs more than the write.
+  void write_directly() { direct_ = true; }
   /// From now on flush() leaves what is pending while the reader is behind. The caller has to stop
   /// adding while the output is congested(), and to call flush() again after a wait.
   void never_block();
@@ -97,6 +100,7 @@ class Output {
   int problem_ = 0;
   std::thread thread_;  ///< started by the second flush: a short output needs none
   bool threaded_ = false;
+  bool direct_ = false;
   int wake_fd_ = -1;
 };
 
