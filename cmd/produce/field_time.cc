@@ -5,11 +5,9 @@
 
 #include <fmt/format.h>
 
-#include "format/values.h"
-
 namespace spool {
 
-std::optional<TimestampMs> parse_field_time(std::string text, bool number) {
+std::optional<TimestampMs> parse_field_time(std::string text, bool number, CivilTimeParser& civil) {
   if (number && text.find_first_of("eE") != std::string::npos)
     text = fmt::format("{:.6Lf}", std::strtold(text.c_str(), nullptr));
   const auto digits_end = [&](std::size_t from) {
@@ -18,7 +16,7 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number) {
   const std::size_t digits = digits_end(0);
   // As seconds, a number such as 20260131 would be in August 1970.
   if (number && digits == 8 && text.size() == 8 && text >= "1970" && text < "2100")
-    if (const auto date = parse_field_time(text, false)) return date;
+    if (const auto date = parse_field_time(text, false, civil)) return date;
   // A shorter string of digits is more likely a year or a date than a time before March 1973.
   if (number || digits > 8) {
     const bool fraction = text[digits] == '.' && digits_end(digits + 1) == text.size();
@@ -35,8 +33,9 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number) {
     if (clock_end == 15) text.insert(13, 1, ':');
     if (clock_end >= 13) text.insert(11, 1, ':');
     text.insert(6, 1, '-').insert(4, 1, '-');
-  } else if (digits != 4 || text[digits] != '-') {
-    return std::nullopt;
+    return civil.parse(text);
+  } else {
+    return civil.parse(text);
   }
   const auto time = parse_time(text, TimestampMs(0));
   return time ? std::optional(*time) : std::nullopt;

@@ -25,9 +25,10 @@ void RecordFields::warn_about(const ParsedRecord& parsed) {
 }
 
 Result<TimestampMs> RecordFields::field_timestamp(std::string_view json) {
-  std::string text;
+  std::string& text = field_time_;
   TRY_ASSIGN(const bool number, options_.timestamp_from->extract(json, text));
-  const auto time = parse_field_time(text, number);
+  if (const auto civil = civil_times_.parse(text)) return *civil;
+  const auto time = parse_field_time(text, number, civil_times_);
   if (!time)
     return fail(Errc::kInvalid,
                 fmt::format("--timestamp-from: {} is not a time from 1970 on in ISO 8601, or in "

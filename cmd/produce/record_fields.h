@@ -35,6 +35,8 @@ class RecordFields {
   const Framer& framer_;
   RecordEncoder& encoder_;
   const bool quiet_;
+  CivilTimeParser civil_times_;
+  std::string field_time_;
   std::string field_key_;
   std::vector<HeaderView> headers_;
   std::int64_t untimed_ = 0;  ///< records kept although --timestamp-from failed

@@ -293,6 +293,17 @@ std::optional<std::int64_t> epoch_ms(const CivilTime& t) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(at.time_since_epoch()).count();
 }
 
+/// The local zone's offset, if it is the same at noon of the day before and of the day after.
+std::optional<std::int64_t> steady_offset_ms(date::sys_days day) {
+  const auto at_noon = [](date::sys_days of) -> std::optional<std::int64_t> {
+    const auto ms = local_ms({of, std::chrono::hours{12}, std::nullopt});
+    if (!ms) return std::nullopt;
+    return of.time_since_epoch().count() * kDayMs + 12 * kHourMs - *ms;
+  };
+  const auto before = at_noon(day - date::days{1});
+  return before == at_noon(day + date::days{1}) ? before : std::nullopt;
+}
+
 /// The local day that is `days_back` before that of `now`.
 std::optional<date::sys_days> local_day(TimestampMs now, int days_back) {
   const std::time_t seconds = static_cast<std::time_t>(now.value() / kSecondMs);
@@ -424,6 +435,23 @@ Result<TimestampMs> parse_time(std::string_view text, TimestampMs now) {
                   "local time, 14:00 for today, now, today, yesterday, 'yesterday 14:00', '1 hour "
                   "ago' or 6h",
                   in_quotes(text)));
+}
+
+std::optional<TimestampMs> CivilTimeParser::parse(std::string_view text) {
+  constexpr std::size_t kDaysMax = 50'000;
+  const std::optional<CivilTime> civil = civil_time(text);
+  if (!civil) return std::nullopt;
+  std::optional<std::int64_t> ms;
+  if (!civil->zone) {
+    if (offsets_.size() >= kDaysMax) offsets_.clear();
+    const date::sys_days day{civil->day};
+    const std::int64_t number = day.time_since_epoch().count();
+    const auto [known, is_new] = offsets_.try_emplace(number);
+    if (is_new) known->second = steady_offset_ms(day);
+    if (known->second) ms = number * kDayMs + civil->of_day.count() - *known->second;
+  }
+  if (!ms) ms = epoch_ms(*civil);
+  return ms && *ms >= 0 ? std::optional(TimestampMs(*ms)) : std::nullopt;
 }
 
 Result<std::string> parse_delimiter(std::string_view text) {

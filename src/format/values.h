@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "base/ids.h"
@@ -44,6 +45,18 @@ inline constexpr std::string_view kNoEqualSign = " (an option's letter takes no 
 /// Without a zone local time is meant; an hour that a clock change skips or repeats is taken as
 /// mktime(3) takes it.
 [[nodiscard]] Result<TimestampMs> parse_time(std::string_view text, TimestampMs now);
+
+/// Parses many times of the forms that begin with YYYY-MM-DD, as parse_time() does. mktime(3) is
+/// slow, so this remembers the local zone's offset for each day on which it does not change.
+class CivilTimeParser {
+ public:
+  /// nullopt for any other text, and before 1970.
+  [[nodiscard]] std::optional<TimestampMs> parse(std::string_view text);
+
+ private:
+  /// By days since 1970, the milliseconds east of UTC; nullopt around a change of the clocks.
+  std::unordered_map<std::int64_t, std::optional<std::int64_t>> offsets_;
+};
 
 /// The bytes that a delimiter option means; escapes as in escapes.h. May be empty: what that means
 /// is the option's affair.
