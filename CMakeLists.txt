@@ -46,6 +46,16 @@ if(SPOOL_LIBRARY_ONLY)
 endif()
 
 find_package(simdjson REQUIRED)
+# Newer versions of RE2 need much of Abseil. pkg-config takes minutes to resolve that, and loading
+# it would nearly double the time that a command takes to start, so both are linked statically.
+find_path(RE2_INCLUDE_DIR re2/re2.h REQUIRED)
+find_library(RE2_ARCHIVE NAMES libre2.a re2 REQUIRED)
+cmake_path(REPLACE_FILENAME RE2_ARCHIVE libabsl_*.a OUTPUT_VARIABLE abseil_pattern)
+file(GLOB ABSEIL_ARCHIVES ${abseil_pattern})
+add_library(spool_re2 INTERFACE)
+target_include_directories(spool_re2 SYSTEM INTERFACE ${RE2_INCLUDE_DIR})
+target_link_libraries(spool_re2 INTERFACE "$<LINK_GROUP:RESCAN,${RE2_ARCHIVE},${ABSEIL_ARCHIVES}>")
+
 add_subdirectory(src/replication)         # connections, consensus and the controller of a cluster
 add_subdirectory(src/broker)              # a directory as a Kafka broker
 add_subdirectory(src/rdkafka)             # the wrapper of librdkafka

@@ -2,6 +2,7 @@ find_package(date REQUIRED)
 
 spool_library(spool_format
   HOT avro_logical.cc byte_scan.cc cell_type.cc format_in.cc format_out.cc framing.cc json_*.cc
-      pattern.cc record_views.cc unpack.cc utf8.cc values.cc readers/*_input.cc readers/joined_lines.cc
+      linear_regex.cc pattern.cc
+      record_views.cc unpack.cc utf8.cc values.cc readers/*_input.cc readers/joined_lines.cc
   PUBLIC spool_runtime
-  PRIVATE simdjson::simdjson date::date)
+  PRIVATE simdjson::simdjson date::date spool_re2)

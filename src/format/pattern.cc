@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "format/byte_scan.h"
+#include "format/linear_regex.h"
 #include "format/utf8.h"
 
 #ifndef __has_feature  // GCC before 14
@@ -235,10 +236,13 @@ Result<Regex> Regex::compile_both(const std::string& text, std::string_view opti
   if (locale.characters != nullptr && !(locale.utf8 && (bytewise || !is_utf8(text)))) {
     const WithCharacters with;
     TRY_ASSIGN(out.chars_, compile_now(text, option, shown, ignore_case));
+    if (locale.utf8)
+      out.linear_chars_ = std::make_shared<LinearRegex>(text, ignore_case, locale.characters);
   }
   auto bytes = compile_now(text, option, shown, ignore_case);
   if (bytes) {
     out.bytes_ = std::move(*bytes);
+    out.linear_bytes_ = std::make_shared<LinearRegex>(text, ignore_case, nullptr);
   } else if (!out.chars_) {
     return fail(bytes.error());
   }
@@ -268,6 +272,11 @@ bool Regex::matches(std::string_view text) const {
   if (find_literal(text, required_) == std::string_view::npos) return false;
   if (literal_) return true;
   if (text.find('\0') != std::string_view::npos) return matches(without_nul(text, nul_));
+  const bool by_bytes =
+      !chars_ || (bytes_ && ((ascii_ && is_ascii(text)) || (user_locale().utf8 && !is_utf8(text))));
+  if (const auto& linear = by_bytes ? linear_bytes_ : linear_chars_;
+      linear && (bytes_ || is_utf8(text)))
+    if (const auto found = linear->finds(text)) return *found;
 #if defined(__SANITIZE_ADDRESS__) || __has_feature(address_sanitizer)
   // The sanitizer's regexec() ignores REG_STARTEND and reads up to a NUL.
   const std::string terminated(text);
@@ -279,8 +288,6 @@ bool Regex::matches(std::string_view text) const {
   const auto found = [&](const Compiled& regex) {
     return ::regexec(regex.get(), text.data(), 1, span.data(), REG_STARTEND) == 0;
   };
-  const bool by_bytes =
-      !chars_ || (bytes_ && ((ascii_ && is_ascii(text)) || (user_locale().utf8 && !is_utf8(text))));
   if (by_bytes) return found(bytes_);
   const WithCharacters with;
   return found(chars_);

@@ -19,6 +19,8 @@
 
 namespace spool {
 
+class LinearRegex;
+
 /// Movable; thread-safe as far as const.
 class Regex {
  public:
@@ -51,6 +53,9 @@ class Regex {
 
   Compiled chars_;  ///< null where bytes tell the same
   Compiled bytes_;  ///< several times faster; null where only chars_ is right
+  // Each answers in place of the above, where it can.
+  std::shared_ptr<const LinearRegex> linear_chars_;
+  std::shared_ptr<const LinearRegex> linear_bytes_;
   std::string required_;
   bool literal_ = false;  ///< containing required_ is also sufficient
   bool ascii_ = false;
