@@ -287,7 +287,7 @@ void ConsumeLoop::wait() {
   if (progress_.enabled() && sink_->working()) wait.at_most(kProgressPollMs);
   subscription_.prepare_wait(wait);
   sink_->prepare_wait(wait);
-  if (sink_->awaits_commit() && wait.timeout_ms >= kTrickleMs) {
+  if (sink_->only_awaits_commit() && wait.timeout_ms >= kTrickleMs) {
     wait_for({}, kTrickleMs);
     wait.timeout_ms -= kTrickleMs;
   }

@@ -129,8 +129,8 @@ class Runner {
   [[nodiscard]] virtual bool idle() const = 0;
   /// Whether a command is running or about to be retried, which is not idle time for --timeout.
   [[nodiscard]] virtual bool working() const { return !idle(); }
-  /// As Sink::awaits_commit().
-  [[nodiscard]] virtual bool awaits_commit() const { return false; }
+  /// As Sink::only_awaits_commit().
+  [[nodiscard]] virtual bool only_awaits_commit() const { return false; }
 
   [[nodiscard]] virtual Result<void> poll() = 0;
   virtual void prepare_wait(WaitSet& wait) = 0;

@@ -28,7 +28,7 @@ class RunnerSink final : public Sink {
   bool busy(int id) const override { return runner_->busy(id); }
   bool idle() const override { return runner_->idle(); }
   bool working() const override { return runner_->working(); }
-  bool awaits_commit() const override { return runner_->awaits_commit(); }
+  bool only_awaits_commit() const override { return runner_->only_awaits_commit(); }
   Result<void> settle() override { return runner_->settle(); }
   Result<void> poll() override { return runner_->poll(); }
   void prepare_wait(WaitSet& wait) override { runner_->prepare_wait(wait); }

@@ -57,7 +57,7 @@ class Sink {
   [[nodiscard]] virtual bool working() const { return false; }
   /// Whether all work is done and waits for a timed commit, so that no result would be seen sooner
   /// if the next record were read at once.
-  [[nodiscard]] virtual bool awaits_commit() const { return false; }
+  [[nodiscard]] virtual bool only_awaits_commit() const { return false; }
   /// Resolves a commit whose outcome is unknown, before committed offsets are read.
   [[nodiscard]] virtual Result<void> settle() { return {}; }
 

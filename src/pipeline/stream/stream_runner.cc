@@ -57,7 +57,7 @@ class StreamRunner final : public Runner {
     return !results_.empty() || !retries_.empty() || phase_ == Phase::kProbing ||
            (sent_ > 0 && (context_.input.has_records() || run_->closing()));
   }
-  bool awaits_commit() const override {
+  bool only_awaits_commit() const override {
     return options_.to && taken_ > 0 && steering_.state() == StreamSteering::State::kAnswered;
   }
   Result<void> settle() override;
