@@ -155,6 +155,7 @@ expect_err_has "unknown verb '%Q'"
 
 # A partition that a topic lacks: what helps is said.
 printf '{"value":"a"}\n{"value":"b","partition":1}\n' >in
+spool topics create one
 run spool produce one -J in
 expect_status 5
 expect_err "spool: 'in' line 2: topic 'one' has no partition 1; it has 1 ('spool topics alter one -p N' \

@@ -117,7 +117,9 @@ def progress(program, folder):
     # Slow enough to be shown.
     status, out, shown = program.on_terminal("produce", "t", source, "--rate", "1500/s")
     check(status == 0 and not out, f"produce of a file: {status} {out!r}")
+    shown, _, said = shown.partition(b"\x1b[1;33m")
     check_progress("produce of a file", shown, True)
+    check(b"stored 3,000 records in topic 't'" in said, f"produce of a file: {said!r}")
 
     status, out, said = program.piped("produce", "t", source, "--rate", "3000/s")
     check((status, out, said) == (0, b"", b""), f"produce, no terminal: {said!r}")
@@ -126,11 +128,11 @@ def progress(program, folder):
     check_progress("produce, always, to a pipe", said, True)
     for args in (("--progress=never",), ("-q",)):
         shown = program.on_terminal("produce", "t", source, "--rate", "1500/s", *args)[2]
-        check(not shown, f"{args}: {shown!r}")
+        check(shown.count(b"\n") == (args != ("-q",)) and b"\r\x1b[K" not in shown, f"{args}: {shown!r}")
 
     # stdin that is no file, and stdout that is none: both ends are somebody's who shows something.
-    shown = program.on_terminal("produce", "t", "--value", "x")[2]
-    check(not shown, f"--value: {shown!r}")
+    shown = program.on_terminal("produce", "t", "--value", "x", "--color=never")[2]
+    check(shown == b"spool: stored 1 record in topic 't'\r\n", f"--value: {shown!r}")
 
     big = os.path.join(folder, "big")
     with open(big, "wb") as f:
