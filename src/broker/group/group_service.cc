@@ -132,8 +132,9 @@ Result<void> GroupService::begin(net::Loop& loop, std::set<std::string> read_her
 
 OffsetChange GroupService::witnessed(OffsetChange change, const Partition& partition) {
   if (broker_.cluster() == nullptr && change.offset)
-    change.metadata = with_witness(
-        change.metadata, witnesses_.of(broker_.store().env(), partition.place(), *change.offset));
+    change.metadata =
+        with_witness(without_witness(std::move(change.metadata)),
+                     witnesses_.of(broker_.store().env(), partition.place(), *change.offset));
   return change;
 }
 

@@ -154,6 +154,9 @@ eventually 30 grep -q "group 'g' has committed offset 9 of t-0, which ends at 8"
 # Its limit on metadata does not keep a local commit from noting a record.
 run spool consume t -g new
 expect_ok
+# The broker replaces that witness, and adds no second one.
+cat "$D"/__consumer_offsets-*/*.log | grep -aoE '(spool\.read=[^ ]{22}[0-9:]* )?spool\.read=' | sort -u >witnesses
+expect_file witnesses 'spool.read=\n'
 
 # A commit over the network has a witness too, whatever the timestamps of the new records.
 D=$T/networked
