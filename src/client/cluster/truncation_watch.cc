@@ -47,30 +47,36 @@ std::map<TopicPartition, Error> TruncationWatch::check(const Readers& readers) {
   return lost;
 }
 
-/// Whether the partition has all of these records from offset `from` on.
-Result<bool> TruncationWatch::log_has(const TopicPartition& at, const UnsampledRecords& records,
-                                      Offset from) {
+/// Compares the records from offset `from` on with the partition. Those that retention or
+/// compaction have removed prove nothing.
+Result<TruncationWatch::Outcome> TruncationWatch::compare(const TopicPartition& at,
+                                                          const UnsampledRecords& records,
+                                                          Offset from) {
   const auto& seen = records.seen_;
   auto next = std::ranges::lower_bound(seen, from, {}, &UnsampledRecords::Seen::offset);
-  if (next == seen.end()) return true;
+  const Outcome if_equal = records.overflowed_ ? Outcome::kUnknown : Outcome::kIntact;
+  if (next == seen.end()) return if_equal;
   RawBatches batches(RawTopic(session_, at.topic), at.partition, next->offset,
                      seen.back().offset + 1, RawBatches::kBytes, /*read_committed=*/false);
   Decompressor decompressor;
   Buffer scratch;
   while (next != seen.end()) {
-    TRY_ASSIGN(const auto batch, batches.next());
-    if (!batch) return false;
+    auto fetched = batches.next();
+    if (!fetched && batches.out_of_range()) return Outcome::kUnknown;
+    TRY_ASSIGN(const auto batch, std::move(fetched));
+    if (!batch) return Outcome::kUnknown;
     if (batch->header.count == 0) continue;
     TRY_ASSIGN(RecordIterator stored,
                open_records(*batch, decompressor, kComparedBatchBytesMax, scratch));
     for (const RecordView* r = stored.next(); r != nullptr && next != seen.end();
          r = stored.next()) {
       if (r->offset < next->offset) continue;
-      if (r->offset != next->offset || source_checksum(*r) != next->checksum) return false;
+      if (r->offset > next->offset) return Outcome::kUnknown;
+      if (source_checksum(*r) != next->checksum) return Outcome::kLost;
       ++next;
     }
   }
-  return true;
+  return if_equal;
 }
 
 Result<void> TruncationWatch::sample(const Readers& readers,
@@ -97,12 +103,14 @@ Result<void> TruncationWatch::sample(const Readers& readers,
       TRY_ASSIGN(end, RawTopic(session_, at.topic).end_of_epoch(at.partition, last.leader));
     }
     if (end && *end < position) {
-      bool intact = *end >= last.high_watermark && position <= now.high_watermark;
-      if (intact) {
-        TRY_ASSIGN(intact, log_has(at, *records, *end));
+      Outcome outcome = Outcome::kLost;
+      if (*end >= last.high_watermark && position <= now.high_watermark) {
+        const auto compared = compare(at, *records, *end);
+        if (!compared && compared.error().code != Errc::kCorrupt) return fail(compared.error());
+        outcome = compared.value_or(Outcome::kUnknown);
       }
-      if (!intact) lost.emplace(at, log_truncated(at, *end, position));
-      if (intact && records->overflowed_ && tell_)
+      if (outcome == Outcome::kLost) lost.emplace(at, log_truncated(at, *end, position));
+      if (outcome == Outcome::kUnknown && tell_)
         tell_(fmt::format(
             "warning: {}-{} has a new leader; if it was elected uncleanly, records that were read "
             "from offset {} on may be lost",

@@ -56,8 +56,9 @@ class TruncationWatch {
     Offset high_watermark;
   };
   [[nodiscard]] Result<void> sample(const Readers& readers, std::map<TopicPartition, Error>& lost);
-  [[nodiscard]] Result<bool> log_has(const TopicPartition& at, const UnsampledRecords& records,
-                                     Offset from);
+  enum class Outcome : std::uint8_t { kIntact, kLost, kUnknown };
+  [[nodiscard]] Result<Outcome> compare(const TopicPartition& at, const UnsampledRecords& records,
+                                        Offset from);
 
   decltype(ClientOptions::tell) tell_;
   std::shared_ptr<Session> session_;  ///< its own, which does not wait for a leader
