@@ -287,7 +287,8 @@ void ConsumeLoop::wait() {
   if (progress_.enabled() && sink_->working()) wait.at_most(kProgressPollMs);
   subscription_.prepare_wait(wait);
   sink_->prepare_wait(wait);
-  if (sink_->only_awaits_commit() && wait.timeout_ms >= kTrickleMs) {
+  if (options_.follow && sink_->only_awaits_commit() && wait.timeout_ms >= kTrickleMs &&
+      std::ranges::none_of(subscription_.partitions(), &ConsumedPartition::has_records)) {
     wait_for({}, kTrickleMs);
     wait.timeout_ms -= kTrickleMs;
   }
