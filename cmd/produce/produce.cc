@@ -323,7 +323,7 @@ Result<ProduceLoop::Flow> ProduceLoop::take_records(std::string_view text, bool 
     taken.passed_refusal = std::exchange(at_refusal_, false) && program_ == nullptr;
     taken.partial =
         numbers_ && step.got == Framer::Got::kRecord &&
-        (options_.rate || taken.passed_refusal ||
+        (options_.rate || taken.passed_refusal || topic_->folds_as_before() ||
          (taken.used % kDueCheckBytes < step.consumed && downstream_.checkpoint_due(false)));
     if (flow == Flow::kStop || taken.partial || step.got == Framer::Got::kNeedMore) return flow;
   }

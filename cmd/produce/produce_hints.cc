@@ -1,6 +1,7 @@
 #include "produce/produce_hints.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -34,6 +35,16 @@ bool has_extension(const std::string& topic) {
   return topic.find('.') != std::string::npos;
 }
 
+/// A broker gives a ratio back in its own spelling.
+bool is_same_value(const std::string& a, const std::string& b) {
+  const auto is_ratio = [](const std::string& text) {
+    return text.find('.') != std::string::npos &&
+           text.find_first_not_of("0123456789.") == std::string::npos;
+  };
+  return a == b ||
+         (is_ratio(a) && std::strtod(a.c_str(), nullptr) == std::strtod(b.c_str(), nullptr));
+}
+
 void say_topic_first(const std::string& topic, std::string_view what) {
   say(
       fmt::format("'{0}' is the topic here, and {1}; to append the file of that name: "
@@ -60,8 +71,9 @@ void hint_before_input(const ProduceOptions& options, const Args& args, const Co
   const bool typed = ::isatty(STDIN_FILENO) == 1 && options.read_input && options.command.empty() &&
                      (options.files.empty() || std::ranges::count(options.files, "-") > 0);
   if (topic_may_be_file(options, args) && (typed || has_extension(*options.topic)))
-    say_topic_first(*options.topic,
-                    typed ? "records are read from the terminal" : "that file is not loaded");
+    say_topic_first(*options.topic, typed                   ? "records are read from the terminal"
+                                    : options.files.empty() ? "records are read from standard input"
+                                                            : "that file is not loaded");
   else if (typed)
     say("reading records from the terminal; Ctrl-D ends the input");
 }
@@ -74,10 +86,16 @@ void hint_if_topic_differs(const ProduceOptions& options, const Args& args, cons
     say(fmt::format("warning: --partitions {} is not applied, because topic '{}' exists and has {}",
                     wanted.partitions, topic.name, topic.partitions.size()));
   for (const auto& [name, value] : wanted.config.values()) {
-    if (topic.config_known && topic.config.text(name) == value) continue;
+    const auto known = topic.config.text(name);
+    if (topic.config_known && !known) {
+      say(fmt::format("warning: --config-topic {}: topic '{}' has no such config", name,
+                      topic.name));
+      continue;
+    }
+    if (topic.config_known && is_same_value(std::string(*known), value)) continue;
     const std::string present = !topic.config_known ? ", and its configs cannot be read"
                                 : topic.config.is_set(name)
-                                    ? fmt::format(" with {}={}", name, *topic.config.text(name))
+                                    ? fmt::format(" with {}={}", name, *known)
                                     : " without it";
     say(fmt::format(
         "warning: --config-topic {0}={1} is not applied, because topic '{2}' exists{3}; use 'spool "

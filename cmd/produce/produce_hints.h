@@ -30,7 +30,7 @@ void hint_if_packed(const Common& common, std::string_view name, std::string_vie
 /// topic is called like a file. `taken`: records.
 void hint_after_input(const ProduceOptions& options, const Args& args, const Common& common,
                       const Framer& framer, std::int64_t taken);
-/// On a terminal, after a command that has succeeded: how many records it has stored.
+/// On a terminal, at the end: how many records it has stored.
 void say_stored(const ProduceOptions& options, const Args& args, const Common& common);
 /// After a failure: how many of the `read` records are stored, and in which topics.
 void say_counts(Producer& producer, std::int64_t read, bool closing_failed);

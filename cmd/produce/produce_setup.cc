@@ -102,7 +102,10 @@ int produce_at(const Endpoint& given, const Args& args) {
         .run();
   });
   if (result == status::kOk && pending_signal() != 0) die_of(pending_signal());
-  if (result == status::kOk) say_stored(*options, args, endpoint.common);
+  // A bad record ends the load, and those before it stay.
+  if (result == status::kOk ||
+      (result == status::kBadInput && endpoint.common.account->totals().written > 0))
+    say_stored(*options, args, endpoint.common);
   return result;
 }
 

@@ -96,8 +96,9 @@ bool TopicProducer::fits_compressed(const ProducerRecord& record) const {
 /// The records of one partition stay together, and so in order.
 PartitionId TopicProducer::fold(PartitionId named) {
   const PartitionId instead =
-      info_.partitions[static_cast<std::size_t>(named.value()) % chosen_from_];
-  if (std::exchange(folds_, Folds::kReported) != Folds::kReported && options_.notice)
+      info_.partitions[static_cast<std::size_t>(named.value()) % folded_into()];
+  if (std::exchange(folds_, Folds::kReported) != Folds::kReported && options_.notice &&
+      !folds_as_before())
     options_.notice(
         fmt::format("warning: topic '{}' has fewer partitions than the input, so the records of "
                     "partition {} go "
@@ -114,7 +115,7 @@ Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
                 fmt::format("{} bytes exceed the topic's max.message.bytes={}", record.bytes(),
                             info_.config.max_message_bytes().value_or(0)));
   if (!named || options_.partition || options_.partitioner) return partition_for(record.key);
-  if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), chosen_from_))
+  if (folds_ != Folds::kNo && std::cmp_greater_equal(named->value(), folded_into()))
     return fold(*named);
   TRY(check_partition(info_, *named, Errc::kInvalid, hints.partition));
   return *named;
@@ -219,7 +220,12 @@ bool Producer::has_unpassed_records() const {
 }
 
 bool Producer::must_reopen() {
-  if (must_reopen_ || !resume_ || steady_ms() < next_look_ms_) return must_reopen_;
+  if (must_reopen_ || !resume_) return must_reopen_;
+  // The first new record must already keep a partition that now exists.
+  const bool urgent =
+      std::ranges::any_of(topics_, [](const auto& t) { return t.second->folds_as_before(); }) &&
+      !has_unpassed_records();
+  if (!urgent && steady_ms() < next_look_ms_) return false;
   const auto grown = look_for_partitions();
   for (const auto& [name, topic] : topics_) {
     const TopicInfo& now = grown.contains(topic) ? grown.at(topic) : topic->info();

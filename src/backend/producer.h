@@ -187,6 +187,10 @@ class TopicProducer {
   void rotate() { partitioner_.batch_done(); }
   /// Makes the following choices of partition_for() repeatable, among the first `partitions`.
   void reseed(std::uint64_t seed, std::size_t partitions);
+  /// Whether records are folded as an interrupted run did, although partitions were added since.
+  [[nodiscard]] bool folds_as_before() const {
+    return folds_ != Folds::kNo && folded_into() < partition_count();
+  }
 
   /// Blocks while too much is in flight. False on failure: Producer::finish() has the error.
   [[nodiscard]] bool send(PartitionId partition, const ProducerRecord& record) {
@@ -228,6 +232,10 @@ class TopicProducer {
 
   enum class Folds : std::uint8_t { kNo, kYes, kReported };
 
+  /// A transaction leaves no records that a rerun has to find again.
+  [[nodiscard]] std::size_t folded_into() const {
+    return options_.transactional ? partition_count() : chosen_from_;
+  }
   [[nodiscard]] PartitionId fold(PartitionId named);
   [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
   [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;

@@ -126,8 +126,8 @@ bool has_xargs_placeholder(const GroupOptions& options) {
     for (const std::string_view user : {"xargs", "parallel", "find", "fd", "jq"})
       if (program == user) return false;
     if (word.find("{}") != std::string_view::npos &&
-        word.find_first_of(" \t\n(") == std::string_view::npos && word != "'{}'" &&
-        word.find("\":") == std::string_view::npos)
+        word.find_first_of(" \t\n(") == std::string_view::npos && !word.starts_with('\'') &&
+        word.find("${") == std::string_view::npos && word.find("\":") == std::string_view::npos)
       return true;
   }
   return false;

@@ -59,7 +59,7 @@ def test_habits_of_other_tools(root):
         equal(run("produce", *meant)[1], "")
     for program in ["--exec", "echo {}"], ["--exec", 'echo "x/{}.txt"'], ["--run", "echo", "{}"]:
         has(run("consume", "b.log", *program)[1], "does not replace {}")
-    for command in "xargs -I{} echo {}", "echo '{}'", "awk '{} END { print NR }'":
+    for command in "xargs -I{} echo {}", "echo '{}'", "grep -v '^{}$'", "awk '{} END { print NR }'":
         equal(run("consume", "b.log", "--exec", command)[1], "")
 
 
@@ -77,6 +77,21 @@ def test_a_dump_goes_whole_into_a_new_topic(root):
         run("produce", "two", "-J", "dump", "--partitions", "2")
         equal(run("consume", "two", "-p", "1")[0].split(), [str(n) for n in range(1, 30, 3)])
         has(run("produce", "one", "-J", "dump", status=5)[1], "has no partition 1")
+
+
+def test_partitions_that_are_added_after_a_kill_are_kept(root):
+    run = next(backends(root))
+    rows = [json.dumps({"partition": n % 3, "payload": str(n)}) + "\n" for n in range(30)]
+    Path(root, "dump").write_text("".join(rows[:15]))
+    job = ["produce", "t", "-J", "dump", "--resume", "state"]
+    with subprocess.Popen([SPOOL, "-d", "log", *job, "-fq"], cwd=root) as killed:
+        run("consume", "t", "-F", "%o", "-f", "--retry", "-c", "15")
+        killed.kill()
+    run("topics", "alter", "t", "-p", "3")
+    Path(root, "dump").write_text("".join(rows))
+    assert "fewer partitions" not in run(*job)[1]
+    equal([[int(n) for n in run("consume", "t", "-p", p)[0].split()] for p in "012"],
+          [[*range(15), *range(15, 30, 3)], [*range(16, 30, 3)], [*range(17, 30, 3)]])
 
 
 def test_partitions_without_a_commit(root):
