@@ -284,7 +284,16 @@ std::optional<std::int64_t> local_ms(const CivilTime& t) {
   tm.tm_wday = -1;  // mktime sets it, and only when it succeeds: -1 seconds is a valid time
   const std::time_t at = std::mktime(&tm);
   if (tm.tm_wday < 0) return std::nullopt;
-  return std::int64_t{at} * kSecondMs + (t.of_day - seconds).count();
+  // Where the clocks repeat or skip this time, the answer depends on earlier calls. The offset
+  // from before the change makes it the same each time.
+  const auto offset_at = [](std::time_t when) {
+    std::tm local{};
+    return localtime_r(&when, &local) != nullptr ? local.tm_gmtoff : 0;
+  };
+  const std::time_t as_utc = (date::sys_days{t.day} + seconds).time_since_epoch().count();
+  const std::int64_t before = offset_at(at - kDayMs / kSecondMs);
+  const bool only_after = offset_at(as_utc - before) != before && at + offset_at(at) == as_utc;
+  return (only_after ? at : as_utc - before) * kSecondMs + (t.of_day - seconds).count();
 }
 
 std::optional<std::int64_t> epoch_ms(const CivilTime& t) {

@@ -42,8 +42,8 @@ inline constexpr std::string_view kNoEqualSign = " (an option's letter takes no 
 ///   YYYY-MM-DD[T ]HH:MM[:SS[.f]]  then nothing, `Z`, `+05:30`, `+0530` or `+05`
 ///   a duration                    that long before `now`
 ///   now, today, yesterday         the last two at midnight
-/// Without a zone local time is meant; an hour that a clock change skips or repeats is taken as
-/// mktime(3) takes it.
+/// Without a zone local time is meant; a time that a clock change skips or repeats has the offset
+/// from before the change.
 [[nodiscard]] Result<TimestampMs> parse_time(std::string_view text, TimestampMs now);
 
 /// Parses many times of the forms that begin with YYYY-MM-DD, as parse_time() does. mktime(3) is

@@ -30,5 +30,15 @@ def test_against_localtime(root):
         equal([(text, ms) for (at, text), ms in zip(texts.items(), got, strict=True) if int(ms) != at * 1000][:3], [])
 
 
+def test_skipped_and_repeated_times_do_not_depend_on_their_neighbours(root):
+    os.environ["TZ"] = "EST5EDT,M3.2.0,M11.1.0"
+    texts = [text for other in ("2026-01-01", "2026-07-01") for odd in ("2026-11-01T01:30", "2026-03-08T02:30")
+             for text in (other, odd)]
+    spool(root, "produce", "t", "--timestamp-from", ".", input="".join(f'"{text}"\n' for text in texts).encode())
+    got = [time.strftime("%H:%M", time.gmtime(int(ms) // 1000))
+           for ms in spool(root, "consume", "t", "-F", "%T\\n").split()[1::2]]
+    equal(got, ["05:30", "07:30"] * 2)
+
+
 if __name__ == "__main__":
     sys.exit(main(globals()))
