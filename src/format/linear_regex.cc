@@ -12,6 +12,8 @@
 namespace spool {
 namespace {
 
+/// A class of all letters takes many states, and a repetition multiplies them.
+constexpr std::int64_t kRe2BytesMax = std::int64_t{32} << 20;
 constexpr char32_t kLastByte = 0xff;
 constexpr char32_t kLastCodePoint = 0x10ffff;
 /// No later character has a case.
@@ -34,11 +36,14 @@ class Re2Translator {
         is_utf8_(utf8 != nullptr),
         locale_(is_utf8_ ? utf8 : c_locale()) {}
 
-  std::optional<std::string> translate() && {
+  std::optional<std::string> translate() {
     while (!rest_.empty())
       if (!take_item()) return std::nullopt;
     return groups_.empty() ? std::optional("(?s)" + out_) : std::nullopt;
   }
+
+  /// False if a word boundary was left out, so that the translation matches more.
+  [[nodiscard]] bool exact() const { return exact_; }
 
  private:
   static locale_t c_locale() {
@@ -84,6 +89,7 @@ class Re2Translator {
   const bool is_utf8_;
   locale_t locale_;
   std::string out_;
+  bool exact_ = true;
   std::vector<std::size_t> groups_;  ///< where the open ones begin in `out_`
   std::optional<std::size_t> atom_;  ///< where that begins which a repetition would repeat
   bool after_word_ = false;          ///< the last item was a literal letter, digit or underscore
@@ -145,8 +151,10 @@ bool Re2Translator::take_escape(bool after_word) {
   // RE2 has one word boundary for both sides, and its words are ASCII.
   const bool before_word = !rest_.empty() && is_word_byte(rest_.front()) &&
                            rest_.substr(1, 1).find_first_of("*+?{") == std::string_view::npos;
-  return !is_utf8_ && (c == 'b' || (c == '<' && before_word) || (c == '>' && after_word)) &&
-         add_anchor(R"(\b)");
+  if (!is_utf8_ && (c == 'b' || (c == '<' && before_word) || (c == '>' && after_word)))
+    return add_anchor(R"(\b)");
+  exact_ = false;
+  return std::string_view("bB<>").find(c) != std::string_view::npos && add_anchor("");
 }
 
 bool Re2Translator::take_bracket() {
@@ -223,16 +231,20 @@ LinearRegex::~LinearRegex() = default;
 
 std::optional<bool> LinearRegex::finds(std::string_view text) const {
   std::call_once(compiled_, [this] {
-    const auto translated = Re2Translator(expression_, ignore_case_, utf8_).translate();
+    Re2Translator translator(expression_, ignore_case_, utf8_);
+    const auto translated = translator.translate();
+    exact_ = translator.exact();
     if (!translated) return;
     RE2::Options options;
     options.set_log_errors(false);
+    options.set_max_mem(kRe2BytesMax);
     if (utf8_ == nullptr) options.set_encoding(RE2::Options::EncodingLatin1);
     re2_ = std::make_unique<RE2>(*translated, options);
     if (!re2_->ok()) re2_.reset();  // it has too many repetitions, or is too large
   });
   if (!re2_) return std::nullopt;
-  return RE2::PartialMatch({text.data(), text.size()}, *re2_);
+  const bool found = RE2::PartialMatch({text.data(), text.size()}, *re2_);
+  return exact_ || !found ? std::optional(found) : std::nullopt;
 }
 
 }  // namespace spool

@@ -36,6 +36,7 @@ class LinearRegex {
   locale_t utf8_;
   mutable std::once_flag compiled_;
   mutable std::unique_ptr<re2::RE2> re2_;
+  mutable bool exact_ = false;  ///< else it can only rule a text out
 };
 
 }  // namespace spool

@@ -68,6 +68,7 @@ TEST(LinearRegex, AgreesWithTheCLibraryOnUtf8) {
 TEST(LinearRegex, LeavesWhatItCannotSayToTheCLibrary) {
   for (const char* other : {R"((a)\1)", R"(a\B)", R"(\<.)", "[[.a.]]", "a{1001}", "a{01}", "a)"})
     EXPECT_EQ(LinearRegex(other, false, nullptr).finds("aa"), std::nullopt) << other;
+  EXPECT_EQ(LinearRegex(R"(a.*z\B)", false, nullptr).finds("aa"), false);
   EXPECT_EQ(LinearRegex("a$", false, nullptr).finds("a\n"), false);
   EXPECT_EQ(LinearRegex("a.b", false, nullptr).finds("a\nb"), true);
 }
