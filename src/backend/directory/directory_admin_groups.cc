@@ -9,6 +9,7 @@
 #include "backend/directory/directory_admin.h"
 #include "backend/directory/local_server.h"
 #include "backend/signals.h"
+#include "group/commit_witness.h"
 
 namespace spool {
 
@@ -192,7 +193,16 @@ Result<void> DirectoryAdmin::write_offsets(const std::string& name, const Offset
                         : alter_on_broker(name, update.changes);
   };
   return on_broker_or_files(on_broker, [&]() -> Result<void> {
-    TRY(offsets_.change(name, update.changes, update.force, topics_exist));
+    std::vector<OffsetChange> changes = update.changes;
+    CommitWitnesses witnesses;
+    for (OffsetChange& c : changes) {
+      const auto topic = std::ranges::find(update.topics, c.at.topic, &TopicInfo::name);
+      if (!c.offset || topic == update.topics.end()) continue;
+      c.metadata =
+          with_witness(without_witness(c.metadata),
+                       witnesses.of(store_.env(), store_.place(*topic, c.at.partition), *c.offset));
+    }
+    TRY(offsets_.change(name, changes, update.force, topics_exist));
     return {};
   });
 }

@@ -8,6 +8,7 @@
 #include "backend/directory/server_options.h"
 #include "backend/directory/transaction.h"
 #include "base/clock.h"
+#include "group/offsets_ahead.h"
 #include "store/upkeep.h"
 
 namespace spool {
@@ -132,6 +133,8 @@ class DirectoryProducer final : public Producer {
 
   Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
     warn_once_of_no_age_limit(store_, topic, options_.notice);
+    if (options_.notice)
+      std::ranges::for_each(offsets_ahead_of_copy(store_, topic), options_.notice);
     Batcher::TopicOptions o;
     o.codec = options_.codec.value_or(topic.config.compression_type().value_or(Codec::kNone));
     o.level = options_.level;

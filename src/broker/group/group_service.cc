@@ -9,7 +9,7 @@
 #include "base/uuid.h"
 #include "broker/config/group_configs.h"
 #include "broker/group/consumer_records.h"
-#include "broker/group/offsets_ahead.h"
+#include "group/offsets_ahead.h"
 #include "kafka/messages/consumer_groups.h"
 #include "kafka/messages/groups.h"
 #include "replication/controller/config_records.h"

@@ -184,3 +184,18 @@ serve_cluster "$D" 2>served
 grep -q "group 'remote' committed offset 6 of t-0, which was restored" served || fail "$(cat served)"
 kill "$server"
 finish "$server" 30
+
+# A reset has a witness. Compaction may remove that, so the first writer looks at the groups.
+D=$T/compacted
+spool topics create -d "$D" t -c cleanup.policy=compact
+seq -f 'k%.0f:old' 3 | spool produce -d "$D" t -K:
+spool topics backup -d "$D" saved
+seq -f 'k%.0f:old' 4 6 | spool produce -d "$D" t -K:
+spool reset-offsets -d "$D" -g reset -t t --to-latest --execute >/dev/null
+rm -r "$D/t-0"
+cp -a saved/t-0 "$D"
+seq -f 'k%.0f:new' 4 9 >new
+run spool produce -d "$D" t -K: new
+expect_err_has "group 'reset' has committed offset 6 of t-0, which ends at 3"
+run spool consume -d "$D" t -g reset
+expect_err_has 'the committed offset 6 was ahead of the log'

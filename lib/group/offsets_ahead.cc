@@ -1,10 +1,13 @@
-#include "broker/group/offsets_ahead.h"
+#include "group/offsets_ahead.h"
+
+#include <algorithm>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "group/commit_witness.h"
 #include "log/lookup.h"
+#include "log/state_file.h"
 
 namespace spool {
 
@@ -51,6 +54,23 @@ std::vector<std::string> offsets_ahead(Store& store,
                       name, fmt::join(ahead, ", and ")));
   }
   return out;
+}
+
+std::vector<std::string> offsets_ahead_of_copy(Store& store, const TopicInfo& topic) {
+  Fs& fs = store.env().fs;
+  const auto is_copy = [&](PartitionId partition) {
+    const std::string dir = store.place(topic, partition).dir;
+    const auto folder = fs.stat(dir);
+    if (!folder) return false;
+    const auto state = read_state(fs, dir);
+    return state && (!*state || !(*state)->same_folder(*folder));
+  };
+  if (!topic.config.compacts() || std::ranges::none_of(topic.partitions, is_copy)) return {};
+  // Damage in the offsets is for their readers to report.
+  auto groups = OffsetStore(store).groups().value_or(std::map<std::string, GroupRecord>());
+  for (auto& [name, group] : groups)
+    std::erase_if(group.offsets, [&](const auto& o) { return o.first.topic != topic.name; });
+  return offsets_ahead(store, groups);
 }
 
 }  // namespace spool

@@ -15,4 +15,9 @@ namespace spool {
 [[nodiscard]] std::vector<std::string> offsets_ahead(
     Store& store, const std::map<std::string, GroupRecord>& groups);
 
+/// The same for a local writer that is about to append to a compacted topic, if a partition of that
+/// is a copy that nobody has written to. Compaction may later remove the records that the commits
+/// name as their witnesses.
+[[nodiscard]] std::vector<std::string> offsets_ahead_of_copy(Store& store, const TopicInfo& topic);
+
 }  // namespace spool
