@@ -45,6 +45,8 @@ void KafkaFetcher::close() {
 void KafkaFetcher::set_range(Offset from, Offset until) {
   position_ = from;
   until_ = until;
+  last_read_.reset();
+  rereading_ = false;
   fetched_ = std::min(from, high_watermark);  // a broker rejects an offset beyond its log
 }
 
@@ -81,13 +83,41 @@ Result<void> KafkaFetcher::check_short_log() {
 Result<void> KafkaFetcher::skip_deleted(Offset end) {
   if (shared_.watch.deleted(0).contains(at.topic)) return fail(topic_deleted(at.topic));
   TRY_ASSIGN(const auto starts, shared_.backend.list_offsets({at}, remote::kAtStart, false));
+  if (last_read_ && last_read_->offset < starts.at(at)) {
+    last_read_.reset();
+    if (std::exchange(rereading_, false)) {
+      fetched_ = position_;
+      return {};
+    }
+  }
   if (starts.at(at) <= fetched_) {
+    if (last_read_) fetched_ = last_read_->offset;
+    rereading_ = last_read_.has_value();
     wait_for({}, kFetchTickMs);
     return pending_signal() != 0 ? fail(interrupted()) : check_short_log();
   }
   TRY(shared_.options.overtaken(name(), fetched_, std::min(starts.at(at), end)));
   fetched_ = starts.at(at);
   return {};
+}
+
+void KafkaFetcher::note_read(const RecordView& record) {
+  if (shared_.options.follow && !rereading_)
+    last_read_ = Witness{record.offset, source_checksum(record)};
+}
+
+Result<void> KafkaFetcher::check_reread(const BatchView& batch) {
+  if (!rereading_ || batch.header.next_offset() <= last_read_->offset) return {};
+  rereading_ = false;
+  bool same = true;  // if compaction has removed it
+  TRY(with_record(batch, last_read_->offset, [&](const RecordView& record) {
+    same = source_checksum(record) == last_read_->value;
+  }));
+  if (same) return {};
+  return fail(Errc::kOutOfRange,
+              fmt::format("{} has lost records: it was restored or truncated, and offset {} no "
+                          "longer has the record that was read",
+                          name(), last_read_->offset.value()));
 }
 
 Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
@@ -98,6 +128,7 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
       return Batch{pending ? Status::kPending : Status::kEnd};
     }
     short_since_ms_.reset();
+    TRY(check_reread(*batch));
     if (batch->header.next_offset() > empty_tail_start_) empty_tail_start_ = kNoLimit;
     header_ = batch->header;
     if (scratch_.capacity() == 0) std::swap(scratch_, shared_.spare_scratch_);
@@ -108,8 +139,11 @@ Result<Fetcher::Batch> KafkaFetcher::next(Offset end) {
                               header_.base_offset.value(), opened.error().message()));
     records_ = std::move(*opened);
     const Offset from = std::exchange(position_, std::max(position_, header_.next_offset()));
-    while (const RecordView* const record = records_->next())
-      if (record->offset >= from) return Batch{Status::kRecords, &header_, record, &*records_};
+    while (const RecordView* const record = records_->next()) {
+      if (record->offset < from) continue;
+      note_read(*record);
+      return Batch{Status::kRecords, &header_, record, &*records_};
+    }
   }
   position_ = header_.base_offset;
   return fail(Errc::kCorrupt,

@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "backend/checkpoint.h"
 #include "backend/consumer.h"
 #include "backend/kafka/kafka_backend.h"
 #include "client/cluster/topic_watch.h"
@@ -88,7 +89,10 @@ class KafkaFetcher : public Fetcher {
   /// Whether that tail is all that is left below `end`.
   [[nodiscard]] bool in_empty_tail(Offset end) const;
   /// For an offset that the broker does not have: retention removed it, or a new leader lags.
+  /// A log that is too short may also have been restored, so the last record is then read again.
   [[nodiscard]] Result<void> skip_deleted(Offset end);
+  /// A log loses whole batches, so one record of each stored batch is enough.
+  void note_read(const RecordView& record);
   [[nodiscard]] Result<void> check_short_log();
   [[nodiscard]] bool log_is_short() const { return short_since_ms_.has_value(); }
   [[nodiscard]] bool is_scanned() const { return scanned_; }
@@ -100,7 +104,11 @@ class KafkaFetcher : public Fetcher {
   Offset until_ = kNoLimit;  ///< as expected
 
  private:
+  [[nodiscard]] Result<void> check_reread(const BatchView& batch);
+
   KafkaReads& shared_;
+  std::optional<Witness> last_read_;
+  bool rereading_ = false;                      ///< `fetched_` has gone back to that record
   std::optional<std::int64_t> short_since_ms_;  ///< the leader has less than it once had
   Offset empty_tail_start_ = kNoLimit;
   Offset empty_tail_end_{-1};

@@ -411,6 +411,11 @@ KafkaFetcher::MaybeBatch RdkafkaFetcher::next_batch(Offset end) {
       stop_fetching();
       reads_.on_failure(*error);
       if (error->code != Errc::kOutOfRange) return fail(*error);
+      if (!current_.empty()) {  // it may consist of several stored batches
+        const BatchView last{BatchHeader::decode(current_.data()), current_.bytes()};
+        TRY(with_record(last, last.header.last_offset(),
+                        [this](const RecordView& record) { note_read(record); }));
+      }
       TRY(skip_deleted(end));
       continue;
     }

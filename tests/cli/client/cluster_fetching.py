@@ -13,6 +13,7 @@ import struct
 import subprocess
 import sys
 import zlib
+from pathlib import Path
 
 import search_path  # noqa: F401
 from cluster_faults import faults, serve
@@ -309,6 +310,31 @@ def test_librdkafka_notices_the_loss_of_its_latest_record(root):
             follower.send_signal(signal.SIGCONT)
             _, err = follower.communicate(timeout=60 * SLOW)
             assert follower.returncode not in (0, 7) and b"truncated it to offset 3;" in err, err
+
+
+def test_followers_check_a_log_that_was_too_short(root):
+    """The broker says once that the offset is out of range, and then has the same records or others."""
+    def check(n, way):
+        native, restored = way
+        log, short = f"{root}/{n}", itertools.count()
+        proxy = topic_of_two_batches(log)
+        other = []
+        with running(proxy.address, "consume", "t", "-f", native=native) as follower:
+            proxy.fault = Fetches()
+            equal(next_lines(follower.stdout, 9), lines(9))
+            if restored:
+                spool(f"{log}-other", "produce", "t", input=lines(100, 120))
+                other.append(Path(f"{log}-other/t-0/{0:020}.log").read_bytes())
+            proxy.fault = Fetches(lambda _p, records: 1 if next(short) == 0 else other[0] if other else records)
+            eventually("the error", lambda: len(proxy.fault.requests) > 1)
+            if restored:
+                out, err = follower.communicate(timeout=60 * SLOW)
+                assert follower.returncode == 1 and not out and b"t-0 has lost records" in err, (out, err)
+            else:
+                spool(log, "produce", "t", input=b"9\n")
+                equal(next_lines(follower.stdout), b"9\n")
+
+    in_parallel(check, *itertools.product(["auto", "minimal"], [False, True]))
 
 
 def test_followers_outlast_a_clean_election(root):
