@@ -93,6 +93,7 @@ class Fetcher {
   const TopicPartition at;
   // As of the last Consumer::load_offsets().
   Offset log_start;
+  Offset local_start;  ///< what lies below is known to be only in a tiered store
   Offset last_stable;  ///< the high watermark, where open transactions were not looked for
   Offset high_watermark;
   bool available = true;  ///< false: the partition has no leader, and the offsets are unknown

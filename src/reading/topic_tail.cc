@@ -63,8 +63,12 @@ class BackwardReader final : public RecordTimes {
   [[nodiscard]] std::int64_t first_step(std::int64_t wanted) const {
     return std::min(wanted + std::min(wanted, kTailSlackMax), kept_);
   }
+  /// A tiered store is slow and may be down, so it is not read while local records are left.
   [[nodiscard]] Offset block_start(std::int64_t step) const {
-    return unscanned_end_ - std::min(step, unscanned_end_ - log_.log_start);
+    const Offset floor = unscanned_end_ > log_.local_start
+                             ? std::max(log_.local_start, log_.log_start)
+                             : log_.log_start;
+    return unscanned_end_ - std::min(step, unscanned_end_ - floor);
   }
 
   PartitionReader& reader_;

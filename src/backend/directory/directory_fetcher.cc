@@ -84,6 +84,7 @@ DirectoryFetcher::DirectoryFetcher(DirectoryReads& reads, PartitionPlace place)
 Result<void> DirectoryFetcher::load_offsets(bool find_last_stable) {
   TRY_ASSIGN(view_, view_partition(env_, place_));
   log_start = view_.log_start;
+  local_start = view_.local_start;
   last_stable = high_watermark = view_.log_end;
   if (!find_last_stable || !options_.read_committed) return {};
   do {

@@ -5,7 +5,7 @@
 need_librdkafka
 
 seq 1000 | spool produce t -z gzip --transaction
-# The newest record by time is the first by offset.
+# The newest record by time is the first by offset, and -n takes the last.
 printf '{"timestamp":%s000000000,"value":"%s"}\n' 1769 newest 1767 a 1767 b 1768 c | spool produce late -J
 
 # Records of two topics that tie on time, partition and offset, and do not fit in the merge together.
@@ -43,7 +43,7 @@ for native in auto minimal; do
 	done
 	run spool consume -b "$b" late -n 1
 	expect_ok
-	expect_out 'newest\n'
+	expect_out 'c\n'
 done
 unset SPOOL_NATIVE_CLIENT
 
