@@ -16,17 +16,18 @@ namespace spool {
 namespace {
 
 /// `produce access.log` or `produce *.log`, where the topic was forgotten. A file that is loaded
-/// into the topic of its own name is no mistake.
+/// into the topic of its own name is no mistake, nor is a redirection from a file.
 bool topic_may_be_file(const ProduceOptions& options, const Args& args) {
   struct stat named{};
   if (!options.topic || args.has("topic") || !options.read_input || !options.command.empty() ||
       ::stat(options.topic->c_str(), &named) != 0 || !S_ISREG(named.st_mode))
     return false;
   struct stat input{};
-  const auto is_it = [&] { return input.st_dev == named.st_dev && input.st_ino == named.st_ino; };
-  if (options.files.empty()) return ::fstat(STDIN_FILENO, &input) != 0 || !is_it();
+  if (options.files.empty())
+    return ::fstat(STDIN_FILENO, &input) != 0 || !S_ISREG(input.st_mode) || input.st_size == 0;
   return std::ranges::none_of(options.files, [&](const std::string& file) {
-    return ::stat(file.c_str(), &input) == 0 && is_it();
+    return ::stat(file.c_str(), &input) == 0 && input.st_dev == named.st_dev &&
+           input.st_ino == named.st_ino;
   });
 }
 

@@ -175,7 +175,7 @@ TEST_F(ResetPlanTest, UndoLeavesOutWhatWasOfAnotherTopic) {
 
 TEST_F(ResetPlanTest, AllTopicsAreThoseOfTheGroup) {
   must(offsets.commit("g", -1, {at(0, 1, "deleted")}));
-  EXPECT_EQ(text(must(rows({"-g", "g", "--all-topics", "--to-earliest"}))), "skip 0 0 4 10 0");
+  EXPECT_EQ(text(must(rows({"-g", "g", "--all-topics", "--to-earliest"}))), "skip 0 0 4 0 10 0");
   const auto missing = rows({"-g", "g", "-t", "t:6", "--to-earliest"});
   ASSERT_FALSE(missing);
   EXPECT_EQ(missing.error().code, Errc::kNotFound);

@@ -103,7 +103,7 @@ grep -qF "${escape}[34m\"a\"" out
 grep -qF 'lines\x1b[2J' out
 for command in 'NO_COLOR=1 spool consume json --pretty' 'spool consume json --csv key,value' \
 	'spool consume json --exec cat -j 2' \
-	'spool consume json | spool produce copy -qT' 'spool consume json | spool produce copy --report=%v'; do
+	'spool consume json | spool produce copy -qT' 'spool consume json | spool produce copy -q --report=%v'; do
 	on_terminal "$command"
 	! grep -q "$escape" out || fail "not escaped: $command"
 done

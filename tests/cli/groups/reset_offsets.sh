@@ -63,7 +63,7 @@ expect_eq '0=6 1=1 2=0 ' "$plan"
 run spool reset-offsets -g g -t t:0 --to-earliest --format csv
 expect_out 'group,topic,partition,old,new,end,note\ng,t,0,4,0,6,\n'
 run spool reset-offsets -g g --all-topics --to-earliest --format tsv
-lines out 3 || fail 'two partitions'
+lines out 4 || fail 'all three partitions'
 run spool reset-offsets -g new -t t:1 --to-latest --execute -q
 expect_ok
 run spool groups export new

@@ -36,6 +36,7 @@ run spool produce array -J <in
 expect_status 5
 expect_err_has 'line 2'
 printf '{"value":"a"}\n{"value":"b","partition":7}\n' >in
+spool topics create partition
 run spool produce partition -J <in
 expect_status 5
 expect_err_has 'line 2' 7
