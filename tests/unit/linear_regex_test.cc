@@ -11,15 +11,16 @@ namespace spool {
 namespace {
 
 constexpr auto kRegexItems = std::to_array<std::string_view>(
-    {"a",     "b",      "K",      "s",     "_",           "1",           "-",
-     " ",     "é",      "É",      "ß",     ".",           "\\.",         "\\w",
-     "\\W",   "\\s",    "\\S",    "\\b",   "\\<",         "\\>",         "[a-c]",
-     "[^a]",  "[]a]",   "[^]-]",  "[a\\]", "[é_]",        "[A-Z]",       "[[:alpha:]]",
-     "[!--]", "(a|b1)", "(|é s)", "(a*b)", "[[:upper:]]", "[[:space:]]", "[^[:alnum:]]",
-     "|",     "*",      "+",      "?",     "{2}",         "{,2}",        "{1,}"});
+    {"a",     "b",      "K",           "s",      "_",           "1",           "-",
+     " ",     "\u00e9", "\u00c9",      "\u00df", ".",           "\\.",         "\\w",
+     "\\W",   "\\s",    "\\S",         "\\b",    "\\<",         "\\>",         "[a-c]",
+     "[^a]",  "[]a]",   "[^]-]",       "[a\\]",  "[\u00e9_]",   "[A-Z]",       "[[:alpha:]]",
+     "[!--]", "(a|b1)", "(|\u00e9 s)", "(a*b)",  "[[:upper:]]", "[[:space:]]", "[^[:alnum:]]",
+     "|",     "*",      "+",           "?",      "{2}",         "{,2}",        "{1,}"});
 constexpr auto kRegexLetters = std::to_array<std::string_view>(
-    {"a", "a", "b",  "A", "k", "s", "S", "_",      "1",      "-",  " ",         "\v",
-     ".", "]", "\\", "é", "É", "ß", "ſ", "\u212a", "\u2003", "中", "\U0001F600"});
+    {"a",      "a",      "b",      "A",      "k",      "s",      "S",         "_",
+     "1",      "-",      " ",      "\v",     ".",      "]",      "\\",        "\u00e9",
+     "\u00c9", "\u00df", "\u017f", "\u212a", "\u2003", "\u4e2d", "\U0001F600"});
 
 /// Returns how many of the random expressions RE2 has matched.
 int compare_with_regexec(locale_t utf8, int expressions) {
