@@ -46,8 +46,9 @@ extern "C" {
 
 /// The library is not instrumented, so its atomics are invisible and its calls of memcpy and free
 /// would look like races. The callbacks that it makes into spool are still checked.
+/// That also hides its read-write locks, under which it hands a new mutex to another thread.
 const char* __tsan_default_suppressions() {  // NOLINT: the sanitizer's name
-  return "called_from_lib:librdkafka.so";
+  return "called_from_lib:librdkafka.so\nrace:^mtx_init$";
 }
 
 int thrd_create(thrd_t* thread, thrd_start_t function, void* argument) {
