@@ -309,7 +309,7 @@ def test_librdkafka_notices_the_loss_of_its_latest_record(root):
             cluster.remote("produce", "t", stdin=lines(100, 110).decode())
             follower.send_signal(signal.SIGCONT)
             _, err = follower.communicate(timeout=60 * SLOW)
-            assert follower.returncode not in (0, 7) and b"truncated it to offset 3;" in err, err
+            assert follower.returncode not in (0, 7) and b"t-0 has lost records" in err, err
 
 
 def test_followers_check_a_log_that_was_too_short(root):
