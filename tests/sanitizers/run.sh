@@ -9,8 +9,9 @@ chmod 1777 "$reports" # some tests change their user
 log=log_path=$reports/report
 # UBSan traps, by SIGILL on x86 and SIGTRAP on Arm, and ASan prints the stack.
 # Up to GCC 13 the runtime misreads a loaded library's thread-local block if it starts 16 bytes into
-# a page, and the leak check then crashes.
+# a page, and the leak check or TSan then crashes.
 ASAN_OPTIONS="intercept_tls_get_addr=0:${ASAN_OPTIONS-}"
+TSAN_OPTIONS="intercept_tls_get_addr=0:${TSAN_OPTIONS-}"
 # The default fake stacks, which detect a use after return, cause a quarter of a short command's page
 # faults. Smaller ones reuse a frame sooner.
 ASAN_OPTIONS="max_uar_stack_size_log=16:$ASAN_OPTIONS"
