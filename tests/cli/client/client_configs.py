@@ -95,8 +95,10 @@ def test_sasl_services(root):
                     "client.dns.lookup=use_all_dns_ips", "session.timeout.ms=45000",
                     "schema.registry.url=https://127.0.0.1:1", f"basic.auth.user.info=k:{PASSWORD}",
                     **public_ca)
-    equal(err.splitlines()[:2], ["spool: skipping Java-only properties: client.dns.lookup, "
-                                 "schema.registry.url, basic.auth.user.info", clean.splitlines()[0]])
+    # What librdkafka's threads log depends on its version.
+    said, said_of_clean = ([line for line in text.splitlines() if "[thrd:" not in line] for text in (err, clean))
+    equal(said, ["spool: skipping Java-only properties: client.dns.lookup, schema.registry.url, basic.auth.user.info",
+                 *said_of_clean])
     # Event Hubs
     secret = "Endpoint=sb://hub.invalid/;SharedAccessKeyName=root;SharedAccessKey=a+b/c="
     cluster_tls.USER, cluster_tls.PASSWORD = "$ConnectionString", secret
