@@ -20,7 +20,7 @@ from ports import free_ports
 
 SPOOL = os.environ["SPOOL"]
 KILLS = int(os.environ.get("KILLS", "6"))
-WORKER = 'echo $$ >worker; while read -r n; do echo "r$n"; done'
+WORKER = 'echo $$ >{}; while read -r n; do echo "r$n"; done'
 ENVIRON = {k: v for k, v in os.environ.items() if not k.startswith("SPOOL_")}
 
 
@@ -33,7 +33,9 @@ class Pipeline:
         self.count = 0
         self.address = f"127.0.0.1:{free_ports(1)[0]}"
         (root / "log").mkdir()
-        (root / "worker").touch()
+        self.starts = 0
+        self.worker = root / "worker"
+        self.worker.touch()
         self.local("topics", "create", "in", "--partitions", "3")
 
     def start(self, *argv, **options):
@@ -56,21 +58,25 @@ class Pipeline:
             self.broker = self.start("serve", "-d", "log", "--listen", self.address, "--print-address",
                                      "-c", "group.min.session.timeout.ms=500", stdout=subprocess.PIPE)
             assert self.broker.stdout.readline()
-        self.began = self.began or bool((self.root / "worker").read_text())
+        self.began = self.began or bool(self.worker.read_text())
         # A broker that is down while the command starts is an error, not an outage.
         if self.consumer is None or (not self.began and self.consumer.poll() == 7):
             self.began = False
-            (self.root / "worker").write_text("")
+            # A worker of the killed command may yet write its file, so each start has another.
+            self.starts += 1
+            self.worker = self.root / f"worker{self.starts}"
+            self.worker.touch()
             where = ["-b", self.address, "-X", "session.timeout.ms=1500", "-X", "heartbeat.interval.ms=200",
                      "-X", "transaction.timeout.ms=3000"] if self.served else ["-d", "log"]
             self.consumer = self.start(*where, "consume", "in", "-g", "g", "-f", "--to", "out", "--retries", "99",
-                                       "--retry-delay", "1ms", "--exec", WORKER, *self.options)
-        assert self.consumer.poll() is None, "the pipeline gave up"
+                                       "--retry-delay", "1ms", "--exec", WORKER.format(self.worker.name),
+                                       *self.options)
+        assert self.consumer.poll() in (None, None if self.began else 7), "the pipeline gave up"
 
     def kill(self, victim):
         if victim == "worker":
             with contextlib.suppress(OSError, ValueError):
-                pid = int((self.root / "worker").read_text())
+                pid = int(self.worker.read_text())
                 if Path(f"/proc/{pid}/cwd").resolve() == self.root.resolve():
                     os.kill(pid, signal.SIGKILL)
         elif process := getattr(self, victim):
@@ -96,11 +102,11 @@ class Pipeline:
         self.local("topics", "create", "out", "--partitions", "2")
         for _ in range(KILLS):
             self.revive()
-            (self.root / "worker").write_text("")
+            self.worker.write_text("")
             self.feed(records)
             # A stream that is running has written its pid already.
             busy_by = time.monotonic() + 3
-            self.wait(lambda by=busy_by: (self.root / "worker").read_text() or time.monotonic() > by or self.behind())
+            self.wait(lambda by=busy_by: self.worker.read_text() or time.monotonic() > by or self.behind())
             time.sleep(rng.random() * 0.15)  # the moment of the kill
             self.kill(rng.choice(["consumer", "worker", *["broker"] * self.served]))
         self.wait(lambda: sum(map(len, self.results().values())) >= self.count)
