@@ -200,7 +200,7 @@ void RdkafkaReads::receive(RdkafkaFetcher& f, const rd_kafka_message_t& message)
   if (building_ != &f || offset != f.fetched_ || append_time != append_time_ ||
       builder_.size() >= kCollectedBatchBytes)
     seal();
-  f.unsampled_.note(record);
+  if (f.watched_) f.unsampled_.note(record);
   building_ = &f;
   append_time_ = append_time;
   builder_.add(record.timestamp, record.key, record.value, *record.headers);

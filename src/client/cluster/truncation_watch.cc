@@ -26,8 +26,11 @@ void UnsampledRecords::note(const RecordView& record) {
   if (record.offset < from_) return;
   while (!seen_.empty() && seen_.back().offset >= record.offset)
     seen_.pop_back();
-  overflowed_ = seen_.size() == kUnsampledRecordsMax;
-  if (!overflowed_) seen_.push_back({record.offset, source_checksum(record)});
+  if (seen_.size() == kUnsampledRecordsMax) {
+    seen_.erase(seen_.begin(), seen_.begin() + kUnsampledRecordsMax / 2);
+    overflowed_ = true;
+  }
+  seen_.push_back({record.offset, source_checksum(record)});
 }
 
 TruncationWatch::TruncationWatch(ClientOptions options) : tell_(options.tell) {
@@ -95,9 +98,22 @@ Result<void> TruncationWatch::sample(const Readers& readers,
   TRY_ASSIGN(const OffsetsFound ends, list_offsets(*session_, wanted, false, &epochs));
   for (const auto& [at, when] : wanted) {
     const Sample now{epochs.at(at), ends.at(at)};
+    const auto& [position, records] = readers.at(at);
+    // If the first samples have failed, an election may have followed what was read meanwhile.
+    if (!samples_.contains(at) && !records->seen_.empty()) {
+      const Offset last_read = records->seen_.back().offset;
+      Outcome outcome = Outcome::kUnknown;  // a log that is too short shows in the fetches
+      if (last_read < now.high_watermark) {
+        TRY_ASSIGN(outcome, compare(at, *records, last_read));
+      }
+      if (outcome == Outcome::kLost)
+        lost.emplace(at, Error{Errc::kOutOfRange, 0,
+                               fmt::format("{}-{} has lost records: offset {} no longer has the "
+                                           "record that was read",
+                                           at.topic, at.partition.value(), last_read.value())});
+    }
     Sample& last = samples_.try_emplace(at, now).first->second;
     if (now.leader < last.leader) continue;  // a deposed leader has answered
-    const auto& [position, records] = readers.at(at);
     std::optional<Offset> end;
     if (last.leader >= Epoch(0) && now.leader > last.leader) {
       TRY_ASSIGN(end, RawTopic(session_, at.topic).end_of_epoch(at.partition, last.leader));

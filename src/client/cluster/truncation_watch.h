@@ -28,8 +28,8 @@ class UnsampledRecords {
     std::uint64_t checksum = 0;
   };
   std::vector<Seen> seen_;
-  Offset from_{INT64_MAX};
-  bool overflowed_ = false;
+  Offset from_{0};
+  bool overflowed_ = false;  ///< the oldest are gone
 };
 
 /// For one thread.

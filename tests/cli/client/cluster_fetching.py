@@ -272,20 +272,22 @@ def test_followers_notice_an_unclean_election(root):
             cluster.remote("produce", topic, stdin=lines(kept[topic], 20).decode())
             for native, how in ("auto", []), ("auto", ["-g", topic]), ("auto", ["-o", "20"]), ("minimal", []):
                 follower = stack.enter_context(running(cluster.address(1), "consume", topic, "-f", *how, native=native))
-                followers.append((topic, how, follower))
+                followers.append((topic, how, native, follower))
         for topic in topics:
             cluster.remote("produce", topic, stdin="20\n")
-        for _, how, follower in followers:
+        for _, how, _, follower in followers:
             wanted = lines(20 if "-o" in how else 0, 21)
             equal(next_lines(follower.stdout, wanted.count(b"\n")), wanted)
         cluster.servers.pop(2).process.kill()
         cluster.start(3)
         for topic, count in topics.items():
             cluster.remote("produce", topic, stdin=lines(100, 100 + count).decode())
-        for topic, how, follower in followers:
+        for topic, how, native, follower in followers:
             out, err = follower.communicate(timeout=60 * SLOW)
             assert follower.returncode not in (0, 7) and b"%s-0 has lost records" % topic.encode() in err, (how, err)
-            assert b"truncated it to offset %d;" % kept[topic] in err, (how, err)
+            # Beside librdkafka, the last record may be read again before an epoch is known.
+            assert b"truncated it to offset %d;" % kept[topic] in err or (
+                native == "minimal" and b"offset 20 no longer has the record" in err), (how, err)
             if "-g" in how:
                 equal(out, b"")
 
