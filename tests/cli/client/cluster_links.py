@@ -17,6 +17,7 @@ import sys
 import threading
 import time
 from pathlib import Path
+from unittest import mock
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "bench"))
 import search_path  # noqa: F401
@@ -224,7 +225,9 @@ def test_a_coordinator_that_is_not_available_at_first(root):
     proxy, _ = serve(root)
     spool(root, "produce", "t", input=lines(3))
     proxy.fault = faults.First(unavailable, {FIND_COORDINATOR}, times=5)
-    must(proxy.address, "reset-offsets", "-g", "g", "-t", "t", "--to-latest", "--execute")
+    # librdkafka 2.0 can leak its request for the coordinator when it has had to repeat that.
+    with mock.patch.dict(os.environ, ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":detect_leaks=0"):
+        must(proxy.address, "reset-offsets", "-g", "g", "-t", "t", "--to-latest", "--execute")
     equal(spool(root, "groups", "export", "g"), b"t,0,3\n")
 
 
