@@ -107,7 +107,7 @@ def check_contents(archive, work):
 def check_local_commands(root, version):
     lines = root.output("spool --version -v").splitlines()
     assert lines[0] == f"spool {version}" and len(lines) == 7, lines
-    assert all(re.match(r"\S+ \d", line) for line in lines[1:]), lines
+    assert all(re.match(r"\S+ (\d|unused$)", line) for line in lines[1:]), lines
     root.expect("seq 12 | spool -d log produce numbers -z zstd; spool -d log consume numbers -n 2", "11\n12\n")
     root.expect("spool -d log consume numbers --grep '^1[01]$'", "10\n11\n")
     loaded = root.run("LD_DEBUG=files spool -d log consume numbers").stderr

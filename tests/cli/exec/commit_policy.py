@@ -146,7 +146,7 @@ def test_linger_delays_all_but_the_first_commit(root):
 def test_lingering_results_are_idle_time(root):
     place = Place(root, False)
     for argv in WORKERS:
-        follower = Follower(place, [*argv, "--linger", "1h", "--timeout", f"{2 * SLOW}s"])
+        follower = Follower(place, [*argv, "--linger", "1h", "--timeout", f"{min(2 * SLOW, 8)}s"])
         follower.feed()
         with follower.running() as process:
             follower.wait_until_stored()
