@@ -78,7 +78,8 @@ def command(broker, user, line):
 
 def expect(argv, status, text):
     env = dict(os.environ)
-    if "reset-offsets" in argv:  # librdkafka 2.0 can leak its request for the coordinator when that fails
+    # librdkafka 2.0 can leak its request for the coordinator when that fails.
+    if status and {"groups", "reset-offsets"} & set(argv):
         env["ASAN_OPTIONS"] = env.get("ASAN_OPTIONS", "") + ":detect_leaks=0"
     done = subprocess.run(argv, input="x\n", capture_output=True, text=True, timeout=TIMEOUT, env=env)
     assert done.returncode == status and text in (done.stderr if status else done.stdout), done
