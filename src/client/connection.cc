@@ -143,6 +143,19 @@ Buffer Connection::take_response_buffer() {
   return out;
 }
 
+void Connection::offer_response_buffer(Buffer& spare) {
+  drop_response();
+  if (!in_.empty() || spare.capacity() <= in_.capacity()) return;
+  spare.clear();
+  std::swap(in_, spare);
+}
+
+void Connection::drop_response() {
+  if (in_used_ == 0) return;
+  in_.consume_front(std::exchange(in_used_, 0));
+  if (in_.empty()) in_.shrink(kBufferKeep);
+}
+
 bool Connection::readable() const {
   if (stream_) return in_.size() > in_used_ || stream_->readable();
   pollfd p{fd_, POLLIN, 0};
@@ -402,8 +415,7 @@ Result<void> Connection::read_upto(std::size_t size) {
 
 Result<Bytes> Connection::receive_frame(std::int16_t& version) {
   if ((fd_ < 0 && !stream_) || waiting_.empty()) return lost(0);
-  in_.consume_front(std::exchange(in_used_, 0));
-  if (in_.empty()) in_.shrink(kBufferKeep);
+  drop_response();
   std::size_t size = 0;
   for (;; in_.consume_front(size)) {
     TRY(read_upto(kafka::kFrameLengthBytes));

@@ -105,6 +105,10 @@ class Connection {
   }
   /// The memory that the last response borrows.
   [[nodiscard]] Buffer take_response_buffer();
+  [[nodiscard]] std::size_t response_capacity() const { return in_.capacity(); }
+  /// Exchanges `spare` for the memory of the next response, if that has less room. It ends the life
+  /// of the last response.
+  void offer_response_buffer(Buffer& spare);
   /// Whether receive() would find the start of a reply, or an error.
   [[nodiscard]] bool readable() const;
   void set_superseded(Superseded superseded) { options_.superseded = std::move(superseded); }
@@ -136,6 +140,7 @@ class Connection {
   [[nodiscard]] bool login_due() const;
   [[nodiscard]] Result<void> log_in_again(Buffer& earlier);
   [[nodiscard]] Result<void> log_in_between();
+  void drop_response();
   [[nodiscard]] Result<void> begin_tls();
   [[nodiscard]] Result<void> ask_versions();
   [[nodiscard]] Result<kafka::RequestHeader> next_header(kafka::ApiKey key);

@@ -332,6 +332,7 @@ Result<void> FetchGroup::receive_epoch_check(Link& link) {
 
 Result<void> FetchGroup::receive_fetch(Link& link) {
   const std::int64_t began = steady_ms();
+  link.connection->offer_response_buffer(spare_);
   TRY_ASSIGN(const auto reply, link.connection->receive<kafka::FetchResponse>());
   std::size_t bytes = 0;
   for (const auto& topic : reply.responses)
@@ -418,7 +419,8 @@ void FetchGroup::deliver(Link& link, Stream& s, const kafka::FetchResponse::Part
   if (upgraded.size() > 0) {
     chunk.memory = std::move(upgraded);
     chunk.records = chunk.memory.bytes();
-  } else if (2 * records.size() > response_bytes && std::ssize(records) > kShareBytesMin) {
+  } else if (2 * records.size() > response_bytes && std::ssize(records) > kShareBytesMin &&
+             4 * records.size() > link.connection->response_capacity()) {
     chunk.memory = link.connection->take_response_buffer();
     chunk.records = records;
   } else {
@@ -461,6 +463,11 @@ FetchGroup::Chunk FetchGroup::take(Stream& stream) {
     (void)ask(&stream, std::nullopt);
   }
   return chunk;
+}
+
+void FetchGroup::recycle(Buffer memory) {
+  memory.shrink(limits_.read_ahead_bytes);
+  if (memory.capacity() > spare_.capacity()) spare_ = std::move(memory);
 }
 
 void FetchGroup::retry_later(Stream& stream, const Error& why) {

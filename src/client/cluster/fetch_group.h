@@ -91,6 +91,9 @@ class FetchGroup {
   /// Session::recover().
   [[nodiscard]] Result<void> fetch(Stream& stream);
   [[nodiscard]] Chunk take(Stream& stream);
+  /// Keeps the memory of a chunk that has been read for another response. New memory would cost
+  /// half as much again in page faults as all the rest of a read.
+  void recycle(Buffer memory);
   /// For a give_up callback: whether a response is arriving.
   [[nodiscard]] bool progressing() const { return receiving_ != nullptr && receiving_->readable(); }
 
@@ -160,6 +163,7 @@ class FetchGroup {
   std::list<Stream*> streams_;  ///< in the order in which they get a response's space
   std::map<std::int32_t, Link> links_;
   std::size_t queued_bytes_ = 0;
+  Buffer spare_;
   std::int32_t share_bytes_ = 0;  ///< for each stream that is read together with others
   std::int32_t request_bytes_ = std::int32_t{64} << 10;  ///< grows, as a few records may do
   const client::Connection* receiving_ = nullptr;

@@ -142,7 +142,7 @@ Result<std::optional<BatchView>> RawBatches::next() {
       told_empty_ = false;
       return BatchView{header, batch};
     }
-    chunk_ = {};
+    group_.recycle(std::exchange(chunk_, {}).memory);
     if (!stream_.chunks.empty()) {
       chunk_ = group_.take(stream_);
       aborting_.clear();
