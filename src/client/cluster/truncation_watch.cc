@@ -99,18 +99,16 @@ Result<void> TruncationWatch::sample(const Readers& readers,
   for (const auto& [at, when] : wanted) {
     const Sample now{epochs.at(at), ends.at(at)};
     const auto& [position, records] = readers.at(at);
-    // If the first samples have failed, an election may have followed what was read meanwhile.
+    // If the first samples have failed, an election may have followed any record that was read.
     if (!samples_.contains(at) && !records->seen_.empty()) {
-      const Offset last_read = records->seen_.back().offset;
-      Outcome outcome = Outcome::kUnknown;  // a log that is too short shows in the fetches
-      if (last_read < now.high_watermark) {
-        TRY_ASSIGN(outcome, compare(at, *records, last_read));
-      }
+      if (records->seen_.back().offset >= now.high_watermark) continue;  // too short to compare
+      TRY_ASSIGN(const Outcome outcome, compare(at, *records, Offset(0)));
       if (outcome == Outcome::kLost)
         lost.emplace(at, Error{Errc::kOutOfRange, 0,
-                               fmt::format("{}-{} has lost records: offset {} no longer has the "
-                                           "record that was read",
-                                           at.topic, at.partition.value(), last_read.value())});
+                               fmt::format("{} has lost records: offsets {} to {} no longer have "
+                                           "all the records that were read",
+                                           name_of(at), records->seen_.front().offset.value(),
+                                           records->seen_.back().offset.value())});
     }
     Sample& last = samples_.try_emplace(at, now).first->second;
     if (now.leader < last.leader) continue;  // a deposed leader has answered

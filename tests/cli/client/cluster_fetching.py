@@ -287,7 +287,7 @@ def test_followers_notice_an_unclean_election(root):
             assert follower.returncode not in (0, 7) and b"%s-0 has lost records" % topic.encode() in err, (how, err)
             # Beside librdkafka, the last record may be read again before an epoch is known.
             assert b"truncated it to offset %d;" % kept[topic] in err or (
-                native == "minimal" and b"offset 20 no longer has the record" in err), (how, err)
+                native == "minimal" and b"20 no longer ha" in err), (how, err)
             if "-g" in how:
                 equal(out, b"")
 
@@ -314,6 +314,29 @@ def test_librdkafka_notices_the_loss_of_its_latest_record(root):
             assert follower.returncode not in (0, 7) and b"t-0 has lost records" in err, err
 
 
+def test_librdkafka_notices_a_loss_before_the_first_sample(root):
+    """No sample succeeds until the follower has read on, from a longer log with other records."""
+    proxy = topic_of_two_batches(f"{root}/log")
+    spool(f"{root}/other", "produce", "t", input=lines(100, 120))
+    other = Path(f"{root}/other/t-0/{0:020}.log").read_bytes()
+    fetches, first = Fetches(), {}
+
+    def without_samples(request):
+        """The samples have a connection of their own, after the one that has found the start."""
+        if request.key == faults.LIST_OFFSETS and first.setdefault("asker", request.broker) is not request.broker:
+            return faults.refuse_list_offsets(request)
+        return fetches(request)
+    proxy.fault = without_samples
+    with running(proxy.address, "consume", "t", "-f", native="minimal") as follower:
+        equal(next_lines(follower.stdout, 9), lines(9))
+        fetches.change = lambda _partition, records: records and other
+        spool(f"{root}/log", "produce", "t", input=lines(9, 20))
+        equal(next_lines(follower.stdout, 11), lines(109, 120))
+        proxy.fault = fetches
+        _, err = follower.communicate(timeout=60 * SLOW)
+        assert follower.returncode == 1 and b"t-0 has lost records: offsets 0 to 19" in err, err
+
+
 def test_followers_check_a_log_that_was_too_short(root):
     """The broker says once that the offset is out of range, and then has the same records or others."""
     def check(n, way):
@@ -321,8 +344,8 @@ def test_followers_check_a_log_that_was_too_short(root):
         log, short = f"{root}/{n}", itertools.count()
         proxy = topic_of_two_batches(log)
         other = []
+        proxy.fault = Fetches()  # before any connection learns of a version that it cannot edit
         with running(proxy.address, "consume", "t", "-f", native=native) as follower:
-            proxy.fault = Fetches()
             equal(next_lines(follower.stdout, 9), lines(9))
             if restored:
                 spool(f"{log}-other", "produce", "t", input=lines(100, 120))
