@@ -11,8 +11,6 @@
 namespace spool {
 namespace {
 
-constexpr std::size_t kInputTopicsMax = 1000;
-
 FramingOptions framing_of_results(const ProduceOptions& options) {
   using Mode = FramingOptions::Mode;
   const FramingOptions& given = options.framing;
@@ -146,6 +144,7 @@ ProgramRules ProduceLoop::program_rules() {
 }
 
 Result<void> ProduceLoop::start_program() {
+  program_->input().has_any_topic = true;
   const ProgramStage::Partition all{{*options_.topic, PartitionId(0)},
                                     std::nullopt,
                                     {topic_, ResultRoute::Copies::kKeepPartition}};
@@ -173,9 +172,6 @@ ProduceLoop::Flow ProduceLoop::feed_program(const ProducerRecord& record,
 ProduceLoop::Flow ProduceLoop::feed_program(const ParsedRecord& parsed, ProducerRecord record) {
   record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
   if (options_.source_key) record.key = source_name_;  // so that -j keeps a file's order
-  if (auto& topics = program_->input().topics;
-      parsed.topic && topics.size() < kInputTopicsMax && !topics.contains(*parsed.topic))
-    topics.emplace(*parsed.topic);
   const Flow flow = feed_program(record, parsed.partition, nullptr);
   note_taken(1);
   return count_reached() ? Flow::kStop : flow;

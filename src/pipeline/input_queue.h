@@ -73,6 +73,7 @@ class InputQueue final : public ProgramInput {
 
   std::vector<Partition> partitions;
   std::set<std::string, std::less<>> topics;  ///< for has_topic()
+  bool has_any_topic = false;                 ///< as the dumps that produce reads
   bool is_ended = false;
   bool is_pressed = false;
 
@@ -108,7 +109,9 @@ class InputQueue final : public ProgramInput {
   void give_back(std::int64_t records) override { account_.give_back(records); }
   void rewind(int id, Offset offset) override;
   InputPlace place(const TopicPartition& at, Offset offset) const override;
-  bool has_topic(const std::string& name) const override { return topics.contains(name); }
+  bool has_topic(const std::string& name) const override {
+    return has_any_topic || topics.contains(name);
+  }
 
  private:
   struct Entry;

@@ -52,6 +52,9 @@ run spool replay keyed --speed max --to-topic one -J --stream --exec "jq -c '.to
 says_once "names the topic 'two'"
 spool consume keyed -g two --to two --to one -J --stream --exec "jq -c '.topic = \"two\"'"
 expect_eq 2 "$(records two)"
+spool consume keyed -J >dump
+run spool produce restored dump -J --pipe cat
+expect_ok
 
 # Partitions, against those that produce and a plain copy choose.
 seq 20 | sed 's/.*/k&:&/' >pairs
