@@ -18,24 +18,22 @@ std::optional<TimestampMs> parse_field_time(std::string text, bool number, Civil
   if (number && digits == 8 && text.size() == 8 && text >= "1970" && text < "2100")
     if (const auto date = parse_field_time(text, false, civil)) return date;
   // A shorter string of digits is more likely a year or a date than a time before March 1973.
-  if (number || digits > 8) {
-    const bool fraction = text[digits] == '.' && digits_end(digits + 1) == text.size();
-    // 14 and 17 digits are more likely a date and time, 20260131120000, than a time before 1973.
-    if (digits > 19 || digits == 14 || digits == 17 || (digits < text.size() && !fraction))
-      return std::nullopt;
-    if (digits > 10) {
-      text.resize(digits - (digits > 16 ? 6 : digits > 13 ? 3 : 0));
-      return TimestampMs(std::strtoll(text.c_str(), nullptr, 10));
+  if (!number && digits <= 8) {
+    if (digits == 8) {  // the basic format, 20260131T120000Z
+      const std::size_t clock_end = digits_end(9);
+      if (clock_end == 15) text.insert(13, 1, ':');
+      if (clock_end >= 13) text.insert(11, 1, ':');
+      text.insert(6, 1, '-').insert(4, 1, '-');
     }
-  } else if (digits == 8) {
-    // The basic format, 20260131T120000Z.
-    const std::size_t clock_end = digits_end(9);
-    if (clock_end == 15) text.insert(13, 1, ':');
-    if (clock_end >= 13) text.insert(11, 1, ':');
-    text.insert(6, 1, '-').insert(4, 1, '-');
     return civil.parse(text);
-  } else {
-    return civil.parse(text);
+  }
+  const bool fraction = text[digits] == '.' && digits_end(digits + 1) == text.size();
+  // 14 and 17 digits are more likely a date and time, 20260131120000, than a time before 1973.
+  if (digits > 19 || digits == 14 || digits == 17 || (digits < text.size() && !fraction))
+    return std::nullopt;
+  if (digits > 10) {
+    text.resize(digits - (digits > 16 ? 6 : digits > 13 ? 3 : 0));
+    return TimestampMs(std::strtoll(text.c_str(), nullptr, 10));
   }
   const auto time = parse_time(text, TimestampMs(0));
   return time ? std::optional(*time) : std::nullopt;

@@ -101,8 +101,8 @@ PartitionId TopicProducer::fold(PartitionId named) {
       !folds_as_before())
     options_.notice(
         fmt::format("warning: topic '{}' has fewer partitions than the input, so the records of "
-                    "partition {} go "
-                    "to partition {}; to keep them apart, create the topic with --partitions N",
+                    "partition {} go to partition {}; to keep them apart, create the topic with "
+                    "--partitions N",
                     info_.name, named.value(), instead.value()));
   return instead;
 }
