@@ -275,7 +275,8 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   if (refuses_codec(refusal_))
     error.context += "; try another compression, as with -X compression.type=gzip";
   else if (refuses_contents(refusal_) && !refused_)
-    error.context += "; a whole batch was refused, and with --resume spool finds the record";
+    error.context +=
+        "; a whole batch was refused; produce and replay find the record with --resume";
   if (!options_.transactional_id.empty()) {
     unexplained_ = (is_purged(code) || code == RD_KAFKA_RESP_ERR__STATE) &&
                    fatal_error() == RD_KAFKA_RESP_ERR_NO_ERROR;
