@@ -101,6 +101,18 @@ def test_a_replica_keeps_its_log_until_it_has_the_replacement():
         equal(keys(3), {"churn", *map(str, range(60000))} - {"7"})
 
 
+def test_a_restart_goes_on_with_the_comparison():
+    with nodes("-c", "log.cleaner.enable=false") as cluster:
+        cluster.fill("t", [1, 3], "cleanup.policy=compact", produce=("-K:",))
+        cluster.stop(3)
+        lose_a_segment(cluster, 3, "t")
+        mark = Path(cluster.directory(3), "t-0", "spool.compare")
+        mark.touch()
+        cluster.start(3)
+        eventually("the comparison", lambda: not mark.exists() and in_sync(cluster, 3)[0] == 200)
+        equal(cluster.log_bytes(3, "t"), cluster.log_bytes(1, "t"))
+
+
 def test_a_restart_goes_on_with_the_replacement():
     with nodes() as cluster:
         cluster.fill("t", [3])
