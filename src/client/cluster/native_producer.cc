@@ -1,6 +1,7 @@
 #include "client/cluster/native_producer.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -50,6 +51,10 @@ bool means_producer_lost(ErrorCode code) {
 bool means_leader_moved(ErrorCode code) {
   return code == ErrorCode::kNotLeaderOrFollower || code == ErrorCode::kLeaderNotAvailable ||
          code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kUnknownTopicId;
+}
+
+int new_event() {
+  return time_is_simulated() ? -1 : ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 }
 
 }  // namespace
@@ -102,7 +107,8 @@ NativeProducer::NativeProducer(Options options, std::shared_ptr<std::atomic<bool
       stopping_(std::move(stopping)),
       session_(std::move(session)),
       transactions_(*session_, options_.transactional_id),
-      wake_fd_(time_is_simulated() ? -1 : ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+      wake_fd_(new_event()),
+      queued_fd_(new_event()) {
   use_codec(options_.codec.value_or(Codec::kZstd));
   session_->retry_passing_errors(options_.follows);
 }
@@ -120,14 +126,16 @@ Result<std::unique_ptr<NativeProducer>> NativeProducer::open(Options options) {
   std::unique_ptr<NativeProducer> out(
       new NativeProducer(std::move(options), std::move(stopping), std::move(session)));
   if (time_is_simulated()) return out;
-  if (out->wake_fd_ < 0) return fail(system_error(errno, "cannot create an eventfd"));
+  if (out->wake_fd_ < 0 || out->queued_fd_ < 0)
+    return fail(system_error(errno, "cannot create an eventfd"));
   out->thread_ = std::thread([self = out.get()] { self->run(); });
   return out;
 }
 
 NativeProducer::~NativeProducer() {
   stop();
-  if (wake_fd_ >= 0) ::close(wake_fd_);
+  for (const int fd : {wake_fd_, queued_fd_})
+    if (fd >= 0) ::close(fd);
 }
 
 void NativeProducer::stop() {
@@ -244,7 +252,7 @@ bool NativeProducer::add_sealed(Topic& topic, PartitionId partition, Bytes batch
   queued_bytes_ += added.bytes;
   queue_.push_back(std::move(added));
   sending_ = true;
-  to_send_.notify_one();
+  wake_sender();
   return true;
 }
 
@@ -276,7 +284,7 @@ bool NativeProducer::hand_over(Partition& partition) {
   const std::lock_guard guard(mutex_);
   if (failure_) return false;
   enqueue(partition);
-  to_send_.notify_one();
+  wake_sender();
   return true;
 }
 
@@ -291,6 +299,12 @@ void NativeProducer::enqueue(Partition& partition) {
   sending_ = true;
 }
 
+/// Under the mutex.
+void NativeProducer::wake_sender() {
+  to_send_.notify_one();
+  if (std::exchange(awaits_batches_, false)) (void)::eventfd_write(queued_fd_, 1);
+}
+
 /// All at once, so that they share requests.
 bool NativeProducer::hand_over_all() {
   while (!wait(kNativeTickMs,
@@ -303,7 +317,7 @@ bool NativeProducer::hand_over_all() {
     enqueue(*partition);
   }
   CHECK(unflushed_bytes_ == 0);
-  to_send_.notify_one();
+  wake_sender();
   return true;
 }
 
@@ -433,7 +447,24 @@ Result<void> NativeProducer::step() {
   session_->note_producer_id();
   TRY_ASSIGN(const bool sent, send_request());
   CHECK(sent || !in_flight_.empty());
-  return sent ? Result<void>() : receive();
+  return sent || batches_come_first() ? Result<void>() : receive();
+}
+
+/// Waits a moment for the oldest response, and is true if batches are queued before it comes. In
+/// receive() they would wait for it, which on a distant cluster takes a round trip.
+bool NativeProducer::batches_come_first() {
+  const client::Connection& oldest = *in_flight_.front().leader;
+  if (time_is_simulated() || !ready_.empty() || oldest.fd() < 0 || oldest.readable()) return false;
+  std::unique_lock guard(mutex_);
+  if (!queue_.empty()) return true;
+  awaits_batches_ = true;
+  guard.unlock();
+  std::array<pollfd, 2> fds{{{oldest.fd(), POLLIN, 0}, {queued_fd_, POLLIN, 0}}};
+  wait_for(fds, kNativeTickMs);
+  guard.lock();
+  if (eventfd_t count = 0; !std::exchange(awaits_batches_, false))
+    (void)::eventfd_read(queued_fd_, &count);
+  return !queue_.empty();
 }
 
 /// Gets a producer id, or adds the partitions of the ready batches to the transaction.
@@ -575,6 +606,10 @@ Result<void> NativeProducer::take_response(Request& request) {
   if (acknowledged_bytes_ > before)
     window_.note(acknowledged_bytes_ - before, acknowledged_bytes_ - request.acknowledged_before,
                  steady_ms() - request.sent_ms, reply.throttle_time_ms);
+  // The caller waits for half of the window, which may just have grown. Waking it a little later
+  // lets it fill several batches.
+  const std::lock_guard guard(mutex_);
+  if (queued_bytes_ < window_.bytes() * 7 / 16) progress_.notify_all();
   return {};
 }
 
@@ -730,8 +765,6 @@ void NativeProducer::acknowledge(Batch batch, Offset base, TimestampMs append_ti
   if (spare_.size() < std::clamp(kSpareBytesMax / std::max<std::size_t>(batch.bytes, 1),
                                  kSpareBuildersMin, kSpareBuildersMax))
     spare_.push_back(std::move(batch.builder));
-  // The caller waits for half of the window. Waking it a little later lets it fill several batches.
-  if (queued_bytes_ < window_.bytes() * 7 / 16) progress_.notify_all();
 }
 
 /// Makes the batches in flight ready again, in their order.

@@ -170,6 +170,7 @@ class NativeProducer {
   [[nodiscard]] bool await_room();
   [[nodiscard]] bool hand_over(Partition& partition);
   void enqueue(Partition& partition);
+  void wake_sender();
   [[nodiscard]] bool hand_over_all();
   [[nodiscard]] bool wait(std::int64_t ms, const std::function<bool()>& done);
 
@@ -177,6 +178,7 @@ class NativeProducer {
   void run();
   void drain();
   [[nodiscard]] Result<void> step();
+  [[nodiscard]] bool batches_come_first();
   [[nodiscard]] Result<void> prepare();
   [[nodiscard]] Result<bool> send_request();
   [[nodiscard]] Result<void> seal(Batch& batch);
@@ -205,6 +207,7 @@ class NativeProducer {
   std::size_t unflushed_bytes_ = 0;    ///< of their open batches
   SendWindow window_;                  ///< half for those, half for the queue
   const int wake_fd_;
+  const int queued_fd_;  ///< wakes the sender if `awaits_batches_`
   bool batch_done_ = false;
 
   // The sender's. A partition's batches are older in `in_flight_` than in `ready_` than in
@@ -226,6 +229,7 @@ class NativeProducer {
   std::int64_t acknowledged_ = 0;
   std::vector<Stored> stored_;
   bool wake_when_idle_ = false;
+  bool awaits_batches_ = false;
   std::optional<std::pair<Mark, Error>> refusal_;  ///< other partitions are still written
   std::optional<Error> failure_;
   std::thread thread_;
