@@ -57,7 +57,14 @@ Result<TruncationWatch::Outcome> TruncationWatch::compare(const TopicPartition& 
                                                           Offset from) {
   const auto& seen = records.seen_;
   auto next = std::ranges::lower_bound(seen, from, {}, &UnsampledRecords::Seen::offset);
-  const Outcome if_equal = records.overflowed_ ? Outcome::kUnknown : Outcome::kIntact;
+  Outcome if_equal = records.overflowed_ ? Outcome::kUnknown : Outcome::kIntact;
+  if (next == seen.end()) return if_equal;
+  const auto skip_to = [&](Offset stored) {
+    for (; next != seen.end() && next->offset < stored; ++next)
+      if_equal = Outcome::kUnknown;
+  };
+  TRY_ASSIGN(const OffsetsFound starts, list_offsets(*session_, {{at, kAtStart}}, false));
+  skip_to(starts.at(at));
   if (next == seen.end()) return if_equal;
   RawBatches batches(RawTopic(session_, at.topic), at.partition, next->offset,
                      seen.back().offset + 1, RawBatches::kBytes, /*read_committed=*/false);
@@ -73,8 +80,8 @@ Result<TruncationWatch::Outcome> TruncationWatch::compare(const TopicPartition& 
                open_records(*batch, decompressor, kComparedBatchBytesMax, scratch));
     for (const RecordView* r = stored.next(); r != nullptr && next != seen.end();
          r = stored.next()) {
-      if (r->offset < next->offset) continue;
-      if (r->offset > next->offset) return Outcome::kUnknown;
+      skip_to(r->offset);
+      if (next == seen.end() || r->offset < next->offset) continue;
       if (source_checksum(*r) != next->checksum) return Outcome::kLost;
       ++next;
     }
@@ -102,8 +109,9 @@ Result<void> TruncationWatch::sample(const Readers& readers,
     // If the first samples have failed, an election may have followed any record that was read.
     if (!samples_.contains(at) && !records->seen_.empty()) {
       if (records->seen_.back().offset >= now.high_watermark) continue;  // too short to compare
-      TRY_ASSIGN(const Outcome outcome, compare(at, *records, Offset(0)));
-      if (outcome == Outcome::kLost)
+      const auto compared = compare(at, *records, Offset(0));
+      if (!compared && compared.error().code != Errc::kCorrupt) continue;  // until the next sample
+      if (compared.value_or(Outcome::kUnknown) == Outcome::kLost)
         lost.emplace(at, Error{Errc::kOutOfRange, 0,
                                fmt::format("{} has lost records: offsets {} to {} no longer have "
                                            "all the records that were read",

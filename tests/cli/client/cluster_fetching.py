@@ -315,7 +315,7 @@ def test_librdkafka_notices_the_loss_of_its_latest_record(root):
 
 
 def test_librdkafka_notices_a_loss_before_the_first_sample(root):
-    """No sample succeeds until the follower has read on, from a longer log with other records."""
+    """No sample succeeds until the follower has read on in a log with other records, and the oldest are gone."""
     proxy = topic_of_two_batches(f"{root}/log")
     spool(f"{root}/other", "produce", "t", input=lines(100, 120))
     other = Path(f"{root}/other/t-0/{0:020}.log").read_bytes()
@@ -332,6 +332,7 @@ def test_librdkafka_notices_a_loss_before_the_first_sample(root):
         fetches.change = lambda _partition, records: records and other
         spool(f"{root}/log", "produce", "t", input=lines(9, 20))
         equal(next_lines(follower.stdout, 11), lines(109, 120))
+        spool(f"{root}/log", "topics", "trim", "t", "-o", "2", "-y", "-q")
         proxy.fault = fetches
         _, err = follower.communicate(timeout=60 * SLOW)
         assert follower.returncode == 1 and b"t-0 has lost records: offsets 0 to 19" in err, err
