@@ -302,7 +302,8 @@ void NativeProducer::enqueue(Partition& partition) {
 /// Under the mutex.
 void NativeProducer::wake_sender() {
   to_send_.notify_one();
-  if (std::exchange(awaits_batches_, false)) (void)::eventfd_write(queued_fd_, 1);
+  if (!queue_.empty() && std::exchange(awaits_batches_, false))
+    (void)::eventfd_write(queued_fd_, 1);
 }
 
 /// All at once, so that they share requests.
