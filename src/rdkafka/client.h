@@ -106,6 +106,8 @@ class Client {
   /// From now on they come with the messages. librdkafka ends the process where they are asked for
   /// otherwise, and a message is in front.
   void leave_events_to_messages() { takes_events_ = false; }
+  /// Another client has reached the cluster, so a failure to connect is an outage, and is told.
+  void note_reached() { reached_ = true; }
   /// Somebody answered: the next outage is told again.
   void note_alive();
   [[nodiscard]] bool gives_up() const { return options_.give_up && options_.give_up(); }

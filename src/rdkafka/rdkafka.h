@@ -73,7 +73,6 @@ namespace spool::remote {
   X(message_status)                           \
   X(message_timestamp)                        \
   X(message_destroy)                          \
-  X(query_watermark_offsets)                  \
   X(queue_new)                                \
   X(queue_destroy)                            \
   X(queue_poll)                               \

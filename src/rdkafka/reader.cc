@@ -184,10 +184,12 @@ int Reader::poll(const Handler& handler) {
 }
 
 void Reader::wake_broker(const TopicPartition& at, int timeout_ms) {
-  std::int64_t first = 0;
-  std::int64_t end = 0;
-  (void)rd_.query_watermark_offsets(client_->handle(), at.topic.c_str(), at.partition.value(),
-                                    &first, &end, timeout_ms);
+  // rd_kafka_query_watermark_offsets() would ignore the timeout while the broker is down.
+  rd_kafka_topic_partition_list_t* const list = rd_.topic_partition_list_new(1);
+  rd_.topic_partition_list_add(list, at.topic.c_str(), at.partition.value())->offset =
+      RD_KAFKA_OFFSET_END;
+  (void)rd_.offsets_for_times(client_->handle(), list, timeout_ms);
+  rd_.topic_partition_list_destroy(list);
 }
 
 Reader::Message Reader::next_of(const TopicPartition& at, int timeout_ms) {

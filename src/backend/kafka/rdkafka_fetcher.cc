@@ -337,6 +337,7 @@ Result<void> RdkafkaFetcher::start_fetching() {
   TRY_ASSIGN(remote::Reader* const reader,
              blocks() ? reads_.open(reads_.merged_, peers_, wait_ms) : reads_.shared_reader());
   if (reads_.known_topics_.emplace(at.topic, reader).second) (void)reads_.watch.deleted(0);
+  reader->client().note_reached();
   TRY(reader->start(at, fetched_, number_, blocks()));
   reader_ = reader;
   return {};

@@ -12,6 +12,7 @@ import signal
 import struct
 import subprocess
 import sys
+import threading
 import zlib
 from pathlib import Path
 
@@ -200,6 +201,28 @@ def test_a_failing_partition_holds_up_no_other(root):
         equal(next_lines(follower.stdout, 9), lines(9))
         with open(f"/proc/{follower.pid}/maps", encoding="utf-8") as maps:
             assert "librdkafka" not in maps.read()
+
+
+def test_a_signal_ends_the_wait_for_a_lost_broker(root):
+    """The broker goes while -n looks for the last records."""
+    def check(n, native):
+        proxy, server = serve(f"{root}/{n}")
+        spool(f"{root}/{n}", "produce", "t", input=lines(9))
+        lost = threading.Event()
+
+        def until_the_first_fetch(request):
+            if request.key == faults.FETCH:
+                lost.set()
+            return faults.drop_request(request) if lost.is_set() else request.forward()
+        proxy.fault = until_the_first_fetch
+        with running(proxy.address, "consume", "t", "-n", "3", native=native) as reader:
+            assert lost.wait(60 * SLOW)
+            server.end()
+            assert next_lines(reader.stderr).startswith(b"spool: ")
+            reader.terminate()
+            equal(reader.wait(20 * SLOW), -signal.SIGTERM)
+
+    in_parallel(check, "auto", "minimal")
 
 
 def test_fetch_properties(root):
