@@ -596,8 +596,8 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   if (pending_signal() != 0) say_lost_output();
   const std::size_t unended = buffer_.size();
   if ((pending_signal() != 0 || timed_out_) && good && unended > 0 && !common_.quiet)
-    say(fmt::format("the last {} byte{} of the input had no final delimiter and {} not stored",
-                    unended, unended == 1 ? "" : "s", unended == 1 ? "is" : "are"));
+    say(fmt::format("the last {} byte{} read had no final delimiter and {} not stored", unended,
+                    unended == 1 ? "" : "s", unended == 1 ? "is" : "are"));
   if (stuck) Account::end();
   if (stuck) _exit(status::kSignal + pending_signal());
 }
@@ -605,7 +605,6 @@ void ProduceLoop::finish(const Result<void>& pumped) {
 /// Commits only if the whole input was read and its command, if any, succeeded.
 void ProduceLoop::finish_transaction(const Result<void>& pumped) {
   const auto held = downstream_.finish();
-  // A signal that arrives after this test does not stop the commit.
   const bool complete =
       check(pumped) && check(held) && pending_signal() == 0 && !timed_out_ && output_problem_ == 0;
   const bool committed = complete && check(command_.succeed(count_reached(), common_.timeout_ms)) &&
@@ -614,6 +613,7 @@ void ProduceLoop::finish_transaction(const Result<void>& pumped) {
   progress_.clear();
   if (committed) {
     if (const auto closed = producer_.close(); !closed) say(closed.error().message());
+    if (pending_signal() != 0) say("the signal came during the commit, so all records are stored");
   } else if (!producer_.doubt().empty()) {
     say(std::string(producer_.doubt()));
   } else if (taken_ > 0) {

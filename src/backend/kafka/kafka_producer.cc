@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "backend/signals.h"
 #include "base/clock.h"
 #include "base/long_wait.h"
 #include "client/config/java_config.h"
@@ -373,6 +374,9 @@ Result<void> KafkaProducer::commit_transaction(const TransactionOffsets* offsets
   TRY(sender_->begin());
   auto done = send_held();
   if (done && offsets != nullptr) done = sender_->add_offsets(*offsets);
+  // A signal ends a pipeline with a last commit, but a load that has no offsets with an abort.
+  if (done && offsets == nullptr && pending_signal() != 0)
+    done = fail(Errc::kCancelled, "cancelled");
   const bool prepared = done.has_value();
   if (prepared) done = sender_->commit();
   if (done) {

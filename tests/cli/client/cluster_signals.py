@@ -15,6 +15,7 @@ import threading
 import time
 
 import search_path  # noqa: F401
+from cluster_reading import BY_LIBRDKAFKA
 from cluster_tls import Front, frame_of, send, start
 from serve import SLOW, SPOOL, equal, main, spool, wait_idle
 
@@ -114,15 +115,19 @@ def test_lines_that_wait_for_each_other(root):
 
 
 def test_transaction(root):
-    """It is committed, whether or not somebody waits for the answer."""
+    """A signal aborts it until the commit is sent. Then it is committed, whether or not somebody waits."""
     log = os.path.join(root, "log")
     front = Holding()
     server = start(root, front)
     lines = b"".join(b"%d\n" % n for n in range(100))
     unknown = b"spool: the cluster did not confirm the commit: either all records are stored or none\n"
-    for topic, late, said in (("late", 1, b""), ("never", 60 * SLOW, unknown)):
-        front.hold(END_TXN, answers=True)
-        process = begin("produce", topic, "--transaction", "-b", front.address)
+    stored = b"spool: the signal came during the commit, so all records are stored\n"
+    aborted = b"spool: none of 100 records is stored\n"
+    for topic, key, late, said, *how in (
+            ("late", END_TXN, 1, stored), ("never", END_TXN, 60 * SLOW, unknown), ("early", PRODUCE, 1, aborted),
+            ("librdkafka", PRODUCE, 1, aborted, *BY_LIBRDKAFKA)):
+        front.hold(key, answers=True)
+        process = begin("produce", topic, "--transaction", "-b", front.address, *how)
         process.stdin.write(lines)
         process.stdin.close()
         process.stdin = None
@@ -133,7 +138,8 @@ def test_transaction(root):
         equal(end(process), (-signal.SIGTERM, b"", said))
         timer.cancel()
         front.let_go()
-        equal(spool(log, "consume", topic), lines)
+        spool(log, "produce", topic, "--value", "next")  # which an open transaction would hide
+        equal(spool(log, "consume", topic), (lines if key == END_TXN else b"") + b"next\n")
     equal(server.end()[0], 0)
 
 

@@ -144,7 +144,7 @@ printf 'a\nxx' >&3
 run spool produce paused --timeout 300ms <&3
 exec 3>&-
 expect_status 124
-expect_err_has 'the last 2 bytes of the input had no final delimiter and are not stored' 'no input'
+expect_err_has 'the last 2 bytes read had no final delimiter and are not stored' 'no input'
 expect_eq 1 "$(spool consume paused | wc -l)" 'records'
 
 # What is wrong with an option is found before anything is made.
