@@ -268,7 +268,8 @@ class LateEnd(Between):
 def test_a_signal_while_a_transaction_ends(root):
     unknown = (b"spool: the server at unix:DIR/spool.sock does not answer\n"
                b"spool: the broker did not confirm the commit: either all records are stored or none\n")
-    for answered, said in ((True, b""), (False, unknown)):
+    stored = b"spool: the signal came during the commit, so all records are stored\n"
+    for answered, said in ((True, stored), (False, unknown)):
         directory = os.path.join(root, f"log{answered}")
         server = Server(directory)
         late = LateEnd(directory, server)
