@@ -49,6 +49,7 @@ class Member:
         self.topics = topics
         self.stopped_at = None
         self.killed_ms = None
+        self.leaving = False  # was sent SIGTERM, and may exit at any moment
 
     @property
     def stopped(self):
@@ -115,6 +116,9 @@ class Stress:
     def living(self):
         return [m for m in self.members if m.alive]
 
+    def all_topics_have_readers(self):
+        return {t for m in self.living() if not m.leaving for t in m.topics} == set(TOPICS)
+
     def rows(self):
         """The members; none while the group does not exist, for its first one may still start."""
         argv = [self.spool, "groups", "describe", "g", "--members", "--format", "jsonl"]
@@ -149,8 +153,7 @@ class Stress:
         if member.stopped:
             self.pauses.append((member.stopped_at, time.time()))
             member.stopped_at = None
-        readers = self.living()
-        if any(m.stopped for m in readers) or {t for m in readers for t in m.topics} != set(TOPICS):
+        if any(m.stopped for m in self.living()) or not self.all_topics_have_readers():
             return
         while time.monotonic() - started < 30 * SLOW:
             if len(self.owned()) == sum(TOPICS.values()):
@@ -172,6 +175,7 @@ class Stress:
         if action < 0.4:
             self.kill(member)
         elif action < 0.7:
+            member.leaving = True
             member.process.send_signal(signal.SIGTERM)
         elif sum(m.stopped for m in living) < 3:
             self.stop(member)
@@ -185,7 +189,7 @@ class Stress:
         self.members[-1].process.kill()  # it may have chosen one topic
         self.members[-1].process.wait()
         self.members[-1].killed_ms = time.time() * 1000
-        while not {t for m in self.living() for t in m.topics} == set(TOPICS):
+        while not self.all_topics_have_readers():
             self.join()
         self.run("groups", "describe", "g", "--until-caught-up", "--timeout", f"{30 * SLOW}s")
         for m in self.living():
