@@ -61,6 +61,7 @@ class Producer {
     std::size_t message_bytes_max = kMessageBytesMax;  ///< of a record, and a batch
     std::size_t batch_bytes_max = kBatchBytesMax;      ///< that every topic accepts
     bool follows = false;                              ///< errors that may_pass() are retried
+    bool renews_id = false;  ///< and so are those that mean that the producer is lost
     bool report = false;
     bool report_contents = false;
     /// Called by poll() and finish() for each acknowledged record in the order of all adds, and
@@ -198,6 +199,8 @@ class Producer {
                              std::span<const HeaderView> headers, std::int64_t number);
   // In producer_resend.cc.
   [[nodiscard]] bool halted() const;
+  /// Whether a batch with this error goes again as it is, from a new instance.
+  [[nodiscard]] bool outlasts(kafka::ErrorCode code) const;
   /// Keeps a failed record for resend(), if a refusal may be the cause.
   [[nodiscard]] bool keep_returned(const rd_kafka_message_t& message, std::int64_t number);
   [[nodiscard]] bool take_back();

@@ -6,7 +6,7 @@
 /// is not enough: a broker that has forgotten a producer accepts any sequence number from it.
 ///
 /// A follower treats an error that may pass in the same way, and takes the broker's word that the
-/// batch is not stored.
+/// batch is not stored. So does one without a resume file when the broker has lost track of it.
 
 #include <cstdlib>
 
@@ -24,8 +24,15 @@ constexpr std::int64_t kErrorPauseMs = 500;
 
 }  // namespace
 
+bool Producer::outlasts(kafka::ErrorCode code) const {
+  return options_.transactional_id.empty() && ((options_.follows && may_pass(code)) ||
+                                               (options_.renews_id && means_producer_lost(code)));
+}
+
 Producer::Kept::Fate Producer::fate_of(const rd_kafka_message_t& message) const {
   using enum Kept::Fate;
+  // librdkafka calls such a batch possibly persisted even if it was sent only once.
+  if (means_producer_lost(static_cast<kafka::ErrorCode>(message.err))) return kNotStored;
   if (rd_.message_status(&message) != RD_KAFKA_MSG_STATUS_NOT_PERSISTED) return kUnknown;
   if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE) return kNotStored;
   return rd_.message_broker_id(&message) < 0 ? kNotStored : kPurged;
@@ -33,11 +40,13 @@ Producer::Kept::Fate Producer::fate_of(const rd_kafka_message_t& message) const 
 
 bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t number) {
   if (const auto code = static_cast<kafka::ErrorCode>(message.err);
-      refuses_contents(code) ||
-      (options_.follows && options_.transactional_id.empty() && may_pass(code)))
-    refusal_ = code;
-  else if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE && message.err != kRefusedForAnotherRecord)
+      refuses_contents(code) || outlasts(code)) {
+    // A batch that follows a refused one is out of order for that reason.
+    if (!means_producer_lost(code) || refusal_ == kafka::ErrorCode::kNone) refusal_ = code;
+  } else if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE &&
+             message.err != kRefusedForAnotherRecord) {
     return false;
+  }
   if (!options_.transactional_id.empty() || given_up_ || failed()) return false;
   // librdkafka tells no timestamp while the error is set, and takes no copy of the message.
   auto& error = const_cast<rd_kafka_resp_err_t&>(message.err);  // NOLINT
@@ -68,7 +77,10 @@ std::string_view Producer::reason_not_to_resend() const {
 }
 
 bool Producer::halted() const {
-  return !returned_.empty() || fatal_error() == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE;
+  if (!returned_.empty()) return true;
+  const rd_kafka_resp_err_t fatal = fatal_error();
+  return fatal == RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE ||
+         outlasts(static_cast<kafka::ErrorCode>(fatal));
 }
 
 bool Producer::adapt_to_refusal(std::size_t bytes) {
@@ -102,7 +114,7 @@ bool Producer::replace_client() {
     failure_->context.append("; it was not sent again, because ").append(why);
     return false;
   }
-  if (may_pass(refusal_)) return outlast_error();
+  if (outlasts(refusal_)) return outlast_error();
   std::size_t bytes = 0;
   for (const auto& [n, r] : returned_)
     bytes += r.bytes();
@@ -116,7 +128,8 @@ bool Producer::replace_client() {
   return !failed();
 }
 
-/// For an error that may pass: names it, pauses, and replaces the client, until --timeout.
+/// For an error that the producer outlasts: names it, pauses, and replaces the client, until
+/// --timeout.
 bool Producer::outlast_error() {
   const Kept& first = returned_.begin()->second;
   const Error why = kafka::error_of(refusal_, name_of({first.topic->name, first.partition}));
@@ -126,6 +139,8 @@ bool Producer::outlast_error() {
     // The others are returned before a broker writes. The new client has another producer id.
     if (refusal_ == kafka::ErrorCode::kUnknownServerError && options_.client.tell)
       options_.client.tell("warning: if the broker has stored that batch, it is stored twice");
+    if (means_producer_lost(refusal_) && options_.client.tell)
+      options_.client.tell(lost_producer_warning(why, /*may_repeat=*/true));
   }
   if (steady_ms() - *erring_since_ms_ > options_.timeout_ms.value_or(INT64_MAX)) {
     fail_with({Errc::kUnreachable, 0, why.context});
@@ -145,7 +160,7 @@ bool Producer::resend() {
   while (halted() || !unsent.empty()) {
     if (halted()) {
       if (!take_back()) break;
-      suspects = refuses_codec(refusal_) || may_pass(refusal_) ? 0 : returned_.size();
+      suspects = refuses_codec(refusal_) || outlasts(refusal_) ? 0 : returned_.size();
       if (!replace_client()) break;
       unsent.merge(returned_);
     }

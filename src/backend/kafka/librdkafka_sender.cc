@@ -187,6 +187,7 @@ remote::Producer::Options LibrdkafkaSender::producer_options() {
   out.batch_bytes = options_.batch_bytes;
   out.report = options_.resume || options_.on_stored;
   out.follows = options_.outlasts_outages;
+  out.renews_id = out.follows && !options_.resume;
   out.report_contents = options_.report_contents;
   out.on_delivered = std::bind_front(&LibrdkafkaSender::on_delivered, this);
   remote::Properties& presets = out.client.presets;

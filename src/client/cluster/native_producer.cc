@@ -42,12 +42,6 @@ constexpr std::int16_t kLastVersionByName = 12;
 constexpr std::int16_t kLastVersionOfPlainTransactions = 11;
 constexpr std::int16_t kFirstVersionWithZstd = 7;  // KIP-110
 
-/// The broker's state of the producer does not fit the batch, which is not stored.
-bool means_producer_lost(ErrorCode code) {
-  return code == ErrorCode::kOutOfOrderSequenceNumber || code == ErrorCode::kUnknownProducerId ||
-         code == ErrorCode::kInvalidProducerIdMapping;
-}
-
 bool means_leader_moved(ErrorCode code) {
   return code == ErrorCode::kNotLeaderOrFollower || code == ErrorCode::kLeaderNotAvailable ||
          code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kUnknownTopicId;
@@ -58,6 +52,18 @@ int new_event() {
 }
 
 }  // namespace
+
+bool means_producer_lost(ErrorCode code) {
+  return code == ErrorCode::kOutOfOrderSequenceNumber || code == ErrorCode::kUnknownProducerId ||
+         code == ErrorCode::kInvalidProducerIdMapping;
+}
+
+std::string lost_producer_warning(const Error& why, bool may_repeat) {
+  return fmt::format(
+      "warning: {}; continuing as a new producer, but the broker may have lost records that it "
+      "had acknowledged{}",
+      why.message(), may_repeat ? ", or store some twice" : "");
+}
 
 bool refuses_codec(ErrorCode code) {
   return code == ErrorCode::kUnsupportedCompressionType ||
@@ -732,10 +738,7 @@ Result<void> NativeProducer::renew_id(const Batch& refused) {
   Partition& partition = *refused.partition;
   Error why = kafka::error_of(refused.error, name_of(partition.at));
   if (std::exchange(partition.acknowledged_ms, std::nullopt) && options_.client.tell)
-    options_.client.tell(fmt::format(
-        "warning: {}; continuing as a new producer, but the broker may have lost records that it "
-        "had acknowledged{}",
-        why.message(), refused.repeated ? ", or store some twice" : ""));
+    options_.client.tell(lost_producer_warning(why, refused.repeated));
   take_back();
   producer_ = {};
   partition.epoch = -1;

@@ -37,6 +37,12 @@ namespace spool::remote {
 [[nodiscard]] bool refuses_codec(kafka::ErrorCode code);
 [[nodiscard]] bool refuses_size(kafka::ErrorCode code);
 
+/// The broker's state of the producer does not fit the batch, which is not stored.
+[[nodiscard]] bool means_producer_lost(kafka::ErrorCode code);
+/// For a follower that goes on under a new producer id. `may_repeat`: an earlier attempt may have
+/// stored the batch.
+[[nodiscard]] std::string lost_producer_warning(const Error& why, bool may_repeat);
+
 /// Takes the nearest level that the codec has; nullopt is its default.
 [[nodiscard]] Compressor make_compressor(Codec codec, std::optional<int> level);
 

@@ -9,6 +9,7 @@ import itertools
 import os
 import pathlib
 import socket
+import random
 import struct
 import subprocess
 import sys
@@ -24,6 +25,7 @@ FIND_COORDINATOR, INIT_PRODUCER_ID, ADD_PARTITIONS, END_TXN, DESCRIBE_CONFIGS = 
 UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, POLICY_VIOLATION = -1, 2, 44
 OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_ID_MAPPING = 45, 49
 PASSING = [UNKNOWN_SERVER_ERROR, CORRUPT_MESSAGE, POLICY_VIOLATION]
+LOST_PRODUCER = [OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_ID_MAPPING]
 LIBRDKAFKA_ONLY = {**os.environ, "SPOOL_NATIVE_CLIENT": "off"}
 
 
@@ -145,11 +147,11 @@ def test_a_follower_outlasts_errors_and_names_one_that_persists(root):
         with running(job.err, *job.argv, env=env) as wait:
             job.feed()
             wait("the first record", job.has_all)
-            for code in PASSING + ([] if env else [OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_ID_MAPPING]):
+            for code in PASSING + LOST_PRODUCER:
                 job.proxy.fault = refusing(code, 1)
                 job.feed()
                 wait(f"the record after error {code} with {job.argv}", job.has_all)
-            if how == "plain" and not env:
+            if how == "plain":
                 assert "may have lost" in job.err.read_text(), job.err.read_text()
         with running(job.err, *job.argv, env=env) as wait:
             if how in ("plain", "replay"):  # they start over
@@ -164,6 +166,29 @@ def test_a_follower_outlasts_errors_and_names_one_that_persists(root):
             ("plain", LIBRDKAFKA_ONLY)]
     with concurrent.futures.ThreadPoolExecutor(len(ways)) as pool:
         list(pool.map(lambda way: follow(*way), ways))
+
+
+def test_a_lost_producer_repeats_no_record_and_keeps_their_order(root):
+    """Other batches are in flight when the broker refuses one, at seeded moments."""
+    count, text = 60_000, pathlib.Path(root, "input")
+    text.write_text("".join(f"{n % 7}:{n}\n" for n in range(count)))
+
+    def follow(seed, env):
+        hub, rng = f"{root}/hub{seed}", random.Random(seed)
+        proxy, _ = serve(hub)
+        spool(hub, "topics", "create", "t", "-p", "3" if env else "1")  # one partition in each request
+        errors, turns = {turn: rng.choice(LOST_PRODUCER) for turn in rng.sample(range(6, 40), 3)}, itertools.count()
+        proxy.fault = lambda request: (faults.refuse_produce(request, code) if request.key == faults.PRODUCE and
+                                       (code := errors.pop(next(turns), None)) else request.forward())
+        with running(f"{hub}.err", "produce", "t", text, "-f", "-K:", "-X", "batch.size=8000", "-b", proxy.address,
+                     env=env) as wait:
+            wait(f"all records with seed {seed}", lambda: len(spool(hub, "consume", "t", "-F", "x")) >= count)
+        equal(errors, {})
+        stored = [line.split(b":") for line in spool(hub, "consume", "t", "-K:").splitlines()]
+        for key in range(7):
+            equal([int(value) for k, value in stored if int(k) == key], list(range(key, count, 7)))
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        list(pool.map(follow, range(3), [None, LIBRDKAFKA_ONLY, LIBRDKAFKA_ONLY]))
 
 
 def test_a_follower_outlasts_an_error_of_its_coordinator(root):
