@@ -111,7 +111,13 @@ Result<void> TruncationWatch::sample(const Readers& readers,
       if (records->seen_.back().offset >= now.high_watermark) continue;  // too short to compare
       const auto compared = compare(at, *records, Offset(0));
       if (!compared && compared.error().code != Errc::kCorrupt) continue;  // until the next sample
-      if (compared.value_or(Outcome::kUnknown) == Outcome::kLost)
+      const Outcome outcome = compared.value_or(Outcome::kUnknown);
+      if (outcome == Outcome::kUnknown && now.leader > Epoch(0) && tell_)
+        tell_(fmt::format(
+            "warning: {} may have had a new leader meanwhile; if it was elected uncleanly, records "
+            "that were read up to offset {} may be lost",
+            name_of(at), records->seen_.back().offset.value()));
+      if (outcome == Outcome::kLost)
         lost.emplace(at, Error{Errc::kOutOfRange, 0,
                                fmt::format("{} has lost records: offsets {} to {} no longer have "
                                            "all the records that were read",

@@ -337,19 +337,24 @@ def test_librdkafka_notices_the_loss_of_its_latest_record(root):
             assert follower.returncode not in (0, 7) and b"t-0 has lost records" in err, err
 
 
+def without_samples(fault):
+    """The samples have a connection of their own, after the one that has found the start."""
+    first = {}
+
+    def refuse(request):
+        if request.key == faults.LIST_OFFSETS and first.setdefault("asker", request.broker) is not request.broker:
+            return faults.refuse_list_offsets(request)
+        return fault(request)
+    return refuse
+
+
 def test_librdkafka_notices_a_loss_before_the_first_sample(root):
     """No sample succeeds until the follower has read on in a log with other records, and the oldest are gone."""
     proxy = topic_of_two_batches(f"{root}/log")
     spool(f"{root}/other", "produce", "t", input=lines(100, 120))
     other = Path(f"{root}/other/t-0/{0:020}.log").read_bytes()
-    fetches, first = Fetches(), {}
-
-    def without_samples(request):
-        """The samples have a connection of their own, after the one that has found the start."""
-        if request.key == faults.LIST_OFFSETS and first.setdefault("asker", request.broker) is not request.broker:
-            return faults.refuse_list_offsets(request)
-        return fetches(request)
-    proxy.fault = without_samples
+    fetches = Fetches()
+    proxy.fault = without_samples(fetches)
     with running(proxy.address, "consume", "t", "-f", native="minimal") as follower:
         equal(next_lines(follower.stdout, 9), lines(9))
         fetches.change = lambda _partition, records: records and other
@@ -359,6 +364,23 @@ def test_librdkafka_notices_a_loss_before_the_first_sample(root):
         proxy.fault = fetches
         _, err = follower.communicate(timeout=60 * SLOW)
         assert follower.returncode == 1 and b"t-0 has lost records: offsets 0 to 19" in err, err
+
+
+def test_librdkafka_warns_of_records_that_it_could_not_compare(root):
+    """The first sample finds a later epoch, and some of the records that were read are gone."""
+    def elected(request):
+        response = bytearray(request.forward())
+        if request.key == faults.LIST_OFFSETS and request.version >= 4:
+            struct.pack_into(">i", response, len(response) - 4 - (3 if request.version >= 6 else 0), 7)
+        return bytes(response)
+
+    proxy = topic_of_two_batches(root)
+    proxy.fault = without_samples(faults.Request.forward)
+    with running(proxy.address, "consume", "t", "-f", native="minimal") as follower:
+        equal(next_lines(follower.stdout, 9), lines(9))
+        spool(root, "topics", "trim", "t", "-o", "2", "-y", "-q")
+        proxy.fault = elected
+        assert b"records that were read up to offset 8 may be lost" in next_lines(follower.stderr, 1)
 
 
 def test_followers_check_a_log_that_was_too_short(root):
