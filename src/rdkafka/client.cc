@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "base/nearest.h"
 #include "base/text_file.h"
 #include "client/cluster/advertised.h"
 #include "client/cluster/retry.h"
@@ -144,6 +145,28 @@ std::optional<std::int64_t> misread_number(const std::string& name, const std::s
   return property_use(name, value).native ? std::nullopt : number_property(digits, name);
 }
 
+/// Suggests a property that librdkafka knows, if one is near. Each row of its table begins with
+/// one.
+std::string suggest_property(std::string_view name) {
+  const std::string table = describe_properties().value_or("");
+  Nearest nearest(name);
+  for (std::size_t at = 0; (at = table.find('\n', at)) != std::string::npos;) {
+    ++at;
+    nearest.offer(std::string_view(table).substr(at, table.find_first_of(" |\n", at) - at));
+  }
+  return nearest.question();
+}
+
+/// librdkafka quotes its own name for the property, which may be an alias of the user's.
+std::string without_property_name(std::string reason) {
+  constexpr std::string_view kIntroduction = "onfiguration property";
+  const std::size_t found = reason.find(fmt::format("{} \"", kIntroduction));
+  if (found == std::string::npos) return reason;
+  const std::size_t begin = found + kIntroduction.size();
+  const std::size_t end = reason.find('"', begin + 2);
+  return end == std::string::npos ? reason : reason.erase(begin, end + 1 - begin);
+}
+
 }  // namespace
 
 Error error_of(const Rdkafka& rd, rd_kafka_resp_err_t code, std::string_view subject,
@@ -236,14 +259,18 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
         warn(fmt::format("skipping {}: it needs a newer librdkafka", name));
       return {};
     }
+    std::string reason = without_property_name(plain_reason(why.data()));
+    std::string hint;
+    if (result == RD_KAFKA_CONF_UNKNOWN) {
+      reason = "no such property";
+      hint = suggest_property(name);
+    }
+    if (hint.empty()) hint = " (-X list shows all)";
     // librdkafka quotes the value, which may have swallowed the next property and its password.
-    const std::string reason =
-        result == RD_KAFKA_CONF_INVALID && value.find('=') != std::string::npos
-            ? "invalid value; give each property its own line or -X"
-            : plain_reason(why.data());
+    if (result == RD_KAFKA_CONF_INVALID && value.find('=') != std::string::npos)
+      reason = "invalid value; give each property its own line or -X";
     return fail(options_.settings.locate(
-        bad_property(name, fmt::format("property {}: {} (-X list shows all)", name, reason))
-            .value()));
+        bad_property(name, fmt::format("property {}: {}{}", name, reason, hint)).value()));
   };
   const auto set_all = [&]() -> Result<void> {
     Properties defaults{

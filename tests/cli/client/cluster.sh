@@ -235,6 +235,15 @@ expect_err_has here there
 run on consume t -X no.such.property=1
 expect_status 2
 expect_err_has no.such.property
+run on consume t -X lingr.ms=1
+expect_status 2
+expect_err_has "did you mean 'linger.ms'?"
+for value in soon 99999999; do
+	run on produce t -X linger.ms=$value </dev/null
+	expect_status 2
+	expect_err_has 'property linger.ms'
+	! grep queue.buffering err || fail 'an alias is named'
+done
 run spool -X list
 expect_status 0
 grep -q bootstrap.servers out || fail 'no properties'
