@@ -207,6 +207,7 @@ class ProduceLoop final : private TextTaker {
   decltype(ProduceRun::skipped) skipped_earlier_;
   TextDecoder decoder_;
   bool told_of_encoding_ = false;  ///< of the present input
+  bool told_of_partitions_ = false;
   Buffer buffer_;
   TopicProducer* topic_ = nullptr;  ///< of the last record
   TopicProducer* dead_letters_ = nullptr;

@@ -172,6 +172,15 @@ ProduceLoop::Flow ProduceLoop::feed_program(const ProducerRecord& record,
 ProduceLoop::Flow ProduceLoop::feed_program(const ParsedRecord& parsed, ProducerRecord record) {
   record.value = text_for_program(options_.framing, framer_, parsed, program_text_);
   if (options_.source_key) record.key = source_name_;  // so that -j keeps a file's order
+  const ProducerOptions& routing = options_.producer;
+  if (parsed.partition && !routing.partition && !routing.partitioner && !common_.quiet &&
+      std::cmp_greater_equal(parsed.partition->value(), topic_->partition_count()) &&
+      !std::exchange(told_of_partitions_, true))
+    say(
+        fmt::format("warning: topic '{}' has fewer partitions than the input, so results cannot "
+                    "stay in partition {}; to keep them apart, create the topic with "
+                    "--partitions N",
+                    topic_->name(), parsed.partition->value()));
   const Flow flow = feed_program(record, parsed.partition, nullptr);
   note_taken(1);
   return count_reached() ? Flow::kStop : flow;

@@ -71,9 +71,11 @@ def test_a_dump_goes_whole_into_a_new_topic(root):
         resumed = ["produce", "resumed", "-J", "dump", "--resume", f"state{number}"]
         run(*resumed)
         dump.write_text("".join(json.dumps(row) + "\n" for row in rows))
-        for argv in resumed, ["produce", "one", "-J", "dump"]:
+        for argv in resumed, ["produce", "one", "-J", "dump"], ["produce", "piped", "-J", "dump", "--pipe", "cat"]:
             equal(run(*argv)[1].count("has fewer partitions than the input"), 1)
             equal(run("consume", argv[1])[0], NUMBERS)
+        for way in ["--partitions", "3"], ["-p", "0"]:
+            equal(run("produce", "calm" + way[1], "-J", "dump", "--pipe", "cat", *way)[1], "")
         run("produce", "two", "-J", "dump", "--partitions", "2")
         equal(run("consume", "two", "-p", "1")[0].split(), [str(n) for n in range(1, 30, 3)])
         has(run("produce", "one", "-J", "dump", status=5)[1], "has no partition 1")
