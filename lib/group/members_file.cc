@@ -168,7 +168,9 @@ Result<void> MembersFile::count_server() {
   if (!file && file.error().code == Errc::kNotFound) return {};
   if (!file) return fail(file.error());
   std::array<std::byte, 8> raw{};
-  TRY((*file)->read_at(raw, kServersBegun));
+  TRY_ASSIGN(const std::size_t got, (*file)->read_at(raw, kServersBegun));
+  // No member has written the first record, as on a full disk, so none watches the count.
+  if (got < raw.size()) return {};
   store_be(raw.data(), load_be<std::int64_t>(raw.data()) + 1);
   return (*file)->write_at(raw, kServersBegun);
 }

@@ -55,11 +55,20 @@ std::optional<std::int64_t> Partition::files_used_ms() {
 }
 
 Result<void> Partition::open() {
-  return descriptors_.open([this]() -> Result<void> {
+  auto opened = descriptors_.open([this]() -> Result<void> {
     const std::lock_guard one(open_mutex_);
     if (has_log()) return {};
     return open_now();
   });
+  const std::lock_guard guard(mutex_);
+  no_space_ = !opened && opened.error().code == Errc::kNoSpace;
+  return opened;
+}
+
+/// Needs the mutex. A standalone broker has no other leader to send the client to.
+Appended Partition::refused_without_log() const {
+  if (replicas_ || !no_space_) return refused_as_closed();
+  return refused(ErrorCode::kKafkaStorageError, "no space left to open the log for writing");
 }
 
 /// Takes the mutex, and opens a parked log before: whoever looked may have seen it open, and others
@@ -91,7 +100,13 @@ Result<void> Partition::open_now_if_written() {
     place = place_;
   }
   const auto folder = env_.fs.stat(place.dir);
-  if (folder || folder.error().code != Errc::kNotFound || !place.ours) return open_now();
+  if (folder || folder.error().code != Errc::kNotFound || !place.ours) {
+    auto opened = open_now();
+    if (opened || opened.error().code != Errc::kNoSpace || replicas_) return opened;
+    // A full disk has left a folder without its first files, which must not stop readers.
+    const auto view = view_partition(env_, place);
+    if (!place.ours || !view || view->log_end > Offset(0) || view->remote) return opened;
+  }
   const std::lock_guard guard(mutex_);
   begin_without_files();
   return {};
@@ -275,11 +290,12 @@ Appended Partition::append(MutableBytes records, Rules rules,
   Appended out;
   {
     const std::unique_lock guard = look_bytes_max ? std::unique_lock(mutex_) : lock_open();
-    if ((!appender_ && !parked_) || (replicas_ && !replicas_->leader())) return refused_as_closed();
+    if ((!appender_ && !parked_) || (replicas_ && !replicas_->leader()))
+      return refused_without_log();
     auto [header, no, unpacked] =
         validator_.validate(records, rules, replicas_ != nullptr, look_bytes_max);
     if (!no && !appender_) {
-      no = refused_as_closed();
+      no = refused_without_log();
       no->takes_long = true;
     }
     if (!no && header.producer_id >= 0) no = producers_.check(header);

@@ -313,6 +313,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   [[nodiscard]] Result<void> look_at_start();
   [[nodiscard]] Appended place(MutableBytes batch);
   void note_placed(const BatchView& placed, const Appender::End& before);
+  [[nodiscard]] Appended refused_without_log() const;
   void appended_or_not(kafka::ErrorCode error);
   void wake();
   void hand_over();
@@ -347,6 +348,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   PartitionPlace place_;
   std::shared_ptr<Appender> appender_;  ///< empty: closed, or parked
   bool parked_ = false;
+  bool no_space_ = false;     ///< the last open() failed for a full disk
   std::int64_t used_ms_ = 0;  ///< when files were used last, of a clock that never steps
   std::optional<Slices> slices_;
   Appender::End end_;

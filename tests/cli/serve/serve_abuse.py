@@ -259,11 +259,15 @@ def test_join_storm(root):
 def on_a_full_disk(root):
     w = Watched(root)
     c = w.client
+    c.metadata("unwritten")
     ballast = root + "/ballast"
-    with open(ballast, "wb") as f, contextlib.suppress(OSError):
-        while True:
-            f.write(bytes(65536))
-            f.flush()
+
+    def fill():
+        with open(ballast, "ab", buffering=0) as f, contextlib.suppress(OSError):
+            while True:
+                f.write(bytes(4096))
+    fill()
+    equal(c.produce("unwritten", batch([b"x"]))[0], 56)
     error = 0
     while error == 0:
         error, _ = c.produce("others", batch([bytes(50000)]))
@@ -272,7 +276,17 @@ def on_a_full_disk(root):
     # Who reads goes on, and so does who asks.
     equal(c.fetch("others", 0)[:2], (0, w.next))
     c.metadata("no room for it")
+    equal(c.fetch("unwritten", 0)[:2], (0, 0))
+    # A local member that could not register leaves an empty file, and the broker starts with it.
+    w.server.end()
+    with open(root + "/log/spool.groups", "wb"):
+        fill()
+    w.server = Server(root + "/log")
+    c = w.client = Client(w.server)
+    equal(c.fetch("unwritten", 0)[:2], (0, 0))
+    equal(c.produce("unwritten", batch([b"x"]))[0], 56)
     os.unlink(ballast)
+    equal(c.produce("unwritten", batch([b"x"])), (0, 0))
     w.well(60)
 
 
