@@ -583,7 +583,8 @@ void ProduceLoop::finish(const Result<void>& pumped) {
   } else if (program_ != nullptr && !options_.deliveries &&
              (run_.failure || program_->program_failed())) {
     say("any earlier results are stored; once the cause is fixed, a rerun goes on from there");
-  } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied) {
+  } else if (!done && done.error().code != Errc::kConflict && done.error().code != Errc::kDenied &&
+             !producer_.refused()) {
     say("run the same command again to store the rest");
   }
   if (account_.totals().skipped > 0 && taken_ + taken_earlier_ == 0 && options_.resume &&

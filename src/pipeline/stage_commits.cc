@@ -132,7 +132,14 @@ Result<void> StageCommits::start(Targets targets) {
   for (const ResultRoute& route : targets_.routes)
     if (std::ranges::count(topics_, route.topic) == 0) topics_.push_back(route.topic);
   if (targets_.dead_letters != nullptr) topics_.push_back(targets_.dead_letters);
-  return file_ != nullptr ? note(store_sealed()) : Result<void>();
+  if (file_ == nullptr) return {};
+  auto stored = store_sealed();
+  if (!stored && target_.refused())
+    stored.error().context += fmt::format(
+        "; it is a result of an earlier run that waits in '{}', so the job goes on only when the "
+        "topic's config accepts it",
+        held_.path());
+  return note(stored);
 }
 
 Result<void> StageCommits::store_sealed() {

@@ -79,6 +79,33 @@ def test_a_refused_record_is_named_and_loses_no_other(root):
             assert letter.startswith(b"%d " % n) and b"spool.dlq.offset=%d," % n in letter, letter
 
 
+def test_the_advice_for_a_refused_result_of_a_pipe_works(root):
+    """The user may not read the topic's limit, so only the broker finds the large result."""
+    hub, text = f"{root}/hub", pathlib.Path(root, "input")
+    spool(hub, "topics", "create", "t")
+    address = broker(root, "--operation write --topic *", "--operation write --transactional-id *")
+    text.write_bytes(lines(5) + base64.b64encode(random.Random(0).randbytes(1_500_000)) + b"\n" + lines(5, 8))
+    load = ["produce", "t", text, "--resume", f"{root}/state", "--pipe", "cat", "--on-bad", "skip"]
+    status, _, err = run(address, *load)
+    assert status == 5 and b"--max-record-bytes" in err and b"same command again" not in err, err
+    equal(run(address, *load, "--max-record-bytes", "1M")[0], 0)
+    equal(spool(hub, "consume", "t"), lines(8))
+
+
+def test_a_refused_result_waits_after_the_part_that_is_stored(root):
+    hub, text, count = f"{root}/hub", pathlib.Path(root, "input"), 200_000
+    proxy, _ = serve(hub)
+    proxy.fault = faults.First(faults.delay(1), [faults.PRODUCE])  # long enough for a part to be committed
+    text.write_bytes(with_wrong_clocks(random.Random(0), count, [count - 1]))
+    load = ["produce", "t", "-J", text, "--resume", f"{root}/state", "--pipe", "cat"]
+    equal(run(proxy.address, *load)[0], 5)
+    status, _, err = run(proxy.address, *load)
+    assert status == 5 and b"state.results', so the job goes on only when" in err, err
+    spool(hub, "topics", "alter", "t", "-c", "message.timestamp.after.max.ms=100000000")
+    equal(run(proxy.address, *load)[0], 0)
+    assert numbers(hub, "t") == list(range(count))
+
+
 def test_skipping_refused_records_does_not_resend_the_first_ones_each_time(root):
     hub, text, wrong = f"{root}/hub", pathlib.Path(root, "input"), range(5, 100, 10)
     proxy, _ = serve(hub)
