@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <fcntl.h>
 #include <unistd.h>
+#include <utility>
 
 #include "io/fs.h"
 
@@ -15,7 +16,11 @@ Result<int> open_nameless(const std::string& dir) {
   // Not every file system knows files without a name.
   std::string path = join_path(dir, "spool.held-XXXXXX");
   fd = ::mkostemp(path.data(), O_CLOEXEC);
-  if (fd < 0) return fail(system_error(errno, "cannot make a file in '" + dir + "'"));
+  if (fd < 0) {
+    Error error = system_error(errno, "cannot make a temporary file in '" + dir + "'");
+    if (error.code == Errc::kNotFound) error.code = Errc::kIo;  // no topic or group is missing
+    return fail(std::move(error));
+  }
   ::unlink(path.c_str());
   return fd;
 }

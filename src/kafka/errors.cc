@@ -103,7 +103,7 @@ constexpr Row kRows[] = {
     {ErrorCode::kDuplicateSequenceNumber, "DUPLICATE_SEQUENCE_NUMBER", false,
      "the sequence number is a duplicate"},
     {ErrorCode::kInvalidProducerEpoch, "INVALID_PRODUCER_EPOCH", false,
-     "the producer epoch is stale"},
+     "the producer epoch is stale: the transaction timed out, or another producer took over"},
     {ErrorCode::kInvalidTxnState, "INVALID_TXN_STATE", false,
      "the transaction's state does not allow this operation"},
     {ErrorCode::kInvalidProducerIdMapping, "INVALID_PRODUCER_ID_MAPPING", false,

@@ -73,14 +73,17 @@ std::string describe_failure(const CommandEnd& end, const GroupOptions& options,
 
 Error with_batch_advice(Error error, std::string_view condition) {
   if (recovery_of(error.code) == Recovery::kStop && error.code != Errc::kConflict) return error;
-  return {error.code, 0,
-          fmt::format("{}; if the output of --pipe is too large for one transaction, --batch N{} "
-                      "stores it in parts, but totals are then per batch{}",
-                      error.message(), condition,
-                      error.code == Errc::kNoSpace
-                          ? ""
-                          : "; on a cluster, -X transaction.timeout.ms=900000 gives it more time"),
-          error.cause, error.subject};
+  const bool no_space = error.code == Errc::kNoSpace;
+  return {
+      error.code, 0,
+      fmt::format(
+          "{}; {}, --batch N{} stores it in parts, but totals are then per batch{}",
+          error.message(),
+          no_space ? "the output of --pipe waits on disk until the command ends; to need less"
+                   : "if the output of --pipe is too large for one transaction",
+          condition,
+          no_space ? "" : "; on a cluster, -X transaction.timeout.ms=900000 gives it more time"),
+      error.cause, error.subject};
 }
 
 std::int64_t shutdown_skew_ms(const CommandEnd& end) {

@@ -273,7 +273,7 @@ void ShellPipeline::judge(std::span<const int> statuses, bool left_input,
   if (end.status == 1 && failed.size() == 1 && !stages[at].searches)
     end.advice = fmt::format(
         "; if that status is no failure, write the stage as {{ {} || [ $? = 1 ]; }}, which hides a "
-        "crash too",
+        "crash or a write error too",
         shown ? text : "STAGE");
   for (const std::size_t i : failed)
     if (i != at) end.advice += fmt::format("; stage {} exited with status {}", i + 1, statuses[i]);

@@ -124,7 +124,9 @@ void Subscription::note_waiting() {
       std::ranges::any_of(partitions_, [](const auto& p) { return p.owned() && !p.finished; });
   const char* what = nullptr;
   if (!owns && !consumer_.fully_assigned()) {
-    what = "to assign partitions; a member that is busy, or on a cluster was killed, delays that";
+    what =
+        "to assign partitions; a member that is busy or was killed delays that, and so does a "
+        "coordinator that is down or has a full disk";
   } else if (!owns && !in_state(State::kUnassigned).empty()) {
     what = "to have a partition for this member, or to finish; other members have the partitions";
   }
