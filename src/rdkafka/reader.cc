@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
+#include <future>
 #include <sys/eventfd.h>
+#include <thread>
 #include <unistd.h>
 
 #include <fmt/format.h>
@@ -16,6 +19,7 @@ constexpr std::size_t kFetchBytes = std::size_t{1} << 20;
 constexpr std::size_t kFetchBytesMin = std::size_t{64} << 10;
 /// So long a message is waited for that is there, or on its way.
 constexpr int kSoonMs = 1;
+constexpr std::chrono::seconds kReaderDestroyMax{5};
 
 }  // namespace
 
@@ -122,8 +126,16 @@ Reader::~Reader() {
     rd_.topic_destroy(topic.handle);
   }
   if (queue_ != nullptr) rd_.queue_destroy(queue_);
-  client_.reset();
-  if (wake_fd_ >= 0) ::close(wake_fd_);
+  // librdkafka 2.0 deadlocks if a fetch fails with OFFSET_OUT_OF_RANGE while the instance is being
+  // destroyed. Such an instance stays until the process ends.
+  std::promise<void> destruction;
+  const auto destroyed = destruction.get_future();
+  std::thread([client = std::move(client_), destruction = std::move(destruction)]() mutable {
+    client.reset();
+    destruction.set_value();
+  }).detach();
+  if (destroyed.wait_for(kReaderDestroyMax) == std::future_status::ready && wake_fd_ >= 0)
+    ::close(wake_fd_);
 }
 
 Result<Reader::Topic*> Reader::topic(const std::string& name) {
