@@ -199,7 +199,7 @@ class Producer {
                              std::span<const HeaderView> headers, std::int64_t number);
   // In producer_resend.cc.
   [[nodiscard]] bool halted() const;
-  /// Whether a batch with this error goes again as it is, from a new instance.
+  /// Whether a batch with this error is resent unchanged by a new client instance.
   [[nodiscard]] bool outlasts(kafka::ErrorCode code) const;
   /// Keeps a failed record for resend(), if a refusal may be the cause.
   [[nodiscard]] bool keep_returned(const rd_kafka_message_t& message, std::int64_t number);
@@ -252,6 +252,7 @@ class Producer {
   bool said_some_ = false;
   kafka::ErrorCode refusal_ = kafka::ErrorCode::kNone;
   std::optional<std::int64_t> erring_since_ms_;  ///< during resend()
+  bool told_of_loss_ = false;                    ///< until the end of resend()
   bool given_up_ = false;                        ///< finish() has purged the records
   bool unexplained_ = false;  ///< `failure_` is only the symptom of a failed transaction
 };

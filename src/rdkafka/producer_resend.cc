@@ -6,7 +6,8 @@
 /// is not enough: a broker that has forgotten a producer accepts any sequence number from it.
 ///
 /// A follower treats an error that may pass in the same way, and takes the broker's word that the
-/// batch is not stored. So does one without a resume file when the broker has lost track of it.
+/// batch is not stored. Without --resume, it also resends when the broker has lost the state of its
+/// producer id, and warns that acknowledged records may be lost too.
 
 #include <cstdlib>
 
@@ -41,8 +42,12 @@ Producer::Kept::Fate Producer::fate_of(const rd_kafka_message_t& message) const 
 bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t number) {
   if (const auto code = static_cast<kafka::ErrorCode>(message.err);
       refuses_contents(code) || outlasts(code)) {
-    // A batch that follows a refused one is out of order for that reason.
-    if (!means_producer_lost(code) || refusal_ == kafka::ErrorCode::kNone) refusal_ = code;
+    refusal_ = code;
+    if (means_producer_lost(code) && !std::exchange(told_of_loss_, true) && options_.client.tell) {
+      const TopicPartition at{rd_.topic_name(message.rkt), PartitionId(message.partition)};
+      options_.client.tell(
+          lost_producer_warning(kafka::error_of(code, name_of(at)), /*may_repeat=*/true));
+    }
   } else if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE &&
              message.err != kRefusedForAnotherRecord) {
     return false;
@@ -139,8 +144,6 @@ bool Producer::outlast_error() {
     // The others are returned before a broker writes. The new client has another producer id.
     if (refusal_ == kafka::ErrorCode::kUnknownServerError && options_.client.tell)
       options_.client.tell("warning: if the broker has stored that batch, it is stored twice");
-    if (means_producer_lost(refusal_) && options_.client.tell)
-      options_.client.tell(lost_producer_warning(why, /*may_repeat=*/true));
   }
   if (steady_ms() - *erring_since_ms_ > options_.timeout_ms.value_or(INT64_MAX)) {
     fail_with({Errc::kUnreachable, 0, why.context});
@@ -177,6 +180,7 @@ bool Producer::resend() {
     }
   }
   erring_since_ms_.reset();
+  told_of_loss_ = false;
   if (halted()) fail_with(unacknowledged());
   unsent.merge(returned_);
   for (const auto& [number, r] : unsent)

@@ -8,8 +8,8 @@ import contextlib
 import itertools
 import os
 import pathlib
-import socket
 import random
+import socket
 import struct
 import subprocess
 import sys
@@ -189,6 +189,16 @@ def test_a_lost_producer_repeats_no_record_and_keeps_their_order(root):
             equal([int(value) for k, value in stored if int(k) == key], list(range(key, count, 7)))
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
         list(pool.map(follow, range(3), [None, LIBRDKAFKA_ONLY, LIBRDKAFKA_ONLY]))
+
+
+def test_a_lost_producer_is_reported_after_another_error(root):
+    job, codes = Follower(f"{root}/job", "plain"), [OUT_OF_ORDER_SEQUENCE_NUMBER, POLICY_VIOLATION]
+    job.proxy.fault = lambda request: (faults.refuse_produce(request, codes.pop())
+                                       if request.key == faults.PRODUCE and codes else request.forward())
+    with running(job.err, *job.argv, env=LIBRDKAFKA_ONLY) as wait:
+        job.feed()
+        wait("the record", job.has_all)
+    assert "may have lost" in job.err.read_text(), job.err.read_text()
 
 
 def test_a_follower_outlasts_an_error_of_its_coordinator(root):
