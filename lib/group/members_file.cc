@@ -169,7 +169,7 @@ Result<void> MembersFile::count_server() {
   if (!file) return fail(file.error());
   std::array<std::byte, 8> raw{};
   TRY_ASSIGN(const std::size_t got, (*file)->read_at(raw, kServersBegun));
-  // No member has written the first record, as on a full disk, so none watches the count.
+  // The header was never written, as on a full disk, so no member reads the counter.
   if (got < raw.size()) return {};
   store_be(raw.data(), load_be<std::int64_t>(raw.data()) + 1);
   return (*file)->write_at(raw, kServersBegun);

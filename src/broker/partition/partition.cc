@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/clock.h"
+#include "log/checkpoint.h"
 #include "log/deletion.h"
 #include "log/inventory.h"
 #include "log/lookup.h"
@@ -18,6 +19,19 @@ using kafka::ErrorCode;
 constexpr std::int64_t kAppendErrorLogMs = 10'000;
 /// Keeps timers within the range of the clock; syncing earlier than flush.ms is harmless.
 constexpr std::int64_t kFlushDelayMsMax = 86'400'000;
+
+namespace {
+
+/// Whether nothing on the disk suggests that the partition has ever had a record.
+Result<bool> was_never_written(const LogEnv& env, const PartitionPlace& place) {
+  TRY_ASSIGN(const PartitionView view, view_partition(env, place));
+  TRY_ASSIGN(const RemoteLogPtr remote, read_remote_log(env, place));
+  TRY_ASSIGN(const auto start, checkpoint_offset(env, kLogStartCheckpoint, place));
+  return view.log_end == Offset(0) && start.value_or(Offset(0)) == Offset(0) && !remote &&
+         partition_bytes(env, place, view) == 0;
+}
+
+}  // namespace
 
 Partition::Partition(const LogEnv& env, PartitionPlace place, const TopicConfig& config,
                      net::Workers& workers, Descriptors& descriptors)
@@ -102,10 +116,10 @@ Result<void> Partition::open_now_if_written() {
   const auto folder = env_.fs.stat(place.dir);
   if (folder || folder.error().code != Errc::kNotFound || !place.ours) {
     auto opened = open_now();
-    if (opened || opened.error().code != Errc::kNoSpace || replicas_) return opened;
-    // A full disk has left a folder without its first files, which must not stop readers.
-    const auto view = view_partition(env_, place);
-    if (!place.ours || !view || view->log_end > Offset(0) || view->remote) return opened;
+    // A full disk can leave a folder without its first files, which must not stop readers.
+    if (opened || opened.error().code != Errc::kNoSpace || replicas_ || !place.ours ||
+        !was_never_written(env_, place).value_or(false))
+      return opened;
   }
   const std::lock_guard guard(mutex_);
   begin_without_files();
