@@ -530,6 +530,8 @@ bool ProduceLoop::check(const Result<void>& done) {
     if (options_.dead_letter || options_.framing.on_bad == FramingOptions::OnBad::kSkip)
       error.context += "; going on after a broker's refusal needs --resume";
   }
+  if (options_.piped && taken_ > 0 && error.code == Errc::kTooLarge && producer_.refused())
+    error.context += "; with the topic's limit as --max-record-bytes, spool finds it before that";
   if (options_.piped && options_.producer.transactional && taken_ > 0 &&
       !program_->program_failed())
     error = with_batch_advice(error, " without --transaction");

@@ -178,7 +178,7 @@ ProduceLoop::Flow ProduceLoop::feed_program(const ParsedRecord& parsed, Producer
       !std::exchange(told_of_partitions_, true))
     say(
         fmt::format("warning: topic '{}' has fewer partitions than the input, so results cannot "
-                    "stay in partition {}; to keep them apart, create the topic with "
+                    "stay in partition {}; to preserve the partitions, create the topic with "
                     "--partitions N",
                     topic_->name(), parsed.partition->value()));
   const Flow flow = feed_program(record, parsed.partition, nullptr);

@@ -79,7 +79,7 @@ Error with_batch_advice(Error error, std::string_view condition) {
       fmt::format(
           "{}; {}, --batch N{} stores it in parts, but totals are then per batch{}",
           error.message(),
-          no_space ? "the output of --pipe waits on disk until the command ends; to need less"
+          no_space ? "to use less disk space for the output of --pipe"
                    : "if the output of --pipe is too large for one transaction",
           condition,
           no_space ? "" : "; on a cluster, -X transaction.timeout.ms=900000 gives it more time"),

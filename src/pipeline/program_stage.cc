@@ -212,8 +212,7 @@ Result<void> ProgramStage::finish() {
   if (!commits_.status() && target_.refused() && !refused())
     done.error().context +=
         rules_.options.pipe
-            ? "; it is a result of --pipe, which cannot be skipped once it is sent: change the "
-              "command or the topic's config, or give the topic's limit as --max-record-bytes"
+            ? "; it is a result of --pipe, which cannot be skipped once it is sent"
             : "; it is a result of a batch, and a run with --batch 1 finds its record";
   return done;
 }

@@ -136,8 +136,8 @@ Result<void> StageCommits::start(Targets targets) {
   auto stored = store_sealed();
   if (!stored && target_.refused())
     stored.error().context += fmt::format(
-        "; it is a result of an earlier run that waits in '{}', so the job goes on only when the "
-        "topic's config accepts it",
+        "; this result of an earlier run is buffered in '{}', and the job cannot continue until "
+        "the topic's config accepts it",
         held_.path());
   return note(stored);
 }

@@ -114,7 +114,7 @@ Result<void> TruncationWatch::sample(const Readers& readers,
       const Outcome outcome = compared.value_or(Outcome::kUnknown);
       if (outcome == Outcome::kUnknown && now.leader > Epoch(0) && tell_)
         tell_(fmt::format(
-            "warning: {} may have had a new leader meanwhile; if it was elected uncleanly, records "
+            "warning: the leader of {} may have changed; if one was elected uncleanly, records "
             "that were read up to offset {} may be lost",
             name_of(at), records->seen_.back().offset.value()));
       if (outcome == Outcome::kLost)

@@ -100,7 +100,7 @@ def test_a_refused_result_waits_after_the_part_that_is_stored(root):
     load = ["produce", "t", "-J", text, "--resume", f"{root}/state", "--pipe", "cat"]
     equal(run(proxy.address, *load)[0], 5)
     status, _, err = run(proxy.address, *load)
-    assert status == 5 and b"state.results', so the job goes on only when" in err, err
+    assert status == 5 and b"state.results', and the job cannot continue" in err, err
     spool(hub, "topics", "alter", "t", "-c", "message.timestamp.after.max.ms=100000000")
     equal(run(proxy.address, *load)[0], 0)
     assert numbers(hub, "t") == list(range(count))
@@ -199,7 +199,8 @@ def test_a_batch_whose_response_is_cut_off_is_not_sent_again(root):
     requests, ended = itertools.count(), threading.Event()
 
     def fault(request):
-        turn = next(requests) if request.key == faults.PRODUCE else None
+        # librdkafka may also begin with partition 2, whose lone record must not be the refused one.
+        turn = next(requests) if request.key == faults.PRODUCE and len(request.body) < 400_000 else None
         response = faults.refuse_produce(request, MESSAGE_TOO_LARGE) if turn == 0 else request.forward()
         if turn == 1:
             ended.wait(3 * SLOW)  # the delay of the response
