@@ -1,6 +1,9 @@
 #include "broker/handlers/elsewhere.h"
 
+#include <algorithm>
+
 #include "broker/group/group_service.h"
+#include "broker/metadata/whereabouts.h"
 #include "broker/security/access.h"
 #include "broker/txn/txn_service.h"
 
@@ -25,6 +28,20 @@ ErrorCode groups(const Context& context) {
 }
 ErrorCode transactions(const Context& context) {
   return context.broker.transactions().here();
+}
+
+/// Clients take an empty list for the truth, so a node gives one only while another live node is
+/// the coordinator, or before the state topic exists. A local command also reads the files.
+ErrorCode error_for_list(const Context& context, std::string_view state_topic, ErrorCode here) {
+  if (here == ErrorCode::kCoordinatorLoadInProgress) return here;
+  const TopicPtr topic = context.broker.topics().find(state_topic);
+  if (!topic || context.broker.is_local(*context.connection)) return ErrorCode::kNone;
+  const Whereabouts where(context);
+  const cluster::PartitionState state = where.partition(*topic, PartitionId(0));
+  const bool led_elsewhere = state.leader != cluster::kNobody &&
+                             state.leader != context.broker.options().node_id &&
+                             std::ranges::count(where.offline(state), state.leader) == 0;
+  return led_elsewhere ? ErrorCode::kNone : ErrorCode::kCoordinatorNotAvailable;
 }
 
 /// One for each partition.
@@ -89,7 +106,7 @@ bool answered_elsewhere(const Context& context, const kafka::ListGroupsRequest&)
   const ErrorCode error = groups(context);
   if (error == ErrorCode::kNone) return false;
   kafka::ListGroupsResponse out;
-  if (error == ErrorCode::kCoordinatorLoadInProgress) out.error_code = error;
+  out.error_code = error_for_list(context, kOffsetsTopic, error);
   context.reply(out);
   return true;
 }
@@ -171,7 +188,7 @@ bool answered_elsewhere(const Context& context, const kafka::ListTransactionsReq
   const ErrorCode error = transactions(context);
   if (error == ErrorCode::kNone) return false;
   kafka::ListTransactionsResponse out;
-  if (error == ErrorCode::kCoordinatorLoadInProgress) out.error_code = error;
+  out.error_code = error_for_list(context, kTransactionTopic, error);
   context.reply(out);
   return true;
 }

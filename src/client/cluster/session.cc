@@ -37,6 +37,7 @@ struct Coordinators {
   std::set<std::int32_t> nodes;
   /// Kafka has no coordinator before it has the topic, but other brokers may do without the topic.
   bool topic_missing = false;
+  bool are_leaders = false;  ///< of that topic; otherwise `nodes` has all brokers
 };
 
 /// Metadata may list a broker that has just left, but not as a leader.
@@ -45,6 +46,7 @@ Coordinators coordinators_in(const kafka::MetadataResponse& told) {
   for (const auto& broker : told.brokers)
     listed.nodes.insert(broker.node_id);
   Coordinators leaders;
+  leaders.are_leaders = true;
   for (const auto& topic : told.topics) {
     listed.topic_missing = topic.error_code == ErrorCode::kUnknownTopicOrPartition;
     for (const auto& p : topic.partitions)
@@ -52,6 +54,17 @@ Coordinators coordinators_in(const kafka::MetadataResponse& told) {
   }
   const bool led = !leaders.nodes.empty() && std::ranges::includes(listed.nodes, leaders.nodes);
   return led ? leaders : listed;
+}
+
+/// A broker that is no longer a coordinator lists nothing, without an error. So its answer counts
+/// only if it names the same leaders afterwards.
+Result<void> confirm_coordinators(client::Connection& broker, std::string_view state_topic,
+                                  const Coordinators& asked) {
+  if (!asked.are_leaders) return {};
+  const std::vector<std::string> names{std::string(state_topic)};
+  TRY_ASSIGN(const auto told, broker.call<kafka::MetadataResponse>(metadata_request(names)));
+  if (coordinators_in(told).nodes == asked.nodes) return {};
+  return fail(Errc::kUnreachable, fmt::format("the leaders of '{}' are changing", state_topic));
 }
 
 }  // namespace
@@ -341,6 +354,7 @@ Result<void> Session::ask_coordinators(
       const auto connection = broker(node);
       if (connection) {
         TRY(ask(**connection));
+        TRY(confirm_coordinators(**connection, state_topic, coordinators));
       } else if (coordinators.topic_missing && connection.error().code == Errc::kUnreachable) {
         unreached.push_back(connection.error());
       } else {
