@@ -127,6 +127,14 @@ void fit_defaults(const Settings& user, Properties& defaults) {
   }
 }
 
+/// Keeps a configuration reachable until the process ends, so that it is not reported as a leak.
+void abandon(rd_kafka_conf_t* conf) {
+  static std::mutex mutex;
+  static auto* const abandoned = new std::vector<rd_kafka_conf_t*>;
+  const std::lock_guard guard(mutex);
+  abandoned->push_back(conf);
+}
+
 /// A command opens several clients with the same properties, but should warn once.
 bool is_new_warning(const std::string& text) {
   static std::mutex mutex;
@@ -333,7 +341,9 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     watchdog_.start(handle_);
     return {};
   }
-  rd_.conf_destroy(conf);
+  // Before 2.13, rd_kafka_new() may have freed the interceptors that `conf` still points to, so it
+  // cannot be destroyed. The command is about to end.
+  abandon(conf);
   return fail(Errc::kUsage,
               fmt::format("librdkafka rejected the client properties: {}", why.data()));
 }
