@@ -13,6 +13,7 @@
 #include "cli/progress.h"
 #include "commands.h"
 #include "endpoint/endpoint.h"
+#include "endpoint/offset_reset.h"
 #include "pipeline/command.h"
 #include "pipeline/runner_sink.h"
 #include "reader/consume_args.h"
@@ -534,8 +535,10 @@ void apply_offset_reset(const Args& args, const Endpoint& endpoint, GroupOptions
       endpoint.cluster ? endpoint.cluster->find("auto.offset.reset") : nullptr;
   if (policy == nullptr || *policy == "earliest" || args.has("reset") || args.has("from-beginning"))
     return;
+  if (const auto ms = reset_duration_ms(*policy); ms && group.commits())
+    group.reset_time = TimestampMs(std::max<std::int64_t>(SystemClock().now().value() - *ms, 0));
   if (group.commits())
-    group.reset = *policy == "latest" ? ResetPolicy::kLatest : ResetPolicy::kError;
+    group.reset = *policy == "error" ? ResetPolicy::kError : ResetPolicy::kLatest;
   else if (!endpoint.common.quiet && !args.has("offset") && !args.has("tail"))
     say("ignoring property auto.offset.reset: without -g or --offsets-file, -o sets the start");
 }

@@ -12,6 +12,7 @@
 #include "backend/kafka/kafka_backend.h"
 #include "client/config/java_config.h"
 #include "client/config/secrets.h"
+#include "endpoint/offset_reset.h"
 #include "format/values.h"
 #include "io/posix_fs.h"
 #include "schema/protobuf.h"
@@ -121,7 +122,6 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
     };
   auto translated = remote::translate_java_config(settings);
   if (!translated) return fail(settings.locate(translated.error()));
-  translated->settings.origins = settings.origins;
   settings = std::move(translated->settings);
   if (out.common.verbose && !translated->skipped.empty())
     say("skipping Java-only properties: " + translated->skipped);
@@ -137,9 +137,11 @@ Result<Endpoint> endpoint_from(const Args& args, remote::Settings given,
       settings.set("auto.offset.reset", "latest");
     else if (policy == "none" || policy == "error")
       settings.set("auto.offset.reset", "error");
+    else if (reset_duration_ms(policy))
+      settings.set("auto.offset.reset", policy);
     else
-      return fail(Errc::kUsage, fmt::format("property auto.offset.reset must be earliest, latest "
-                                            "or none, not '{}'; to start at a time, use -o",
+      return fail(Errc::kUsage, fmt::format("property auto.offset.reset must be earliest, latest, "
+                                            "none or like by_duration:PT1H, not '{}'",
                                             *reset));
   }
   return out;

@@ -131,18 +131,22 @@ Result<std::int64_t> log_in(Connection& server, const Login& login,
     return fail(Errc::kUnsupported,
                 fmt::format("SASL mechanism {} is not supported", login.mechanism));
   TRY(agree(server, login));
+  const auto with_hint = [](Error error) {
+    if (error.code == Errc::kLoginRefused) error.context += kPasswordHint;
+    return error;
+  };
   if (mechanism->scram) {
     TRY_ASSIGN(const net::OpenSsl* const library, net::load_openssl());
     Scram scram(*library, *mechanism->scram, login.user, login.password,
                 Scram::new_nonce(*library));
-    TRY(prove(server, scram));
+    TRY(prove(server, scram).map_error(with_hint));
     return 0;
   }
   std::string plain(1, '\0');
   plain += login.user;
   plain += '\0';
   plain += login.password;
-  TRY(answer_to(server, plain));
+  TRY(answer_to(server, plain).map_error(with_hint));
   return 0;
 }
 

@@ -140,7 +140,9 @@ Result<std::shared_ptr<TlsClient>> TlsClient::load(const TlsClientOptions& optio
   const OpenSsl& o = *library;
   o.ERR_clear_error();
   ClientContext context(o.SSL_CTX_new(o.TLS_method()), o.SSL_CTX_free);
-  CHECK(context != nullptr);
+  // Once librdkafka has tried to load a provider, OpenSSL no longer falls back on its default one.
+  if (context == nullptr)
+    return fail(Errc::kUnsupported, "OpenSSL offers no TLS: " + tls_problem(o));
   SSL_CTX* const c = context.get();
   TRY(set_algorithms(o, c, options));
   o.SSL_CTX_set_verify(c, options.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);

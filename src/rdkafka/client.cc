@@ -20,9 +20,11 @@
 #include "client/cluster/advertised.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/servers.h"
+#include "client/config/delivery.h"
 #include "client/config/secrets.h"
 #include "kafka/errors.h"
 #include "net/bundled.h"
+#include "rdkafka/constraints.h"
 
 namespace spool::remote {
 
@@ -91,56 +93,12 @@ bool is_recent_property(std::string_view name) {
          name == "retry.backoff.max.ms" || name.starts_with("metadata.recovery.");
 }
 
-/// librdkafka requires an order between some consumer properties that the Java client does not.
-void fit_consumer(Settings& settings) {
-  const auto value_of = [&](std::string_view name, int otherwise) {
-    const std::string* const text = settings.find(name);
-    int n = 0;
-    return text != nullptr && number(*text, n) ? n : otherwise;
-  };
-  if (const int n = value_of("max.poll.interval.ms", INT32_MAX);
-      n < 45'000 && settings.find("session.timeout.ms") == nullptr)
-    settings.set("session.timeout.ms", std::to_string(n));
-  if (const int n = value_of("fetch.max.bytes", INT32_MAX);
-      n >= 1000 && n < value_of("message.max.bytes", 1'000'000))
-    settings.set("message.max.bytes", std::to_string(n));
-}
-
-/// Adjusts the defaults that librdkafka would reject next to one of the user's properties.
-void fit_defaults(const Settings& user, Properties& defaults) {
-  const auto given = [&](std::string_view name, std::int64_t otherwise) {
-    const std::string* const text = user.find(name);
-    std::int32_t value = 0;
-    return text != nullptr && number(*text, value) && value > 0 ? value : otherwise;
-  };
-  constexpr std::int64_t kResponseOverhead = 512;
-  for (auto& [name, text] : defaults) {
-    std::int64_t n = 0;
-    if (!number(text, n)) continue;
-    if (name == "fetch.max.bytes")
-      n = std::max(std::min(n, given("receive.message.max.bytes", INT32_MAX) - kResponseOverhead),
-                   given("message.max.bytes", 0));
-    if (name == "reconnect.backoff.max.ms") n = std::max(n, given("reconnect.backoff.ms", 0));
-    if (name == "linger.ms") n = std::min(n, given("message.timeout.ms", INT32_MAX) / 4);
-    if (name == "transaction.timeout.ms") n = std::max(n, given("message.timeout.ms", 0));
-    text = std::to_string(n);
-  }
-}
-
 /// Keeps a configuration reachable until the process ends, so that it is not reported as a leak.
 void abandon(rd_kafka_conf_t* conf) {
   static std::mutex mutex;
   static auto* const abandoned = new std::vector<rd_kafka_conf_t*>;
   const std::lock_guard guard(mutex);
   abandoned->push_back(conf);
-}
-
-/// A command opens several clients with the same properties, but should warn once.
-bool is_new_warning(const std::string& text) {
-  static std::mutex mutex;
-  static std::set<std::string> seen;
-  const std::lock_guard guard(mutex);
-  return seen.insert(text).second;
 }
 
 /// librdkafka ignores what follows a number, such as a unit. Returns the number in that case.
@@ -150,7 +108,7 @@ std::optional<std::int64_t> misread_number(const std::string& name, const std::s
   if (*end == '\0') return std::nullopt;
   Settings digits;
   digits.set(name, std::string(value.c_str(), static_cast<std::size_t>(end - value.c_str())));
-  return property_use(name, value).native ? std::nullopt : number_property(digits, name);
+  return expected_values(name, value) ? number_property(digits, name) : std::nullopt;
 }
 
 /// Suggests a property that librdkafka knows, if one is near. Each row of its table begins with
@@ -263,6 +221,9 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
       return {};
     }
     if (result == RD_KAFKA_CONF_UNKNOWN && is_recent_property(name)) {
+      if (const auto warning = invalid_value_warning(name, value);
+          warning && property_use(name, value).role != PropertyRole::kGroup)
+        warn(*warning);
       if (options_.log && options_.settings.find(name) != nullptr)
         warn(fmt::format("skipping {}: it needs a newer librdkafka", name));
       return {};
@@ -292,16 +253,18 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     };
     defaults.insert(defaults.end(), options_.presets.begin(), options_.presets.end());
     std::vector<Override> overrides = options_.overrides;
+    overrides.push_back(
+        {"auto.offset.reset", role == Role::kConsumer ? "error" : ""});  // the command applies it
     overrides.push_back({"partitioner", ""});  // spool assigns partitions itself
-    if (role == Role::kConsumer)
-      overrides.push_back(
-          {"allow.auto.create.topics", "false", "looking up a topic must not create it"});
+    if (role == Role::kConsumer) overrides.push_back(no_topic_creation());
     fit_defaults(options_.settings, defaults);
     Resolved result = resolve(defaults, options_.settings, overrides);
     for (const std::string& warning : result.warnings)
       warn(warning);
     resolved_ = std::move(result.settings);
     if (role == Role::kConsumer) fit_consumer(resolved_);
+    if (role == Role::kProducer) fit_producer(resolved_);
+    std::erase_if(resolved_.properties, [](const auto& p) { return is_codec_level(p.first); });
     const bool old_scram = rd_.version() < kScramVersion;
     const bool tunnelled =
         (old_scram && logs_in_by_scram(resolved_)) || needs_native_connections(resolved_);
@@ -344,6 +307,11 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
   // Before 2.13, rd_kafka_new() may have freed the interceptors that `conf` still points to, so it
   // cannot be destroyed. The command is about to end.
   abandon(conf);
+  TRY(check_security(options_.settings));  // librdkafka does not always name the property
+  for (const std::string_view name : {"ssl.engine.location", "ssl.providers"})
+    if (resolved_.find(name) != nullptr)
+      return fail(Errc::kUsage, fmt::format("librdkafka cannot start with the property {}: {}",
+                                            name, why.data()));
   return fail(Errc::kUsage,
               fmt::format("librdkafka rejected the client properties: {}", why.data()));
 }
@@ -399,8 +367,12 @@ void Client::on_error(rd_kafka_t* /*handle*/, int code, const char* reason, void
   if (error == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN) return self->note_down();
   // Of a tunnel it knows only that there is none; we were told why.
   const bool told = self->tunnel_ && error == RD_KAFKA_RESP_ERR__TRANSPORT;
-  if (!told && reason != nullptr && *reason != '\0')
-    self->note_problem(connection_problem(error, reason, self->reached_));
+  if (!told && reason != nullptr && *reason != '\0') {
+    Error problem = connection_problem(error, reason, self->reached_);
+    if (problem.code == Errc::kLoginRefused && self->resolved_.find("sasl.password") != nullptr)
+      problem.context = plain_reason(problem.context).append(client::kPasswordHint);
+    self->note_problem(problem);
+  }
   if (is_login_failure(error)) self->note_down();  // every broker would fail in the same way
 }
 

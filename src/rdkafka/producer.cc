@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "client/cluster/native_producer.h"
 #include "client/config/delivery.h"
+#include "client/config/property_roles.h"
 #include "kafka/api.h"
 #include "rdkafka/record_tag.h"
 
@@ -42,6 +43,9 @@ constexpr int kPurgeMs = 2000;
 constexpr std::int64_t kRequestOverhead = 1024;
 constexpr std::size_t kRecordOverhead = 36;
 constexpr std::size_t kHeaderOverhead = 10;
+/// What a codec may add to data that it cannot compress.
+constexpr std::int64_t kCodecOverhead = 64;
+constexpr std::int64_t kBytesPerCodecByte = 128;
 
 void* mutable_data(std::string_view text) {
   // Null means null: what is empty needs an address. librdkafka only reads it.
@@ -71,16 +75,24 @@ Client::Options configure_producer(const Producer::Options& o) {
   };
   if (!o.codec) out.presets.emplace_back("compression.level", "1");
   out.presets.insert(out.presets.end(), o.client.presets.begin(), o.client.presets.end());
-  out.overrides = {{"queuing.strategy", "fifo", "records are stored in input order"}};
+  out.overrides.clear();
   if (o.codec) out.overrides.push_back({"compression.type", std::string(codec_name(*o.codec))});
   if (o.level)
     out.overrides.push_back(
         {"compression.level", std::to_string(Producer::nearest_level(*o.level))});
   if (o.linger_ms) out.overrides.push_back({"linger.ms", std::to_string(*o.linger_ms)});
   if (o.batch_bytes) out.overrides.push_back({"batch.size", batch_size});
-  configure_delivery(o.transactional_id, o.acks, out);
-  out.overrides.push_back(
-      {"delivery.report.only.error", o.report ? "false" : "true", "--report controls reports"});
+  configure_delivery(o.transactional_id, o.acks, o.report, out);
+  // librdkafka would refuse a larger record. Its requests have one batch each, and it counts their
+  // headers towards batch.size.
+  if (const auto request = number_property(out.settings, "message.max.bytes")) {
+    const Settings chosen = resolve(out.presets, out.settings, out.overrides).settings;
+    const std::int64_t batch = *request - kCodecOverhead - *request / kBytesPerCodecByte;
+    if (number_property(chosen, "batch.size") > batch)
+      out.overrides.push_back({"batch.size", std::to_string(batch)});
+    if (static_cast<std::size_t>(*request) < message_max)
+      out.overrides.push_back({"message.max.bytes", std::to_string(message_max)});
+  }
   return out;
 }
 

@@ -11,6 +11,8 @@
 
 #include <fmt/format.h>
 
+#include "client/config/delivery.h"
+
 namespace spool::remote {
 
 namespace {
@@ -25,16 +27,8 @@ constexpr std::chrono::seconds kReaderDestroyMax{5};
 
 void configure_consumer(Client::Options& client, bool read_committed, std::size_t partitions) {
   const std::size_t n = std::max<std::size_t>(partitions, 1);
-  constexpr std::string_view kCommits =
-      "offsets are committed only for delivered records (see --commit)";
-  const std::vector<Override> required = {
-      isolation_level(read_committed),
-      {"enable.partition.eof", "true", "spool must detect the end of a partition"},
-      {"enable.auto.commit", "false", kCommits},
-      {"enable.auto.offset.store", "false", kCommits},
-      {"auto.offset.reset", "error"},  // the command applies the user's policy
-      {"check.crcs", "true", "corrupt records are never delivered"},
-  };
+  const std::vector<Override> required = consumer_guarantees();
+  client.overrides.push_back(isolation_level(read_committed));
   client.overrides.insert(client.overrides.end(), required.begin(), required.end());
   client.presets = {
       // Also how long librdkafka pauses when enough is read ahead, so that this must be seldom: a
@@ -107,7 +101,7 @@ const RecordView& MessageView::of(const rd_kafka_message_t& message, bool with_h
 
 Result<std::unique_ptr<Reader>> Reader::open(Options options) {
   configure_consumer(options.client, options.read_committed, options.partitions);
-  options.client.overrides.push_back({"group.id", "", kGroupByFlagOnly});
+  options.client.overrides.push_back(no_group());
   options.client.presets.emplace_back("fetch.wait.max.ms", std::to_string(options.wait_ms));
   TRY_ASSIGN(auto client, Client::open(Client::Role::kConsumer, std::move(options.client)));
   std::unique_ptr<Reader> out(new Reader(std::move(client)));

@@ -48,7 +48,6 @@ class MessageView {
 
 /// Sets the guarantees of every consumer, and defaults that bound the memory for `partitions`.
 void configure_consumer(Client::Options& client, bool read_committed, std::size_t partitions);
-inline constexpr std::string_view kGroupByFlagOnly = "only consume -g selects a consumer group";
 
 /// For one thread.
 class Reader {

@@ -37,8 +37,8 @@ def _write_frame(connection, frame):
 
 
 class Request:
-    def __init__(self, frame, broker):
-        self.frame, self.broker = frame, broker
+    def __init__(self, frame, broker, client=None):
+        self.frame, self.broker, self.client = frame, broker, client
         self.key, self.version, self.correlation, client_id = struct.unpack_from(">hh4sh", frame)
         self.body = frame[10 + max(client_id, 0):]
 
@@ -70,7 +70,7 @@ class FaultProxy:
         address = ("127.0.0.1", self.broker_port)
         with contextlib.suppress(OSError), client, socket.create_connection(address) as broker:
             while True:
-                request = Request(_read_frame(client), broker)
+                request = Request(_read_frame(client), broker, client)
                 _write_frame(client, self.fault(request))
 
 

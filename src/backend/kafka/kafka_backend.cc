@@ -35,9 +35,15 @@ ClientChoice KafkaBackend::choice(ClientRole role, const SendNeeds& needs) {
   if (out.client == ClientKind::kNative && missing_apis_.contains(role))
     out = {ClientKind::kLibrdkafka, missing_apis_.at(role)};
   if (!options_.log || !options_.tell) return out;
-  const std::string text = fmt::format(
+  std::string text = fmt::format(
       "{} with {}", role == ClientRole::kSend ? "sending" : "fetching",
       out.client == ClientKind::kNative ? "the native client" : "librdkafka: " + out.reason);
+  const std::string unneeded = remote::librdkafka_only_properties(
+      options_.settings,
+      role == ClientRole::kSend ? remote::PropertyRole::kProduce : remote::PropertyRole::kFetch,
+      remote::NativeSupport::kUnneeded);
+  if (out.client == ClientKind::kNative && !unneeded.empty())
+    text += ", which does not use " + unneeded;
   if (warned_.insert(text).second) options_.tell(text);
   return out;
 }

@@ -125,11 +125,7 @@ class KafkaProducer::Topic final : public TopicProducer {
   std::int64_t acknowledged() override { return found_records_ + out_.acknowledged(); }
 
  private:
-  /// The property message.max.bytes applies before compression.
-  Codec codec_for(const ProducerRecord& record) const override {
-    const auto given =
-        remote::number_property(owner_.backend_.options().settings, "message.max.bytes");
-    if (given && static_cast<std::int64_t>(record.bytes()) > *given) return Codec::kNone;
+  Codec codec_for(const ProducerRecord& /*record*/) const override {
     return info_.config.compression_type().value_or(owner_.sender_->codec());
   }
 
@@ -229,8 +225,7 @@ Result<TopicInfo> KafkaProducer::find_topic(const std::string& name) {
   TRY_ASSIGN(TopicInfo topic, sender_->find_topic(name, propagation_ms(name)));
   const auto configs = sender_->topic_configs(name);
   // Where the limit is unknown, the broker judges whatever the client can send.
-  const auto given = remote::number_property(backend_.options().settings, "message.max.bytes");
-  topic.config.keep("max.message.bytes", std::to_string(given.value_or(INT32_MAX)));
+  topic.config.keep("max.message.bytes", std::to_string(INT32_MAX));
   topic.config_known = configs.has_value();
   if (configs) {
     for (const auto& [key, value] : *configs)

@@ -12,6 +12,8 @@
 #include "client/cluster/native_producer.h"
 #include "client/cluster/retry.h"
 #include "client/cluster/send_window.h"
+#include "client/config/delivery.h"
+#include "client/config/property_roles.h"
 #include "rdkafka/admin.h"
 #include "rdkafka/transactions.h"
 
@@ -182,7 +184,7 @@ remote::Producer::Options LibrdkafkaSender::producer_options() {
   out.acks = options_.acks;
   out.transactional_id = transactional_id_;
   out.codec = options_.codec;
-  out.level = options_.level;
+  out.level = remote::codec_level(options_.level, client_.settings, codec());
   out.linger_ms = options_.linger_ms;
   out.batch_bytes = options_.batch_bytes;
   out.report = options_.resume || options_.on_stored;
@@ -277,15 +279,17 @@ Result<remote::Properties> LibrdkafkaSender::topic_configs(const std::string& na
 
 Result<Sender::Topic*> LibrdkafkaSender::add_topic(const TopicInfo& topic, std::int64_t wait_ms) {
   // LZ4 itself treats every level above 12 as 12, so only zstd is affected.
-  if (const int level = options_.level.value_or(1);
-      options_.codec == Codec::kZstd && remote::Producer::nearest_level(level) != level)
+  if (const int level = remote::codec_level(options_.level, client_.settings, codec()).value_or(1);
+      codec() == Codec::kZstd && remote::Producer::nearest_level(level) != level)
     tell(
         fmt::format("topic '{}': using zstd level {}, because librdkafka does not support level {}",
                     topic.name, remote::Producer::nearest_level(level), level));
   TRY(connect());
-  if (const std::size_t limit = std::max<std::size_t>(message_limit(topic), 1);
-      limit != INT32_MAX && producer_->fit_limit(limit))
-    TRY(reopen());
+  std::size_t limit = std::max<std::size_t>(message_limit(topic), 1);
+  if (const auto given = remote::number_property(client_.settings, "message.max.bytes");
+      given && limit == INT32_MAX)
+    limit = static_cast<std::size_t>(*given);
+  if (limit != INT32_MAX && producer_->fit_limit(limit)) TRY(reopen());
   // So that librdkafka knows the leaders.
   TRY(metadata_by_librdkafka(producer_->client(), topic.name, wait_ms));
   TRY_ASSIGN(remote::Producer::Topic* const handle,

@@ -8,6 +8,7 @@
 #include "backend/kafka/kafka_fetcher.h"
 #include "client/cluster/raw_batches.h"
 #include "client/cluster/retry.h"
+#include "client/config/delivery.h"
 
 namespace spool {
 namespace {
@@ -268,6 +269,13 @@ Result<std::optional<BatchView>> NativeFetcher::next_stored(Offset /*end*/) {
 
 std::unique_ptr<KafkaReads> make_native_reads(KafkaBackend& backend,
                                               const ConsumerOptions& options) {
+  std::vector<remote::Override> ignored = remote::consumer_guarantees();
+  ignored.push_back(remote::no_topic_creation());
+  if (!options.group) ignored.push_back(remote::no_group());
+  const remote::ClientOptions& client = backend.options();
+  const remote::Resolved resolved = remote::resolve({}, client.settings, ignored);
+  for (const std::string& warning : resolved.warnings)
+    if (client.tell && remote::is_new_warning(warning)) client.tell(warning);
   return std::make_unique<NativeReads>(backend, options);
 }
 

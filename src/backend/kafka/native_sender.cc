@@ -140,7 +140,8 @@ class NativeSender::NativeTopic final : public Topic {
 
 remote::NativeProducer::Options NativeSender::producer_options() {
   remote::ClientOptions delivery = client_;
-  remote::configure_delivery(transactional_id_, options_.acks, delivery);
+  remote::configure_delivery(transactional_id_, options_.acks, options_.resume || reports_,
+                             delivery);
   const auto [settings, warnings] =
       remote::resolve(delivery.presets, delivery.settings, delivery.overrides);
   for (const std::string& warning : warnings)
@@ -150,7 +151,7 @@ remote::NativeProducer::Options NativeSender::producer_options() {
   if (const auto ms = number("transaction.timeout.ms"))
     transaction_ms_ = static_cast<std::int32_t>(*ms);
   // As in librdkafka, -1 is the codec's default. Only -z has that default without being told.
-  level_ = options_.level;
+  level_ = remote::codec_level(options_.level, settings, codec());
   if (const auto level = number("compression.level"); !level_ && level != -1)
     level_ = level ? std::optional(static_cast<int>(*level))
                    : (options_.codec ? std::nullopt : std::optional(1));
@@ -166,7 +167,8 @@ remote::NativeProducer::Options NativeSender::producer_options() {
       .idempotent = !remote::is_false(*settings.find("enable.idempotence")),
       .leader_acks = number("acks") == 1,
       .retries = number("retries"),
-      .retry_backoff_ms = number("retry.backoff.ms").value_or(0)};
+      .retry_backoff_ms = std::min(number("retry.backoff.ms").value_or(0),
+                                   number("retry.backoff.max.ms").value_or(INT64_MAX))};
   out.follows = options_.outlasts_outages;
   out.renews_id = out.follows && !options_.resume;
   // Without idempotence it is enough to have one batch of each partition in flight.

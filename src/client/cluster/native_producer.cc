@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "client/cluster/request_size.h"
 #include "client/cluster/retry.h"
 #include "client/config/property_roles.h"
 #include "kafka/messages/produce.h"
@@ -22,8 +23,6 @@ namespace {
 
 using kafka::ErrorCode;
 
-/// Compressed. Event Hubs takes no larger request.
-constexpr std::size_t kRequestBytesMax = 1'000'000;
 constexpr std::size_t kNativeBatchBytesMax = 1'000'000;
 // Builders are kept for reuse: more of them if the batches are small.
 constexpr std::size_t kSpareBuildersMin = 8;
@@ -170,7 +169,9 @@ void NativeProducer::begin(const kafka::TxnProducer& producer) {
 NativeProducer::Topic& NativeProducer::add_topic(const std::string& name,
                                                  std::size_t message_bytes_max) {
   Topic& topic = *topics_.emplace_back(std::make_unique<Topic>());
-  const std::size_t limit = std::min(message_bytes_max, kNativeBatchBytesMax);
+  const std::size_t room =
+      RequestSize(options_.client.settings, options_.transactional_id).largest_batch(name);
+  const std::size_t limit = std::min({message_bytes_max, kNativeBatchBytesMax, room});
   topic.name = name;
   topic.piece_bytes_max = limit / kPieceShare;
   topic.batch_bytes =
@@ -505,7 +506,7 @@ Result<void> NativeProducer::prepare() {
 /// Sends the oldest ready batch of each partition of one leader. False if none may be sent now.
 Result<bool> NativeProducer::send_request() {
   Request request;
-  std::size_t bytes = 0;
+  RequestSize size(options_.client.settings, options_.transactional_id);
   std::set<const Partition*> seen;
   std::vector<Batch*> chosen;
   for (Batch& batch : ready_) {
@@ -523,12 +524,21 @@ Result<bool> NativeProducer::send_request() {
         leader->version_of(kafka::ApiKey::kProduce) < kFirstVersionWithZstd)
       (void)fall_back_from(codec_);
     TRY(seal(batch));
-    if (!chosen.empty() && bytes + batch.sealed.size() > kRequestBytesMax) break;
+    if (!size.add(p.at.topic, batch.sealed.size()) && !chosen.empty()) break;
     request.leader = leader;
-    bytes += batch.sealed.size();
     chosen.push_back(&batch);
   }
   if (chosen.empty()) return false;
+  // An idle connection is readable only once the broker has closed it. With nothing in flight,
+  // reconnecting costs no batch a retry.
+  if (request.leader->under_way() == 0 && request.leader->readable()) {
+    const std::string server = net::format_address(request.leader->address());
+    while (!in_flight_.empty())
+      TRY(receive());
+    return fail({Errc::kUnreachable, 0,
+                 fmt::format("the server at {} closed the connection", server),
+                 Cause::kDisconnected});
+  }
   kafka::ProduceRequest message;
   message.acks = options_.leader_acks ? kLeaderOnly : kAllReplicas;
   message.timeout_ms = static_cast<std::int32_t>(

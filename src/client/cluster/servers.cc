@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "client/cluster/bootstrap.h"
 #include "client/config/oauth_config.h"
@@ -104,7 +105,46 @@ Result<Security> read_security(const Settings& settings) {
   return out;
 }
 
+/// Loads only the TLS properties that begin with one of `prefixes`, and names them in an error.
+Result<void> check_tls_part(const Settings& settings,
+                            std::initializer_list<std::string_view> prefixes) {
+  Security part;
+  std::vector<std::string> names;
+  for (const auto& property : settings.properties)
+    if (std::ranges::any_of(prefixes,
+                            [&](auto prefix) { return property.first.starts_with(prefix); }) &&
+        take_property(property.first, property.second, part).value_or(false))
+      names.push_back(property.first);
+  if (names.empty()) return {};
+  const auto loaded = net::TlsClient::load(part.files);
+  if (loaded || loaded.error().code != Errc::kUsage) return {};
+  const auto error = bad_property(
+      names.front(),
+      fmt::format("property {}: {}", fmt::join(names, " or "), loaded.error().message()));
+  return names.size() == 1 ? fail(settings.locate(error.value())) : error;
+}
+
 }  // namespace
+
+Result<void> check_security(const Settings& settings) {
+  Security security;
+  for (const std::string name : {"security.protocol", "sasl.mechanism"})
+    if (const std::string* const value = settings.find(name))
+      TRY(take_property(name, *value, security));
+  if (const std::string& name = security.login.mechanism;
+      security.sasl && name != "GSSAPI" && name != "OAUTHBEARER" && !client::knows_mechanism(name))
+    return fail(
+        settings.locate(bad_property("sasl.mechanism",
+                                     "property sasl.mechanism must be PLAIN, SCRAM-SHA-256, "
+                                     "SCRAM-SHA-512, OAUTHBEARER, AWS_MSK_IAM or GSSAPI")
+                            .value()));
+  if (!security.tls) return {};
+  TRY(check_tls_part(settings, {"ssl.ca."}));
+  TRY(check_tls_part(settings, {"ssl.crl."}));
+  // An engine may hold the key.
+  if (settings.find("ssl.engine.location") != nullptr) return {};
+  return check_tls_part(settings, {"ssl.certificate.", "ssl.key."});
+}
 
 bool is_of_security(std::string_view name) {
   return name == "security.protocol" || name.starts_with("ssl.") || name.starts_with("sasl.") ||
@@ -146,7 +186,9 @@ Result<client::Connection::Options> own_connections(const ClientOptions& options
     for (std::string name; std::getline(providers >> std::ws, name, ',');)
       if (ssl->OSSL_PROVIDER_try_load(nullptr, name.c_str(), 1) == nullptr)
         return fail(Errc::kUsage, fmt::format("property ssl.providers: cannot load '{}'", name));
-    TRY_ASSIGN(out.tls, net::TlsClient::load(security->files));
+    auto tls = net::TlsClient::load(security->files);
+    if (!tls) TRY(check_security(settings));
+    TRY_ASSIGN(out.tls, std::move(tls));
   }
   if (security->sasl) out.login = security->login;
   TRY_ASSIGN(out.routes, read_routes(options.settings));
@@ -194,12 +236,13 @@ bool needs_native_connections(const Settings& settings) {
          tls.certificate_pem.find("-BEGIN") != tls.certificate_pem.rfind("-BEGIN");
 }
 
-std::string librdkafka_only_properties(const Settings& settings, PropertyRole role) {
+std::string librdkafka_only_properties(const Settings& settings, PropertyRole role,
+                                       NativeSupport support) {
   std::string out;
   for (const auto& [name, value] : settings.properties) {
     Security ignored;
     const PropertyUse use = property_use(name, value);
-    if (use.native || (use.role != role && use.role != PropertyRole::kConnect) ||
+    if (use.native != support || (use.role != role && use.role != PropertyRole::kConnect) ||
         take_property(name, value, ignored).value_or(false))
       continue;
     out += (out.empty() ? "" : ", ") + name;

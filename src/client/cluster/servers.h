@@ -18,8 +18,9 @@ namespace spool::remote {
                                                                   std::string_view what);
 
 /// The names of the properties for `role`, or for every connection, that only librdkafka honours,
-/// separated by commas.
-[[nodiscard]] std::string librdkafka_only_properties(const Settings& settings, PropertyRole role);
+/// separated by commas: those that select it, or else those that do not.
+[[nodiscard]] std::string librdkafka_only_properties(
+    const Settings& settings, PropertyRole role, NativeSupport support = NativeSupport::kMissing);
 /// Whether librdkafka needs the native client to connect: for a token, a route, an inline
 /// certificate chain, IANA cipher names or a minimum TLS version.
 [[nodiscard]] bool needs_native_connections(const Settings& settings);
@@ -28,6 +29,8 @@ namespace spool::remote {
 /// Of the property connect.to. Errc::kUsage.
 [[nodiscard]] Result<std::vector<client::Route>> read_routes(const Settings& settings);
 
+/// Errc::kUsage names a TLS property or a SASL mechanism that neither client can use.
+[[nodiscard]] Result<void> check_security(const Settings& settings);
 /// The first security property that the native client cannot honour.
 [[nodiscard]] std::optional<std::string> unsupported_security(const Settings& settings);
 /// Whether the properties ask for a login by SCRAM, and for nothing that our connections do not

@@ -1,13 +1,21 @@
 #include "client/config/delivery.h"
 
+#include <mutex>
+#include <set>
+
+#include <fmt/format.h>
+
 #include "client/config/java_config.h"
 #include "client/config/property_roles.h"
 
 namespace spool::remote {
 
 void configure_delivery(const std::string& transactional_id, const std::optional<std::string>& acks,
-                        ClientOptions& client) {
+                        bool reports, ClientOptions& client) {
   auto& forced = client.overrides;
+  forced.push_back({"queuing.strategy", "fifo", "records are stored in input order"});
+  forced.push_back(
+      {"delivery.report.only.error", reports ? "false" : "true", "--report controls reports"});
   const std::string in_flight = "max.in.flight.requests.per.connection";
   const bool no_retries = number_property(client.settings, "retries") == 0;
   const auto limit_in_flight = [&] {
@@ -41,6 +49,40 @@ void configure_delivery(const std::string& transactional_id, const std::optional
   } else if (chosen_acks != "0") {
     forced.push_back({in_flight, "1", "without idempotence a retry would reorder records"});
   }
+}
+
+std::optional<int> codec_level(std::optional<int> flag, const Settings& settings, Codec codec) {
+  constexpr int kZlibDefault = 6;
+  const auto level =
+      number_property(settings, fmt::format("compression.{}.level", codec_name(codec)));
+  if (flag || !level) return flag;
+  return codec == Codec::kGzip && *level == -1 ? kZlibDefault : static_cast<int>(*level);
+}
+
+std::vector<Override> consumer_guarantees() {
+  constexpr std::string_view kCommits =
+      "offsets are committed only for delivered records (see --commit)";
+  return {
+      {"enable.partition.eof", "true", "spool must detect the end of a partition"},
+      {"enable.auto.commit", "false", kCommits},
+      {"enable.auto.offset.store", "false", kCommits},
+      {"check.crcs", "true", "corrupt records are never delivered"},
+  };
+}
+
+Override no_group() {
+  return {"group.id", "", "only consume -g selects a consumer group"};
+}
+
+Override no_topic_creation() {
+  return {"allow.auto.create.topics", "false", "looking up a topic must not create it"};
+}
+
+bool is_new_warning(const std::string& text) {
+  static std::mutex mutex;
+  static std::set<std::string> seen;
+  const std::lock_guard guard(mutex);
+  return seen.insert(text).second;
 }
 
 }  // namespace spool::remote

@@ -9,6 +9,7 @@
 #include "base/properties.h"
 #include "base/text_file.h"
 #include "client/config/oauth_config.h"
+#include "client/config/property_roles.h"
 #include "io/posix_fs.h"
 
 namespace spool::remote {
@@ -30,7 +31,16 @@ constexpr std::string_view kJavaOnly =
     " socket.connection.setup.timeout.max.ms ssl.enabled.protocols ssl.engine.factory.class"
     " ssl.keymanager.algorithm ssl.keystore.type ssl.protocol ssl.provider ssl.truststore.password"
     " ssl.secure.random.implementation ssl.trustmanager.algorithm ssl.truststore.type"
-    " use.latest.version value. ";
+    " use.latest.version value. share. transaction.two.phase.commit.enable"
+    " internal.throw.on.fetch.stable.offset.unsupported ";
+
+/// Java has defaults for these, which librdkafka may not know.
+constexpr auto kJavaOauthPrefixes = std::to_array<std::string_view>(
+    {"sasl.oauthbearer.assertion.", "sasl.oauthbearer.clock.", "sasl.oauthbearer.expected.",
+     "sasl.oauthbearer.header.", "sasl.oauthbearer.jwks.", "sasl.oauthbearer.scope.",
+     "sasl.oauthbearer.sub."});
+/// A limit that is lowered to this much, in bytes or milliseconds, is still as good as none.
+constexpr std::int64_t kNearlyUnlimited = 1'000'000;
 
 using NamePair = std::pair<std::string_view, std::string_view>;
 constexpr auto kJavaNames = std::to_array<NamePair>({
@@ -80,6 +90,8 @@ class Translator {
       if (const auto done = translate(name, value); !done)
         return bad_property(name,
                             fmt::format("property {}{}: {}", prefix, name, done.error().message()));
+    warn_of_unused_mistakes();
+    out_.settings.origins = std::move(origins_);
     return std::move(out_);
   }
 
@@ -99,6 +111,69 @@ class Translator {
         std::erase_if(out_.settings.properties, [&](const auto& p) { return matches(p.first); });
     }
     out_.settings.set(name, std::move(value));
+  }
+
+  /// Makes an error about `target` name the property that the user wrote, and its place.
+  void note_origin(const std::string& name, const std::string& target) {
+    if (name == target) return;
+    std::erase_if(origins_, [&](const auto& origin) { return origin.first == target; });
+    origins_.emplace_back(target, given_.locate(bad_property(name, name + ": ").value()).context);
+  }
+
+  /// Replaces a number that only Java allows with the nearest one that both clients take.
+  std::string fit_number(const std::string& name, const std::string& target,
+                         const std::string& value) {
+    std::int64_t given = 0;
+    const auto nearest = number(value, given) ? nearest_to_java_value(target, given) : std::nullopt;
+    if (!nearest) return value;
+    if (*nearest > 1 && *nearest < kNearlyUnlimited)
+      out_.warnings.push_back(
+          fmt::format("warning: property {}={} counts as {}, the nearest supported value", name,
+                      value, *nearest));
+    return std::to_string(*nearest);
+  }
+
+  /// An invalid level is an error only for the chosen codec. A later compression.level wins.
+  void set_level(const std::string& name, const std::string& value) {
+    if (name == "compression.level") {
+      std::erase_if(out_.settings.properties,
+                    [](const auto& p) { return is_codec_level(p.first); });
+      set(name, value);
+    } else if (!expected_values(name, value)) {
+      set(name, value);
+    } else if (name == fmt::format("compression.{}.level", get("compression.type"))) {
+      note_origin(name, "compression.level");
+      set("compression.level", value);
+    } else {
+      out_.warnings.push_back(*invalid_value_warning(name, value));
+    }
+  }
+
+  /// These do not stop a command that has no use for them.
+  void warn_of_unused_mistakes() {
+    const Settings& settings = out_.settings;
+    const bool certificate = settings.find("ssl.certificate.location") != nullptr ||
+                             settings.find("ssl.certificate.pem") != nullptr;
+    for (const auto& [name, value] : settings.properties) {
+      if (const auto warning = invalid_value_warning(name, value);
+          warning && property_use(name, value).role == PropertyRole::kGroup)
+        out_.warnings.push_back(*warning);
+      if (tls_ && !certificate && !value.empty() &&
+          (name == "ssl.key.location" || name == "ssl.key.pem"))
+        out_.warnings.push_back(
+            fmt::format("warning: property {} has no effect without a client certificate", name));
+    }
+    if (const std::string versions = get("ssl.enabled.protocols");
+        tls_ && !versions.empty() && !includes_text(versions, "TLSv1.2") &&
+        !includes_text(versions, "TLSv1.3"))
+      out_.warnings.emplace_back(
+          "ignoring property ssl.enabled.protocols: it names neither TLSv1.2 nor TLSv1.3");
+  }
+
+  bool is_unused_oauth_property(std::string_view name) const {
+    return !(sasl_ && get("sasl.mechanism") == "OAUTHBEARER") &&
+           std::ranges::any_of(kJavaOauthPrefixes,
+                               [&](auto prefix) { return name.starts_with(prefix); });
   }
 
   Result<void> check_login() {
@@ -123,9 +198,11 @@ class Translator {
   }
 
   Result<void> load_store(const std::string& path, bool trust) {
-    TRY_ASSIGN(
-        const net::Keystore store,
-        load_keystore(path, get(trust ? "ssl.truststore.password" : "ssl.keystore.password")));
+    const std::string_view password = trust ? "ssl.truststore.password" : "ssl.keystore.password";
+    auto loaded = load_keystore(path, get(password));
+    if (!loaded && loaded.error().code == Errc::kUsage)
+      loaded.error().context += fmt::format("; check the file and {}", password);
+    TRY_ASSIGN(const net::Keystore store, std::move(loaded));
     if (!trust && store.has_jks_key)
       return unusable_store(
           path,
@@ -153,6 +230,7 @@ class Translator {
     if (name == "sasl.jaas.config" || name == "ssl.keystore.password" ||
         name == "ssl.truststore.password" || (value.empty() && (store || target != name)))
       return {};
+    note_origin(name, target);
     if (store) return tls_ ? load_store(value, target != name) : Result<void>();
     if (target.ends_with(".pem") && tls_ && !value.empty()) {
       const std::string_view label = target.ends_with(".key.pem") ? "PRIVATE KEY" : "CERTIFICATE";
@@ -163,25 +241,17 @@ class Translator {
       set(name, value.empty() ? "none" : value);
     } else if (name == "ssl.enabled.protocols" && tls_ && value == "TLSv1.3") {
       set(name, value);
-    } else if (name == "connections.max.idle.ms" && value == "-1") {
-      set(name, "0");  // librdkafka's way to say "never"
-    } else if (name == "batch.size" && value == "0") {
-      set(name, "1");
-    } else if (int n = 0; target.ends_with("message.max.bytes") &&
-                          target != "receive.message.max.bytes" && number(value, n) &&
-                          n > 1'000'000'000) {
-      set(target, "1000000000");  // librdkafka's maximum
     } else if (name == "partitioner.ignore.keys" && lower(value) == "true") {
       if (get("partitioner.class").empty()) set("partitioner", "sticky");
-    } else if (name == fmt::format("compression.{}.level", get("compression.type"))) {
-      set("compression.level", value);
+    } else if (name == "compression.level" || is_codec_level(name)) {
+      set_level(name, value);
     } else if (name == "partition.assignment.strategy" && includes_text(value, ".")) {
       set_assignor(name, value);
-    } else if ((target == name && is_java_property(name)) ||
+    } else if ((target == name && is_java_property(name)) || is_unused_oauth_property(name) ||
                (name == "client.dns.lookup" && value == "use_all_dns_ips")) {
       out_.skipped += (out_.skipped.empty() ? "" : ", ") + name;
     } else {
-      set(target, value);
+      set(target, fit_number(name, target, value));
     }
     return {};
   }
@@ -189,6 +259,7 @@ class Translator {
   const Settings& given_;
   const bool tls_ = lower(get("security.protocol")).ends_with("ssl");
   const bool sasl_ = lower(get("security.protocol")).starts_with("sasl");
+  Properties origins_ = given_.origins;
   Translation out_;
 };
 

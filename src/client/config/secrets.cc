@@ -215,12 +215,10 @@ Result<void> expand_placeholders(Settings& settings,
       return (whole ? "eval " : "") + shell_reference(before, variable);
     };
     auto value = needed(name) ? expand_value(settings, aliases, text, substitute) : text;
-    if (!value) {
-      const auto origin = std::ranges::find(settings.origins, name, &Properties::value_type::first);
-      return fail(Errc::kUsage, fmt::format("{}property {}: {}",
-                                            origin == settings.origins.end() ? "" : origin->second,
-                                            name, value.error().message()));
-    }
+    if (!value)
+      return fail(settings.locate(
+          bad_property(name, fmt::format("property {}: {}", name, value.error().message()))
+              .value()));
     out.set(name, std::move(*value));
   }
   out.origins = std::move(settings.origins);

@@ -172,12 +172,13 @@ Result<void> resolve_servers(Settings& settings) {
 
 void Settings::set(std::string name, std::string value) {
   if (name.starts_with("topic.compression.") && value == "inherit") return;  // the default
-  name = canonical_name(name);
+  const std::string spelling = std::exchange(name, canonical_name(name));
   std::erase_if(origins, [&](const auto& origin) { return origin.first == name; });
   if (name == "bootstrap.servers") {
     servers = std::move(value);
     return;
   }
+  if (spelling != name) origins.emplace_back(name, spelling + ": ");
   if (name == "sasl.jaas.config") {
     const auto options = parse_jaas(value).options;
     for (const std::string option : {"username", "password"})
@@ -191,8 +192,9 @@ void Settings::set(std::string name, std::string value) {
 }
 
 Error Settings::locate(Error error) const {
-  const auto origin = std::ranges::find(origins, error.subject, &Properties::value_type::first);
-  if (origin != origins.end()) error.context.insert(0, origin->second);
+  // An alias is listed before the file and line that it was read from.
+  for (const auto& [name, origin] : origins)
+    if (name == error.subject) error.context.insert(0, origin);
   return error;
 }
 

@@ -238,7 +238,7 @@ expect_err_has no.such.property
 run on consume t -X lingr.ms=1
 expect_status 2
 expect_err_has "did you mean 'linger.ms'?"
-for value in soon 99999999; do
+for value in soon -5; do
 	run on produce t -X linger.ms=$value </dev/null
 	expect_status 2
 	expect_err_has 'property linger.ms'

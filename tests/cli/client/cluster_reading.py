@@ -19,7 +19,7 @@ from serve import SLOW, SPOOL, Client, Server, batch, equal, main, wait_idle
 from transactions import Producer
 
 FETCH, API_VERSIONS = 1, 18
-BY_LIBRDKAFKA = ["-X", "socket.max.fails=1"]  # its default, but the native client has no such property
+BY_LIBRDKAFKA = ["-X", "broker.address.family=v4"]  # the native client has no such property
 
 
 def start(brokers, *argv, **more):

@@ -151,7 +151,7 @@ expect_eq "$(wc -l <big)" $(($(cat first rest | wc -l) + missed)) 'read and miss
 [ "$missed" -gt 0 ] || fail 'nothing was missed'
 
 # A topic whose id could not be asked is the one that was noted, before and after.
-for option in '-X socket.max.fails=1' '' '-X socket.max.fails=1' ''; do
+for option in '-X broker.address.family=v4' '' '-X socket.max.fails=1' ''; do
 	# shellcheck disable=SC2086 # an option and its value
 	run spool replay -b "$b" rest --to-dir here --resume noted --speed max $option
 	expect_ok

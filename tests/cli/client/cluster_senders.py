@@ -59,7 +59,7 @@ def test_an_invalid_value_is_reported_whatever_its_role(root):
     address = f"127.0.0.1:{Server(root).port}"
     spool(root, "produce", "t", input=lines(1))
     for command, wrong in itertools.product(["produce", "consume"], [
-            "linger.ms=soon", "fetch.min.bytes=0", "compression.type=rar", "enable.idempotence=maybe", "lingre.ms=1"]):
+            "linger.ms=soon", "fetch.min.bytes=-1", "compression.type=rar", "enable.idempotence=maybe", "lingre.ms=1"]):
         status, _, err = run(address, command, "t", "-X", wrong, stdin=b"x\n")
         assert status == 2 and wrong.split("=")[0].encode() in err, (command, wrong, err)
     status, _, err = run(address, "produce", "t", "-Xbatch.size=1MB", "-Xclient.id=1st", "-Xlinger.ms=0.5", stdin=b"x")

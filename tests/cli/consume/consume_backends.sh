@@ -58,10 +58,10 @@ expect_file shown 'none\nzstd\n'
 
 # A property that the connection does not use leaves the check for recreated topics on.
 seq 3 | spool -d "$D" produce r
-spool consume -b "$b" r --offsets-file at -X socket.max.fails=1 >shown
+spool consume -b "$b" r --offsets-file at -X broker.address.family=v4 >shown
 spool -d "$D" topics delete -q r -y
 seq 5 | spool -d "$D" produce r
-run spool consume -b "$b" r --offsets-file at -X socket.max.fails=1
+run spool consume -b "$b" r --offsets-file at -X broker.address.family=v4
 expect_ok
 expect_out '1\n2\n3\n4\n5\n'
 

@@ -1,0 +1,15 @@
+#pragma once
+/// librdkafka requires an order between some properties that the Java client does not.
+
+#include "client/config/settings.h"
+
+namespace spool::remote {
+
+/// Adjusts the defaults that librdkafka would reject next to one of the user's properties.
+void fit_defaults(const Settings& user, Properties& defaults);
+
+// These adjust the resolved properties.
+void fit_consumer(Settings& settings);
+void fit_producer(Settings& settings);
+
+}  // namespace spool::remote
