@@ -28,6 +28,9 @@ struct CharacterSet {
 
 /// Writes an expression in RE2's syntax. RE2 has its own idea of letters and of case, so each set
 /// of characters is spelled out as the locale defines it.
+///
+/// RE2 before March 2024 has two faults in simplifying alternatives. An empty group prevents each,
+/// costs nothing in a search, and leaves RE2 the common prefixes and anchors that make it fast.
 class Re2Translator {
  public:
   Re2Translator(std::string_view expression, bool ignore_case, locale_t utf8)
@@ -93,6 +96,7 @@ class Re2Translator {
   std::vector<std::size_t> groups_;  ///< where the open ones begin in `out_`
   std::optional<std::size_t> atom_;  ///< where that begins which a repetition would repeat
   bool after_word_ = false;          ///< the last item was a literal letter, digit or underscore
+  bool after_bar_ = false;           ///< any earlier item was a `|`
 };
 
 bool Re2Translator::take_item() {
@@ -110,7 +114,11 @@ bool Re2Translator::take_item() {
     groups_.pop_back();
     return true;
   }
-  if (take("|")) return add_anchor("|");
+  if (take("|")) {
+    after_bar_ = true;
+    // RE2 would merge alternatives of one character into a class, and `y|[Yy]` would lose the Y.
+    return add_anchor("(?:)|");
+  }
   if (take("^")) return add_anchor(R"(\A)");
   if (take("$")) return add_anchor(R"(\z)");
   if (take(".")) {
@@ -214,6 +222,8 @@ bool Re2Translator::add_set(const CharacterSet& set) {
     }
   }
   if (ranges.empty()) return false;
+  // RE2 would search for the common prefix of alternatives in UTF-8, even in Latin-1 mode.
+  if (!is_utf8_ && after_bar_ && ranges.front().first >= 0x80) out_ += "(?:)";
   atom_ = out_.size();
   out_ += set.negated ? "[^" : "[";
   for (const auto& [low, high] : ranges)

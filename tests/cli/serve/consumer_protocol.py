@@ -135,6 +135,11 @@ def regex(address, local):
     assert balanced([a], 2) == [{("log-1", 0), ("log-22", 0)}]
     bad.wait_for_error("regular expression")
     a.close(), bad.close()
+    for topic in "alt-Y", "alt-n":
+        spool("topics", "create", topic, *local)
+    either = Member(address, "alternatives", [r"^alt-(y|[Yy]|[]|[:digit:]]|\||n|[Nn])"])
+    assert balanced([either], 2) == [{("alt-Y", 0), ("alt-n", 0)}]
+    either.close()
 
 
 def migration(address, local):
