@@ -171,6 +171,11 @@ bool same_by_bytes(std::string_view text) {
   return true;
 }
 
+/// Whether a text is UTF-8 with a dotless i or a long s, whose upper cases are ASCII's I and S.
+bool has_case_of_ascii(std::string_view text) {
+  return (text.find("\u0131") != text.npos || text.find("\u017f") != text.npos) && is_utf8(text);
+}
+
 /// To the C library a text ends at a NUL byte, or nothing but a negated bracket matches one. So a
 /// control character stands for it, one that the pattern does not name.
 char stand_in_for_nul(std::string_view pattern) {
@@ -238,6 +243,9 @@ Result<Regex> Regex::compile_both(const std::string& text, std::string_view opti
     TRY_ASSIGN(out.chars_, compile_now(text, option, shown, ignore_case));
     if (locale.utf8)
       out.linear_chars_ = std::make_shared<LinearRegex>(text, ignore_case, locale.characters);
+  } else if (locale.utf8 && bytewise && ignore_case && text.find_first_of("iIsS[") != text.npos) {
+    // Only for the texts that need it; see has_case_of_ascii().
+    out.linear_chars_ = std::make_shared<LinearRegex>(text, ignore_case, locale.characters);
   }
   auto bytes = compile_now(text, option, shown, ignore_case);
   if (bytes) {
@@ -272,6 +280,8 @@ bool Regex::matches(std::string_view text) const {
   if (find_literal(text, required_) == std::string_view::npos) return false;
   if (literal_) return true;
   if (text.find('\0') != std::string_view::npos) return matches(without_nul(text, nul_));
+  if (!chars_ && linear_chars_ && has_case_of_ascii(text))
+    if (const auto found = linear_chars_->finds(text)) return *found;
   const bool by_bytes =
       !chars_ || (bytes_ && ((ascii_ && is_ascii(text)) || (user_locale().utf8 && !is_utf8(text))));
   if (const auto& linear = by_bytes ? linear_bytes_ : linear_chars_;
