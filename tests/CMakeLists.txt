@@ -22,7 +22,8 @@ function(spool_test name)
   add_test(NAME ${name} COMMAND ${runner} timeout --verbose --kill-after=5 ${arg_TIMEOUT} ${arg_COMMAND})
   # XDG_STATE_HOME keeps the undo points of commands with -b out of the user's home.
   set(environment SPOOL=$<TARGET_FILE:spool> SPOOL_GOLDEN_DIR=${SPOOL_GOLDEN_DIR}
-    XDG_STATE_HOME=${CMAKE_BINARY_DIR}/state SPOOL_SANITIZE=${SPOOL_SANITIZE} ${arg_ENVIRONMENT})
+    XDG_STATE_HOME=${CMAKE_BINARY_DIR}/state SPOOL_SANITIZE=${SPOOL_SANITIZE} PYTHONHASHSEED=1
+    ${arg_ENVIRONMENT})
   math(EXPR killed "${arg_TIMEOUT} + 10")
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABELS}" COST ${arg_COST} TIMEOUT ${killed}
     SKIP_RETURN_CODE 77 ENVIRONMENT "${environment}")
@@ -34,10 +35,15 @@ spool_header_set(gtest HEADERS ${SPOOL_HEADERS} <random> <gmock/gmock.h> <gtest/
 
 # Sets `out` to the words of a script's line `# ctest: WORD..`, which are labels of its test. `long`
 # starts it early, `threads` runs it under TSan too, and `sample` puts it in .ci/run's subsets.
+# A script that reads SPOOL_SEED also gets the label `seeded`.
 function(spool_script_labels script out)
   file(STRINGS ${script} words REGEX "^# ctest: ")
   string(REPLACE "# ctest: " "" words "${words}")
   string(REPLACE " " ";" words "${words}")
+  file(STRINGS ${script} seeded REGEX "\"SPOOL_SEED\"" LIMIT_COUNT 1)
+  if(seeded)
+    list(APPEND words seeded)
+  endif()
   set(${out} ${words} PARENT_SCOPE)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
 endfunction()
@@ -239,7 +245,7 @@ add_executable(spool_quorum_node quorum/node.cc)
 spool_compile_as(storage_cold spool_quorum_node)
 target_link_libraries(spool_quorum_node PRIVATE spool_quorum spool_flags fmt::fmt)
 spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.py
-  LABELS quorum threads COST 30 TIMEOUT 600 ENVIRONMENT QUORUM_NODE=$<TARGET_FILE:spool_quorum_node>)
+  LABELS quorum seeded threads COST 30 TIMEOUT 600 ENVIRONMENT QUORUM_NODE=$<TARGET_FILE:spool_quorum_node>)
 
 # Many processes on one partition or on the list of topics; many members of one group that come, go,
 # stop and die, swap all they have, and are reset; and transactions whose processes are killed.
@@ -247,7 +253,7 @@ spool_test(quorum.soak COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/quorum/soak.p
 foreach(name writers topics verify members swap force transactions dead_letters workers recipes
     node_files)
   spool_test(stress.${name} COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/stress/${name}.py
-    LABELS stress threads COST 30 TIMEOUT 600)
+    LABELS stress seeded threads COST 30 TIMEOUT 600)
 endforeach()
 
 # Against a real Apache Kafka, where SPOOL_KAFKA says how to run one; otherwise skipped.

@@ -2,6 +2,7 @@
 # Usage: ci.sh [STEP...]
 # Installs what the steps need, builds, and runs them:
 #   release       the tests, on the build of quickstart.sh (the default)
+#   seeds         the randomized tests with a new seed, or with $SPOOL_SEED
 #   lint          the linters
 #   asan          all tests under ASan and UBSan
 #   asan-sample   of those, the unit, fuzz and simulator tests, and the ones labelled `sample`
@@ -15,12 +16,12 @@ cd "$(dirname "$0")/.."
 groups=tests
 for step; do
 	case $step in
-	release | tsan) ;;
+	release | seeds | tsan) ;;
 	lint) groups="$groups lint" ;;
 	asan | asan-sample) groups="$groups sanitizers" ;;
 	kafka | kafka-sample) groups="$groups kafka" ;;
 	*)
-		echo "ci.sh: unknown step '$step'; use release, lint, asan, asan-sample, tsan, kafka or kafka-sample" >&2
+		echo "ci.sh: unknown step '$step'; use release, seeds, lint, asan, asan-sample, tsan, kafka or kafka-sample" >&2
 		exit 2
 		;;
 	esac
@@ -76,6 +77,13 @@ phase set-up sh tests/setup.sh $groups
 for step; do
 	case $step in
 	release) run release all $((cores * 4)) -LE 'lint|kafka' ;;
+	seeds)
+		given=${SPOOL_SEED:-}
+		export SPOOL_SEED="${given:-$(shuf -i 2-1000000 -n 1)}"
+		echo "== seeds: to repeat, run SPOOL_SEED=$SPOOL_SEED sh tests/ci.sh seeds" | tee "$work/seed"
+		run release all $((cores * 4)) -L 'seeded|fault' -LE kafka
+		[ -n "$given" ] || unset SPOOL_SEED
+		;;
 	lint) run release spool "$cores" -L lint ;;
 	asan | tsan) run "$step" all $((cores * 3)) -LE kafka ;;
 	asan-sample) run asan all $((cores * 3)) -L 'unit|fault|fuzz|sim|sample' -LE kafka ;;
@@ -93,6 +101,7 @@ done
 
 {
 	for step; do
+		[ "$step" != seeds ] || cat "$work/seed"
 		echo "== $step: slowest tests"
 		sed -n 's/.* Test *#[0-9]*: \([^ ]*\) .* \([0-9]*\)\.[0-9]* sec$/\2 \1/p' "$work/$step" |
 			sort -rn | awk 'NR <= 10 { printf "%6d s  %s\n", $1, $2 }'

@@ -242,6 +242,10 @@ finish() {
 	done
 	pids=$kept
 }
+# noise N: prints N bytes that do not compress, the same in each run.
+noise() {
+	python3 -c 'import random, sys; sys.stdout.buffer.write(random.Random(1).randbytes(int(sys.argv[1])))' "$1"
+}
 # lines FILE N: it has exactly N lines.
 lines() {
 	[ "$(wc -l <"$1")" -eq "$2" ]

@@ -15,7 +15,7 @@ kafka org.apache.kafka.tools.TopicCommand --bootstrap-server "$broker" --create 
 # Random keys, values of many lengths, a tombstone now and then; an idempotent producer for each
 # codec.
 for codec in none gzip snappy lz4 zstd none; do
-	awk -v seed="$codec$$" 'BEGIN {
+	awk -v seed="$codec${SPOOL_SEED:-1}" 'BEGIN {
 		for (i = 0; i < length(seed); ++i) s = s * 31 % 100003 + index("abcdefghijklmnopqrstuvwxyz0123456789", substr(seed, i + 1, 1))
 		srand(s)
 		for (i = 0; i < 9000; ++i) {

@@ -6,7 +6,7 @@ of the indexes that were reported; and nothing is in it that nobody sent.
 
   $QUORUM_NODE           the program of node.cc
   $SPOOL_STRESS_SECONDS  how long (6)
-  $SPOOL_STRESS_SEED     decides what happens when (random, printed)
+  $SPOOL_SEED            decides what happens when (1)
   $SPOOL_STRESS_KEEP     set: the directory stays when the test fails, and is named
 """
 
@@ -225,8 +225,8 @@ class Soak:
 
 def main():
     seconds = float(os.environ.get("SPOOL_STRESS_SECONDS", "6"))
-    seed = int(os.environ.get("SPOOL_STRESS_SEED", random.randrange(1 << 30)))
-    print(f"SPOOL_STRESS_SEED={seed}", flush=True)
+    seed = int(os.environ.get("SPOOL_SEED", "1"))
+    print(f"SPOOL_SEED={seed}", flush=True)
     root = tempfile.mkdtemp(prefix="spool-quorum.")
     soak = Soak(os.environ["QUORUM_NODE"], seconds, seed, root)
     try:

@@ -4,12 +4,11 @@ must end up processed or dead-lettered, and none dead-lettered twice.
 
   $SPOOL               the program
   $SPOOL_STRESS_KILLS  how many consumers are killed (12)
-  $SPOOL_STRESS_SEED   decides the input and the time of each kill (random, printed)
+  $SPOOL_SEED          decides the input and the time of each kill (1)
 """
 
 import os
 import pathlib
-import random
 import tempfile
 import time
 
@@ -62,7 +61,7 @@ class DeadLetters(Stress):
 
 
 def main():
-    seed = int(os.environ.get("SPOOL_STRESS_SEED") or random.randrange(1 << 32))
+    seed = int(os.environ.get("SPOOL_SEED", "1"))
     kills = int(os.environ.get("SPOOL_STRESS_KILLS") or 12)
     print(f"seed {seed}", flush=True)
     with tempfile.TemporaryDirectory(prefix="spool-stress.", ignore_cleanup_errors=True) as root:

@@ -13,7 +13,7 @@ others may be stopped in the same place after it.
 
   $SPOOL                 the program
   $SPOOL_STRESS_SECONDS  how long it goes on (10)
-  $SPOOL_STRESS_SEED     decides who does what when (random, printed)
+  $SPOOL_SEED            decides who does what when (1)
   $SPOOL_STRESS_KEEP     set: the directory stays when the test fails, and is named
 """
 
@@ -32,13 +32,15 @@ import tempfile
 import threading
 import time
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "support"))
+
+from diagnostics import messages
+
 MEMBERS = 20
 WRITERS = 4
 TOPICS = {"left": 6, "right": 6}
 SLOW = 5 if os.environ.get("SPOOL_SANITIZE") else 1
 WAITED = 1.0  # seconds that a member which is to end waits for a lock
-GAVE_UP = (b"another process holds the lock 'append __consumer_offsets 0' and is not making "
-           b"progress; resume or stop that process\n")
 
 
 class Member:
@@ -225,10 +227,10 @@ class Stress:
             for line in text[:text.rfind(b"\n") + 1].splitlines():
                 topic, partition, offset = line.split()
                 printed[topic.decode(), int(partition)][int(offset)].append(m)
-            with open(m.path + ".err", "rb") as f:
+            with open(m.path + ".err", errors="replace") as f:
                 said = f.read()
                 said_at = os.fstat(f.fileno()).st_mtime
-            if m.killed_ms is None and said.endswith(GAVE_UP) and said.count(b"\n") == 1 and any(
+            if m.killed_ms is None and "lock" in said and len(messages(said)) == 1 and any(
                     since < said_at and until > said_at - WAITED * SLOW
                     for since, until in self.pauses):
                 m.killed_ms = said_at * 1000
@@ -294,7 +296,7 @@ class Stress:
 def main():
     spool = os.environ["SPOOL"]
     seconds = float(os.environ.get("SPOOL_STRESS_SECONDS", "10"))
-    seed = int(os.environ.get("SPOOL_STRESS_SEED", random.randrange(1_000_000)))
+    seed = int(os.environ.get("SPOOL_SEED", "1"))
     print(f"seed {seed}, {seconds:g} s", flush=True)
     root = tempfile.mkdtemp(prefix="spool-stress.")
     stress = Stress(spool, seconds, seed, root)

@@ -26,10 +26,11 @@ from serve import Client, crc32c, equal, string, varint
 from transactions import TRANSACTIONAL, Producer
 
 # isort: split
+from diagnostics import messages
 from nodes import nodes
 
 ROUNDS = int(sys.argv[1]) if sys.argv[1:] else 10
-SEED = int(sys.argv[2]) if sys.argv[2:] else 1
+SEED = int(sys.argv[2] if sys.argv[2:] else os.environ.get("SPOOL_SEED", "1"))
 OPTIONS = ("log.scrub.interval.ms=100", "log.scrub.bytes.per.second=1000000000", "log.cleaner.backoff.ms=200",
            "log.retention.check.interval.ms=500", "log.stall.timeout.ms=2000")
 TOPICS = {
@@ -143,16 +144,16 @@ class Search:
         """Follows the advice of a node that refuses to start."""
         def ready():
             if self.cluster.servers[node].process.poll() is not None:
-                last = self.cluster.log(node).splitlines()[-1]
+                last = messages(self.cluster.log(node))[-1]
                 print(" ", last, flush=True)
-                if "run 'spool topics repair'" in last:
+                if "topics repair" in last:
                     self.cluster.spool(node, "topics", "repair", "--yes")
                     return self.cluster.start(node)
-                advice = re.search(r"(?:delete|remove) (?:all |both )?(spool\.(?:quorum|secur))|"
-                                   r"'([^']*)' is [^;]*; delete it", last)
-                assert advice, "the message names no remedy"
                 folder = Path(self.cluster.directory(node))
-                for path in folder.glob(advice[1] + "*") if advice[1] else [Path(advice[2])]:
+                family = re.search(r"spool\.(quorum(?=\*)|secur)", last)
+                named = re.findall(re.escape(str(folder)) + r"/[\w./-]*\w", last)
+                assert re.search("delet|remov", last) and (family or named), "the message names no remedy"
+                for path in folder.glob(family[0] + "*") if family else [Path(named[0])]:
                     path.unlink()
                 self.cluster.start(node)
             with contextlib.suppress(OSError):

@@ -167,7 +167,7 @@ def postgresql():
 
 
 def main():
-    random.seed(1)
+    random.seed(int(os.environ.get("SPOOL_SEED", "1")))
     with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
         os.chdir(root)
         for name, text in re.findall(r"^\$ cat >(\S+) <<'EOF'\n(.*?)^EOF", MANUAL, re.M | re.S):

@@ -94,7 +94,7 @@ def run(name, kills):
 
 
 def main():
-    random.seed(1)
+    random.seed(int(os.environ.get("SPOOL_SEED", "1")))
     for name in sys.argv[2:] or WRITERS:
         with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
             os.chdir(root)

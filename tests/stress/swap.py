@@ -6,7 +6,7 @@ is killed, so at the end each record was printed once, in order.
 
   $SPOOL                 the program
   $SPOOL_STRESS_SECONDS  how long it goes on (10)
-  $SPOOL_STRESS_SEED     decides who does what when (random, printed)
+  $SPOOL_SEED            decides who does what when (1)
 """
 
 import collections
@@ -174,7 +174,7 @@ class Swap:
 
 
 def main():
-    seed = int(os.environ.get("SPOOL_STRESS_SEED", random.randrange(1_000_000)))
+    seed = int(os.environ.get("SPOOL_SEED", "1"))
     seconds = float(os.environ.get("SPOOL_STRESS_SECONDS", "10"))
     print(f"seed {seed}, {seconds:g} s", flush=True)
     root = tempfile.mkdtemp(prefix="spool-stress.")

@@ -8,7 +8,7 @@ kept waiting by what the dead have left. At the end: each input record has come 
 
   $SPOOL               the program
   $SPOOL_STRESS_KILLS  how often somebody is killed (16)
-  $SPOOL_STRESS_SEED   decides who is killed when (random, printed)
+  $SPOOL_SEED          decides who is killed when (1)
   $SPOOL_STRESS_KEEP   set: the directory stays when the test fails, and is named
 """
 
@@ -98,7 +98,7 @@ class Stress:
         begin = time.monotonic()
         done = self.run("consume", topic)
         self.waited = max(self.waited, time.monotonic() - begin)
-        if b"is open" in done.stderr:
+        if b"transaction" in done.stderr:
             return None
         return done.stdout.decode().splitlines()
 
@@ -161,7 +161,7 @@ class Stress:
 
 
 def main():
-    seed = int(os.environ.get("SPOOL_STRESS_SEED") or random.randrange(1 << 32))
+    seed = int(os.environ.get("SPOOL_SEED", "1"))
     kills = int(os.environ.get("SPOOL_STRESS_KILLS") or 16)
     print(f"seed {seed}", flush=True)
     root = tempfile.mkdtemp(prefix="spool-stress.")

@@ -7,7 +7,7 @@ copy reads as a prefix, from its start to its end without a gap, and a writer go
 
   $SPOOL                 the program
   $SPOOL_STRESS_SECONDS  how long it goes on (10)
-  $SPOOL_STRESS_SEED     decides who does what (random, printed)
+  $SPOOL_SEED            decides who does what (1)
   $SPOOL_STRESS_KEEP     set: the directory stays when the test fails, and is named
 """
 
@@ -192,7 +192,7 @@ class Stress:
 
 
 def main():
-    seed = int(os.environ.get("SPOOL_STRESS_SEED") or random.randrange(1_000_000))
+    seed = int(os.environ.get("SPOOL_SEED", "1"))
     seconds = float(os.environ.get("SPOOL_STRESS_SECONDS") or 10)
     root = tempfile.mkdtemp(prefix="spool-stress.")
     print(f"seed {seed}, {seconds:g} s", flush=True)

@@ -19,12 +19,12 @@ import threading
 import time
 
 SPOOL = os.environ["SPOOL"]
-NODE = """require('fs').writeFileSync('pid', '' + process.pid); console.log('listening');
+NODE = """require('fs').writeFileSync('pid', '' + process.pid); console.log('listening'); let lines = 0;
 require('readline').createInterface({input: process.stdin}).on('line', line =>
-  setTimeout(() => console.log(line.replace('\\t', '\\tr')), Math.random() * 30));"""
+  setTimeout(() => console.log(line.replace('\\t', '\\tr')), lines++ * 17 % 30));"""
 POOL = """import multiprocessing.pool, os, random, sys, time
 def work(line):
-    time.sleep(random.random() / 100)
+    time.sleep(random.Random(line).random() / 100)
     return line.replace('\\t', '\\tr')
 with open('pid', 'w') as f:
     f.write(str(os.getpid()))
@@ -106,7 +106,7 @@ def outage(seconds):
 
 
 def main():
-    random.seed(1)
+    random.seed(int(os.environ.get("SPOOL_SEED", "1")))
     kills, seconds = (int(word) for word in [*sys.argv[1:], *["20", "1"][len(sys.argv) - 1:]])
     with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
         os.chdir(root)

@@ -23,7 +23,7 @@ both() {
 }
 
 # Scenario 1: bytes pass as they are, and a record is as large as its topic allows.
-head -c 3000000 /dev/urandom >b
+noise 3000000 >b
 run on produce big -w b --config-topic max.message.bytes=6000000
 expect_ok
 on consume big -D '' | cmp - b

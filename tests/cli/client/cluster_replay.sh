@@ -83,7 +83,7 @@ spool consume -d back many | cmp - "$(seq 1 200000 >lines && echo lines)"
 spool topics create -b "$b" small -c max.message.bytes=300
 {
 	echo short
-	head -c 600 /dev/urandom | base64 -w 0
+	noise 600 | base64 -w 0
 	echo
 } | spool produce -d "$D" long
 run spool replay -d "$D" long --to-bootstrap-server "$b" --to-topic small --speed max
@@ -132,7 +132,7 @@ run spool consume -b "$b" rest
 expect_out '1\n2\n3\n4\n5\n9\n10\n'
 
 # And what is trimmed while it is read, by who reads far ahead of a slow output.
-head -c 45000000 /dev/urandom | base64 -w 999 >big
+noise 45000000 | base64 -w 999 >big
 spool produce -b "$b" gone -z none --config-topic segment.bytes=1048576 <big
 mkfifo slow
 exec 5<>slow # opening one end waits for the other

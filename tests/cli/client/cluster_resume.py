@@ -14,7 +14,7 @@ import tempfile
 import time
 
 SPOOL = os.path.abspath(os.environ["SPOOL"])
-SEED = int(os.environ.get("SPOOL_SEED") or random.randrange(1 << 32))
+SEED = int(os.environ.get("SPOOL_SEED", "1"))
 KILLS = int(os.environ.get("SPOOL_KILLS") or 3)
 PATIENCE = 60  # seconds until a run that hangs is a failure
 

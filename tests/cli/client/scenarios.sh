@@ -159,7 +159,7 @@ same() {
 	}
 }
 
-head -c 5000000 /dev/urandom >b
+noise 5000000 >b
 seq 1 100000 >lines
 run_in directory SPOOL_DIR="$D"
 grep -q '== txn-out: status 0$' directory.log || fail 'the directory'

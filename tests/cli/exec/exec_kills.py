@@ -2,7 +2,7 @@
 # ctest: long
 """Random kills of spool, the worker and the broker leave each result once, and each key in order.
 
-KILLS sets the number of kills for each pipeline, and SEED their order.
+KILLS sets the number of kills for each pipeline, and SPOOL_SEED their order.
 """
 
 import contextlib
@@ -120,7 +120,7 @@ class Pipeline:
 
 
 def main():
-    rng = random.Random(int(os.environ.get("SEED", "1")))
+    rng = random.Random(int(os.environ.get("SPOOL_SEED", "1")))
     for served in False, True:
         for options, records in (["--stream"], 5000), (["-j", "8", "--keep-metadata"], 60):
             with tempfile.TemporaryDirectory(prefix="spool-kills.") as root:

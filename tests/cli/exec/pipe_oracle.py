@@ -3,7 +3,7 @@
 """--pipe stores what bash's own pipe prints: for unchanged filters, in all three commands, in a
 directory and on a broker, undisturbed and with kills.
 
-SEED chooses the input, the kills, and which of those twelve ways each filter gets. ALL=1 gives each
+SPOOL_SEED chooses the input, the kills, and which of those twelve ways each filter gets. ALL=1 gives each
 filter all of them.
 """
 
@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 
 SPOOL = os.environ["SPOOL"]
-SEED = int(os.environ.get("SEED", "1"))
+SEED = int(os.environ.get("SPOOL_SEED", "1"))
 ENVIRON = {k: v for k, v in os.environ.items() if not k.startswith("SPOOL_")} | {"LC_ALL": "C"}
 FILTERS = (
     "cat", "tac", "rev", "nl", "wc -l", "wc -c", "md5sum", "sort", "sort -u", "head -n 3", "tail -n 2", "tail -n +2",

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Random --where expressions and %v{.path} formats agree with jq on random values.
 
-$SPOOL names the program; $SPOOL_JSON_SEED selects other input."""
+$SPOOL names the program; $SPOOL_SEED selects other input."""
 
 import decimal
 import functools
@@ -135,7 +135,7 @@ def main():
     if not shutil.which("jq"):
         print("jq is not installed")
         return 1 if os.environ.get("CI") else 77
-    rng = Generator(int(os.environ.get("SPOOL_JSON_SEED", "1")))
+    rng = Generator(int(os.environ.get("SPOOL_SEED", "1")))
     rng.any_number = run("jq", ".", data=b"1.0") == b"1\n"
     with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
         compare(rng, root)

@@ -266,7 +266,7 @@ def test_properties_are_heeded_or_refused(root):
 
 def test_schema_id_in_header(root):
     with Registry() as registry:
-        t, guid = Topic(root, registry.url), uuid.uuid4()
+        t, guid = Topic(root, registry.url), uuid.UUID("8f14e45f-ceea-467f-a0e6-1c3b5d7902ab")
         text = record("Z", **dict.fromkeys("abcde", "int"))
         registry.guids[str(guid)] = registry.add("t-value", text)
         proto = registry.add("p", 'syntax = "proto3"; message A {} message B { int32 b = 1; }', "PROTOBUF")

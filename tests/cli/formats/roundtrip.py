@@ -2,7 +2,7 @@
 """Random records come out as they went in: through JSON, through a second topic, and through -F
 with lengths, with numbers of several widths, and with encodings and a null marker.
 
-$SPOOL names the program; $SPOOL_ROUNDTRIP_SEED repeats a run (the seed is printed)."""
+$SPOOL names the program; $SPOOL_SEED selects other input."""
 
 import base64
 import json
@@ -175,9 +175,8 @@ def run(spool, rng, root):
 
 def main():
     spool = os.path.abspath(os.environ["SPOOL"])
-    seed = int(os.environ.get("SPOOL_ROUNDTRIP_SEED")
-               or random.SystemRandom().randrange(1 << 31))
-    print(f"SPOOL_ROUNDTRIP_SEED={seed}", flush=True)
+    seed = int(os.environ.get("SPOOL_SEED", "1"))
+    print(f"SPOOL_SEED={seed}", flush=True)
     with tempfile.TemporaryDirectory(prefix="spool-test.") as root:
         try:
             run(spool, random.Random(seed), root)

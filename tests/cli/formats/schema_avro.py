@@ -2,7 +2,7 @@
 # ctest: long sample
 """Avro to JSON and back, against fastavro: every type, random schemas, bad input and limits.
 
-$SPOOL names the program; $SPOOL_AVRO_SEED selects other random schemas."""
+$SPOOL names the program; $SPOOL_SEED selects other random schemas."""
 
 import base64
 import datetime as dt
@@ -318,4 +318,4 @@ if __name__ == "__main__":
         os.chdir(root)
         check_forms()
         check_errors()
-        check_random(Generator(int(os.environ.get("SPOOL_AVRO_SEED", "1"))))
+        check_random(Generator(int(os.environ.get("SPOOL_SEED", "1"))))

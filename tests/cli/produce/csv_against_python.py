@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """produce --input csv agrees with Python's csv module on random files.
 
-$SPOOL names the program; $SPOOL_CSV_SEED selects other input."""
+$SPOOL names the program; $SPOOL_SEED selects other input."""
 
 import csv
 import io
@@ -35,7 +35,7 @@ def random_file(rng, separator, detected):
 
 
 def main():
-    seed = int(os.environ.get("SPOOL_CSV_SEED", "1"))
+    seed = int(os.environ.get("SPOOL_SEED", "1"))
     rng = random.Random(seed)
     with tempfile.TemporaryDirectory() as root:
         def spool(*argv):

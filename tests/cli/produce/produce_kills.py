@@ -2,7 +2,7 @@
 # ctest: long
 """A writer appends, logrotate rotates and compresses, and spool is killed: the topic equals the lines.
 
-KILLS sets the number of kills for each case, and SEED their timing.
+KILLS sets the number of kills for each case, and SPOOL_SEED their timing.
 """
 
 import os
@@ -112,7 +112,7 @@ def main():
     if LOGROTATE is None:
         print("SKIP: logrotate is not installed")
         return 1 if os.environ.get("CI") else 77
-    rng = random.Random(int(os.environ.get("SEED", "1")))
+    rng = random.Random(int(os.environ.get("SPOOL_SEED", "1")))
     cases = [(False, ["create", "delaycompress"], ["app.log"]),
              (False, ["create"], ["app.log*", "-K:"]),
              (False, ["copytruncate"], ["app.log*"]),

@@ -2,7 +2,7 @@
 # Any bytes come back as they went in: a file as one record, printed without a delimiter.
 . "$(dirname "$0")/../common.sh"
 
-head -c 5000000 /dev/urandom >b
+noise 5000000 >b
 run spool produce t -w b
 expect_ok
 expect_out ''

@@ -176,7 +176,7 @@ expect_status 3
 spool topics create big -b "$b" -c max.message.bytes=1000
 {
 	echo small
-	head -c 1500 /dev/urandom | base64 -w 0
+	noise 1500 | base64 -w 0
 	echo
 } | spool produce big -d "$D"
 run spool replay big -d "$D" -f --resume big.state --to-bootstrap-server "$b"

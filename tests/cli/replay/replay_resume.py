@@ -16,7 +16,7 @@ import time
 
 SPOOL = os.path.abspath(os.environ["SPOOL"])
 SLOW = bool(os.environ.get("SPOOL_SANITIZE"))
-SEED = int(os.environ.get("SPOOL_SEED") or random.randrange(1 << 32))
+SEED = int(os.environ.get("SPOOL_SEED", "1"))
 KILLS = int(os.environ.get("SPOOL_KILLS") or 4)
 START = 1767225600000
 PATIENCE = 60  # seconds until a run that hangs is a failure
