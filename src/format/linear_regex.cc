@@ -96,7 +96,7 @@ class Re2Translator {
   std::vector<std::size_t> groups_;  ///< where the open ones begin in `out_`
   std::optional<std::size_t> atom_;  ///< where that begins which a repetition would repeat
   bool after_word_ = false;          ///< the last item was a literal letter, digit or underscore
-  bool after_bar_ = false;           ///< any earlier item was a `|`
+  std::vector<int> bars_ = {0};      ///< counts `|` at the top level and in each open group
 };
 
 bool Re2Translator::take_item() {
@@ -105,6 +105,7 @@ bool Re2Translator::take_item() {
     return take_repetition();
   if (take("(")) {
     groups_.push_back(out_.size());
+    bars_.push_back(0);
     return add_anchor("(?:");
   }
   if (take(")")) {
@@ -112,10 +113,11 @@ bool Re2Translator::take_item() {
     out_ += ')';
     atom_ = groups_.back();
     groups_.pop_back();
+    bars_.pop_back();
     return true;
   }
   if (take("|")) {
-    after_bar_ = true;
+    ++bars_.back();
     // RE2 would merge alternatives of one character into a class, and `y|[Yy]` would lose the Y.
     return add_anchor("(?:)|");
   }
@@ -222,8 +224,9 @@ bool Re2Translator::add_set(const CharacterSet& set) {
     }
   }
   if (ranges.empty()) return false;
-  // RE2 would search for the common prefix of alternatives in UTF-8, even in Latin-1 mode.
-  if (!is_utf8_ && after_bar_ && ranges.front().first >= 0x80) out_ += "(?:)";
+  // RE2 would search for the common prefix of alternatives in UTF-8, even in Latin-1 mode. It is
+  // enough that the second one differs; a long list is faster if the others share their prefixes.
+  if (!is_utf8_ && ranges.front().first >= 0x80 && std::ranges::count(bars_, 1) > 0) out_ += "(?:)";
   atom_ = out_.size();
   out_ += set.negated ? "[^" : "[";
   for (const auto& [low, high] : ranges)
