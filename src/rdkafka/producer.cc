@@ -194,6 +194,7 @@ Result<void> Producer::reopen() {
   if (options_.transactional_id.empty() && !codec_given_) probe_bytes_ = kProbeBytes;
   first_batches_.clear();
   failure_.reset();
+  suspects_.clear();
   refusal_ = kafka::ErrorCode::kNone;
   const std::uint64_t one = 1;
   rd_kafka_queue_t* const queue = rd_.queue_get_main(client_->handle());
@@ -286,7 +287,7 @@ void Producer::fail_on(const Topic& topic, std::int32_t partition, rd_kafka_resp
   error.subject = place;
   if (refuses_codec(refusal_))
     error.context += "; try another compression, as with -X compression.type=gzip";
-  else if (refuses_contents(refusal_) && !refused_)
+  else if (refuses_contents(refusal_) && !refused_ && !options_.resumes)
     error.context +=
         "; a whole batch was refused; produce and replay find the record with --resume";
   if (!options_.transactional_id.empty()) {
@@ -529,8 +530,10 @@ bool Producer::enqueue(Topic& topic, PartitionId partition, TimestampMs timestam
       if (wait_for_room()) continue;
     } else if (!halted()) {
       fail_on(topic, partition.value(), code, why);
-      if (code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && !options_.transactional_id.empty())
+      if (code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE && !options_.transactional_id.empty()) {
         refusal_ = kafka::ErrorCode::kMessageTooLarge;
+        note_suspect(number);
+      }
     }
     if (list != nullptr) rd_.headers_destroy(list);
     return false;

@@ -62,6 +62,7 @@ class Producer {
     std::size_t batch_bytes_max = kBatchBytesMax;      ///< that every topic accepts
     bool follows = false;                              ///< errors that may_pass() are retried
     bool renews_id = false;  ///< and so are those that mean that the producer is lost
+    bool resumes = false;    ///< the job has a resume file; needs `report`
     bool report = false;
     bool report_contents = false;
     /// Called by poll() and finish() for each acknowledged record in the order of all adds, and
@@ -131,6 +132,8 @@ class Producer {
   [[nodiscard]] kafka::ErrorCode refusal() const { return refusal_; }
   /// The record that finish() fails for, if it is known. All that precede it are stored.
   [[nodiscard]] std::optional<Mark> refused() const { return refused_; }
+  /// In the transaction of a job that resumes: the records of the refused batches.
+  [[nodiscard]] const std::vector<Mark>& suspects() const { return suspects_; }
   /// Waits until everything is acknowledged or has failed, or is given up. The first error there
   /// was; Errc::kCancelled where only that is wrong.
   [[nodiscard]] Result<void> finish();
@@ -203,6 +206,7 @@ class Producer {
   [[nodiscard]] bool outlasts(kafka::ErrorCode code) const;
   /// Keeps a failed record for resend(), if a refusal may be the cause.
   [[nodiscard]] bool keep_returned(const rd_kafka_message_t& message, std::int64_t number);
+  void note_suspect(std::int64_t number);
   [[nodiscard]] bool take_back();
   [[nodiscard]] Kept::Fate fate_of(const rd_kafka_message_t& message) const;
   [[nodiscard]] std::string_view reason_not_to_resend() const;
@@ -240,6 +244,7 @@ class Producer {
   Marks marks_;                            ///< by number
   std::map<std::int64_t, Kept> returned_;  ///< by number
   std::optional<Mark> refused_;
+  std::vector<Mark> suspects_;
   std::size_t sticky_bytes_ = 0;
   std::optional<Error> failure_;
   std::deque<Kept> reports_;  ///< from record `reported_` + 1 on

@@ -39,6 +39,11 @@ Producer::Kept::Fate Producer::fate_of(const rd_kafka_message_t& message) const 
   return rd_.message_broker_id(&message) < 0 ? kNotStored : kPurged;
 }
 
+void Producer::note_suspect(std::int64_t number) {
+  if (options_.resumes && !options_.transactional_id.empty())
+    suspects_.push_back(marks_.at(number));
+}
+
 bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t number) {
   if (const auto code = static_cast<kafka::ErrorCode>(message.err);
       refuses_contents(code) || outlasts(code)) {
@@ -52,6 +57,7 @@ bool Producer::keep_returned(const rd_kafka_message_t& message, std::int64_t num
              message.err != kRefusedForAnotherRecord) {
     return false;
   }
+  if (message.err != RD_KAFKA_RESP_ERR__PURGE_QUEUE) note_suspect(number);
   if (!options_.transactional_id.empty() || given_up_ || failed()) return false;
   // librdkafka tells no timestamp while the error is set, and takes no copy of the message.
   auto& error = const_cast<rd_kafka_resp_err_t&>(message.err);  // NOLINT

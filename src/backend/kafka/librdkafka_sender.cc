@@ -15,6 +15,7 @@
 #include "client/config/delivery.h"
 #include "client/config/property_roles.h"
 #include "rdkafka/admin.h"
+#include "rdkafka/refusal_search.h"
 #include "rdkafka/transactions.h"
 
 namespace spool {
@@ -107,6 +108,7 @@ class LibrdkafkaSender final : public Sender {
 
   std::shared_ptr<remote::Session> session_;
   std::optional<remote::NativeTransactions> coordinator_;
+  std::optional<remote::RefusalSearch> search_;  ///< if the native client cannot trace a refusal
   std::vector<remote::Stored> stored_;
   std::vector<std::unique_ptr<LibrdkafkaTopic>> topics_;
   Result<void> status_;  ///< of replacing the instance
@@ -129,10 +131,12 @@ class LibrdkafkaSender::LibrdkafkaTopic final : public Topic {
                       "librdkafka cannot send that timestamp; use 1 instead",
                       handle_.name));
     const std::size_t bytes = r.bytes();
-    return owner_.make_room(bytes) &&
+    const bool alone =
+        owner_.search_ && owner_.search_->sends_alone({r.origin.source, r.origin.offset});
+    return owner_.make_room(bytes) && (!alone || owner_.producer_->drain()) &&
            owner_.producer_->add(handle_, partition, r.timestamp, r.key, r.value, r.headers,
                                  {r.origin.source, r.origin.offset}) &&
-           owner_.pace(bytes);
+           (!alone || owner_.producer_->drain()) && owner_.pace(bytes);
   }
 
   std::optional<BatchBuilder::Taken> add_delimited(PartitionId partition,
@@ -190,6 +194,7 @@ remote::Producer::Options LibrdkafkaSender::producer_options() {
   out.report = options_.resume || options_.on_stored;
   out.follows = options_.outlasts_outages;
   out.renews_id = out.follows && !options_.resume;
+  out.resumes = options_.resume.has_value();
   out.report_contents = options_.report_contents;
   out.on_delivered = std::bind_front(&LibrdkafkaSender::on_delivered, this);
   remote::Properties& presets = out.client.presets;
@@ -207,6 +212,7 @@ remote::Producer::Options LibrdkafkaSender::producer_options() {
         "message.timeout.ms",
         std::to_string(limit ? std::min<std::int64_t>(std::max(*limit, least), INT32_MAX) : 0));
   }
+  if (search_) search_->configure(out);
   return out;
 }
 
@@ -231,6 +237,9 @@ void LibrdkafkaSender::on_delivered(const remote::Delivered* record) {
 Result<void> LibrdkafkaSender::open() {
   // librdkafka proceeds in the background while topics are looked up.
   if (!options_.resume) TRY(connect());
+  if (options_.resume && !transactional_id_.empty() &&
+      (options_.resume->traces_refusal || !backend_.capabilities().native()))
+    search_.emplace(options_.resume->path);
   if (!backend_.capabilities().native()) return {};
   if (!options_.resume) {
     if (transactional_id_.empty()) return {};
@@ -301,9 +310,9 @@ Result<Sender::Topic*> LibrdkafkaSender::add_topic(const TopicInfo& topic, std::
 /// of a checkpoint it cannot be replaced, and the next attempt traces the refusal.
 bool LibrdkafkaSender::make_room(std::size_t record_bytes) {
   const std::size_t bytes = record_bytes + kFramingBytes;
-  if (bytes <= producer_->options().message_bytes_max ||
-      (options_.resume && !transactional_id_.empty()))
-    return true;
+  if (bytes <= producer_->options().message_bytes_max) return true;
+  if (search_) search_->note_oversized(bytes);
+  if (options_.resume && !transactional_id_.empty()) return true;
   if (producer_->fit_limit(bytes + bytes / 2)) status_ = reopen();
   return status_.has_value();
 }
@@ -338,8 +347,11 @@ bool LibrdkafkaSender::flush() {
 std::optional<RecordOrigin> LibrdkafkaSender::refused() {
   if (!producer_) return std::nullopt;
   if (const auto mark = producer_->refused()) return RecordOrigin{mark->source, mark->offset};
-  if (!session_ || producer_->refusal() == kafka::ErrorCode::kNone) return std::nullopt;
-  return RecordOrigin{RecordOrigin::kUntraced, {}};
+  if (producer_->refusal() == kafka::ErrorCode::kNone) return std::nullopt;
+  if (search_ ? search_->needs_another_attempt(*producer_) : session_ != nullptr)
+    return RecordOrigin{RecordOrigin::kUntraced, {}};
+  const auto mark = remote::RefusalSearch::refused(*producer_);
+  return mark ? std::optional(RecordOrigin{mark->source, mark->offset}) : std::nullopt;
 }
 
 Result<kafka::TxnProducer> LibrdkafkaSender::take_epoch(
@@ -380,6 +392,7 @@ void LibrdkafkaSender::end_transaction(bool committed) {
 Result<void> LibrdkafkaSender::commit() {
   auto done = transactions().commit();
   end_transaction(done.has_value());
+  if (done && search_) search_->note_commit();
   return done;
 }
 

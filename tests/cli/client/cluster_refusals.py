@@ -13,6 +13,7 @@ import struct
 import sys
 import threading
 import time
+from unittest import mock
 
 import search_path  # noqa: F401
 from cluster_faults import faults, serve
@@ -77,6 +78,36 @@ def test_a_refused_record_is_named_and_loses_no_other(root):
         letters = spool(root, "consume", f"dead{seed}", "-F", "%s %h\n").splitlines()
         for letter, n in zip(letters, wrong, strict=True):
             assert letter.startswith(b"%d " % n) and b"spool.dlq.offset=%d," % n in letter, letter
+
+
+@mock.patch.dict(os.environ, SPOOL_NATIVE_CLIENT="off")
+def test_librdkafka_alone_gets_a_job_past_refused_records(root):
+    address, hub, text, wrong = broker(root), f"{root}/hub", pathlib.Path(root, "input"), [203, 411]
+    text.write_bytes(with_wrong_clocks(random.Random(0), 600, wrong))
+    good = [n for n in range(600) if n not in wrong]
+    spool(hub, "topics", "create", "loaded", "copied", "-p", "2")
+    load = ["produce", "loaded", "-J", text, "--resume", f"{root}/load"]
+    status, _, err = run(address, *load)
+    assert status == 5 and b"line 204: " in err, err
+    equal(numbers(hub, "loaded"), good[:203])
+    equal(run(address, *load, "--on-bad", "skip")[0], 0)
+    equal(numbers(hub, "loaded"), good)
+    spool(root, "produce", "source", "-J", text)
+    spool(root, "replay", "source", "--speed", "max", "--to-topic", "copied", "--to-bootstrap-server", address,
+          "--resume", f"{root}/copy", "--dead-letter", "dead")
+    equal((numbers(hub, "copied"), numbers(root, "dead")), (good, wrong))
+
+
+@mock.patch.dict(os.environ, SPOOL_NATIVE_CLIENT="off")
+def test_librdkafka_alone_adapts_a_job_to_the_codec_and_sizes(root):
+    proxy, _ = serve(root)
+    proxy.fault = lambda request: (
+        faults.refuse_produce(request, UNSUPPORTED_FOR_MESSAGE_FORMAT) if ZSTD_MAGIC in request.body else
+        faults.refuse_produce(request, MESSAGE_TOO_LARGE) if len(request.body) > 9000 else request.forward())
+    text, good = pathlib.Path(root, "input"), lines(5000) + b"b" * 2_000_000 + b"\n"
+    text.write_bytes(good + base64.b64encode(random.Random(0).randbytes(20_000)) + b"\nlast\n")
+    status, _, err = run(proxy.address, "produce", "t", text, "--resume", f"{root}/state", "--on-bad", "skip")
+    assert status == 0 and spool(root, "consume", "t") == good + b"last\n", err
 
 
 def test_the_advice_for_a_refused_result_of_a_pipe_works(root):
