@@ -7,7 +7,7 @@
 #   asan          all tests under ASan and UBSan
 #   asan-sample   of those, the unit, fuzz and simulator tests, and the ones labelled `sample`
 #   tsan          the tests labelled `threads` under TSan
-#   kafka         tests/kafka, against Apache Kafka from Maven, and franz-go's kfake
+#   kafka         tests/kafka, against Apache Kafka from Maven, MIT's KDC and franz-go's kfake
 #   kafka-sample  of those, the ones labelled `sample`
 # Stops at a failed build, but not at a failed test. The summary is also in build/summary.txt.
 set -eu
@@ -19,7 +19,8 @@ for step; do
 	release | seeds | tsan) ;;
 	lint) groups="$groups lint" ;;
 	asan | asan-sample) groups="$groups sanitizers" ;;
-	kafka | kafka-sample) groups="$groups kafka" ;;
+	kafka) groups="$groups kafka kerberos" ;;
+	kafka-sample) groups="$groups kafka" ;;
 	*)
 		echo "ci.sh: unknown step '$step'; use release, seeds, lint, asan, asan-sample, tsan, kafka or kafka-sample" >&2
 		exit 2

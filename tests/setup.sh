@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage: setup.sh [GROUP...]
 # Installs what building spool needs on Debian 12 or 13, and the packages of each group: tests, lint,
-# sanitizers, kafka or ccache. Needs root, or sudo.
+# sanitizers, kafka, kerberos or ccache. Needs root, or sudo.
 set -eu
 
 packages='clang-19 g++ cmake ninja-build pkg-config git libcli11-dev libfmt-dev libexpected-dev
@@ -30,9 +30,10 @@ for group; do
 			packages="$packages golang-go"
 		fi
 		;;
+	kerberos) packages="$packages krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit" ;;
 	ccache) packages="$packages ccache" ;;
 	*)
-		echo "setup.sh: unknown group '$group'; use tests, lint, sanitizers, kafka or ccache" >&2
+		echo "setup.sh: unknown group '$group'; use tests, lint, sanitizers, kafka, kerberos or ccache" >&2
 		exit 2
 		;;
 	esac

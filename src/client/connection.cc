@@ -77,6 +77,8 @@ Result<std::unique_ptr<Connection>> Connection::open(const net::Address& address
     out->options_.timeout_ms = options.setup_ms.value_or(options.timeout_ms);
     TRY(out->connect());
     if (options.tls) TRY(out->begin_tls());
+    // librdkafka makes this login through carry(), and Kafka allows only one ApiVersions before it.
+    if (options.login && options.login->mechanism == "GSSAPI") return out;
     TRY(out->ask_versions());
     const Result<void> session = options.login ? out->begin_session() : Result<void>();
     out->options_.timeout_ms = options.timeout_ms;

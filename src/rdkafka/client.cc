@@ -25,6 +25,7 @@
 #include "kafka/errors.h"
 #include "net/bundled.h"
 #include "rdkafka/constraints.h"
+#include "rdkafka/kerberos.h"
 
 namespace spool::remote {
 
@@ -265,9 +266,11 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
     if (role == Role::kConsumer) fit_consumer(resolved_);
     if (role == Role::kProducer) fit_producer(resolved_);
     std::erase_if(resolved_.properties, [](const auto& p) { return is_codec_level(p.first); });
+    TRY(configure_kerberos());
+    if (kerberos_) std::ranges::for_each(kerberos_->warnings, warn);
     const bool old_scram = rd_.version() < kScramVersion;
-    const bool tunnelled =
-        (old_scram && logs_in_by_scram(resolved_)) || needs_native_connections(resolved_);
+    const bool tunnelled = (old_scram && logs_in_by_scram(resolved_)) ||
+                           needs_native_connections(without_kerberos(resolved_));
     if (const std::string* const mechanism = resolved_.find("sasl.mechanism");
         old_scram && mechanism != nullptr && mechanism->starts_with("SCRAM-"))
       if (const auto property = unsupported_security(resolved_))
@@ -280,7 +283,10 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
         !cas.empty() && !net::environment_names_cas() && resolved_.find("ssl.ca.pem") == nullptr)
       TRY(set("ssl.ca.location", cas));  // the user's own value follows
     for (const auto& [name, value] : resolved_.properties)
-      if (!tunnelled || !is_of_security(name)) TRY(set(name, value));
+      if (!tunnelled || !is_of_security(name) || (kerberos_ && name.starts_with("sasl.")))
+        TRY(set(name, value));
+    if (tunnelled && kerberos_) TRY(set("security.protocol", "sasl_plaintext"));
+    if (kerberos_) TRY(select_kerberos_ticket(*kerberos_));
     if (tunnelled) TRY(set("socket.nagle.disable", "false"));  // there is none in a pair of sockets
     return set("bootstrap.servers", options_.settings.servers);
   };
@@ -291,6 +297,7 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
   rd_.conf_set_opaque(conf, this);
   rd_.conf_set_error_cb(conf, on_error);
   rd_.conf_set_log_cb(conf, on_log);
+  if (tunnel_ || kerberos_) rd_.conf_set_socket_cb(conf, on_socket);
   rd_.conf_set_connect_cb(conf, on_connect);
   rd_.conf_set_closesocket_cb(conf, [](int socket, void* opaque) {
     static_cast<Client*>(opaque)->watchdog_.closing(socket);
@@ -318,7 +325,10 @@ Result<void> Client::start(Role role, const std::function<void(rd_kafka_conf_t*)
 
 /// Its errors are the ones to tell: librdkafka knows only that there is no connection.
 Result<void> Client::begin_tunnel(rd_kafka_conf_t* conf) {
-  TRY_ASSIGN(auto connecting, own_connections(options_, "brokers are reached"));
+  Options transport = options_;
+  transport.settings = without_kerberos(options_.settings);
+  TRY_ASSIGN(auto connecting, own_connections(transport, "brokers are reached"));
+  if (kerberos_) connecting.login = client::Login{"GSSAPI", "", ""};
   connecting.timeout_ms = options_.reach_ms;
   // Now, because it may take longer than a broker is waited for.
   if (connecting.login && connecting.login->bearer)
@@ -337,9 +347,6 @@ Result<void> Client::begin_tunnel(rd_kafka_conf_t* conf) {
       });
   tunnel_ = std::make_unique<Tunnel>(std::move(connecting),
                                      [this](const Error& error) { note_problem(error); });
-  rd_.conf_set_socket_cb(conf, [](int, int, int, void* opaque) {
-    return static_cast<Client*>(opaque)->tunnel_->make_socket();
-  });
   return {};
 }
 
@@ -389,6 +396,8 @@ void Client::on_log(const rd_kafka_t* handle, int /*level*/, const char* /*facil
 void Client::note_problem(const Error& problem) {
   const std::lock_guard guard(mutex_);
   problem_ = {problem.code, 0, plain_reason(problem.message()), problem.cause};
+  if (problem.code == Errc::kLoginRefused && kerberos_)
+    problem_.context += kerberos_plugin_advice();
   if (problem.code == Errc::kLoginRefused) login_ = fail(problem_);
 }
 

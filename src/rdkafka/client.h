@@ -26,6 +26,8 @@
 
 namespace spool::remote {
 
+struct KerberosConfig;
+
 struct PartitionMeta {
   PartitionId id;
   std::int32_t leader = -1;  ///< -1: none
@@ -121,6 +123,8 @@ class Client {
   [[nodiscard]] Result<void> start(Role role,
                                    const std::function<void(rd_kafka_conf_t*)>& configure);
   [[nodiscard]] Result<void> reach_nodes();
+  [[nodiscard]] Result<void> configure_kerberos();
+  static int on_socket(int domain, int type, int protocol, void* opaque);
   [[nodiscard]] Result<void> begin_tunnel(rd_kafka_conf_t* conf);
   [[nodiscard]] Result<void> until_answered(const std::function<rd_kafka_resp_err_t(int)>& once,
                                             int wait_ms, int max_wait_ms);
@@ -132,7 +136,8 @@ class Client {
 
   const Rdkafka& rd_;
   const Options options_;
-  std::unique_ptr<Tunnel> tunnel_;  ///< or none
+  std::unique_ptr<Tunnel> tunnel_;            ///< or none
+  std::unique_ptr<KerberosConfig> kerberos_;  ///< or none
   Watchdog watchdog_;
   /// Asks other brokers for the watchdog, on its thread: librdkafka itself would ask the silent
   /// one.
@@ -144,6 +149,7 @@ class Client {
   bool reached_advertised_ = false;
   std::int64_t latency_ms_ = 0;  ///< of the last metadata request
   std::atomic<bool> reached_ = false;
+  std::atomic<bool> lacks_ticket_ = false;
 
   std::mutex mutex_;  ///< guards all below
   Error problem_;     ///< without a context while there has been none

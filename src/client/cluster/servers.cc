@@ -79,7 +79,7 @@ Result<bool> take_property(const std::string& name, const std::string& value, Se
     out.login.password = value;
   } else {
     // These apply only to other mechanisms, to Windows, or together with ssl.engine.location.
-    return name.starts_with("sasl.kerberos.") ||
+    return name.starts_with("sasl.kerberos.") || name == "sasl.jaas.config" ||
            name.find("sasl.oauthbearer.") != std::string::npos || name == "connect.to" ||
            name == "https.ca.location" || name == "https.ca.pem" ||  // read elsewhere
            name == "ssl.ca.certificate.stores" || name == "ssl.engine.id";

@@ -8,6 +8,7 @@
 #include "base/keystore_formats.h"
 #include "base/properties.h"
 #include "base/text_file.h"
+#include "client/config/kerberos_config.h"
 #include "client/config/oauth_config.h"
 #include "client/config/property_roles.h"
 #include "io/posix_fs.h"
@@ -190,10 +191,10 @@ class Translator {
           "the SASL user name or password is missing: put username=\"...\" password=\"...\" in "
           "sasl.jaas.config, or set sasl.username and sasl.password";
     if (!problem.empty()) return bad_property("sasl.jaas.config", problem);
-    if (jaas.module == "Krb5LoginModule")
-      out_.warnings.emplace_back(
-          "ignoring the Kerberos options in sasl.jaas.config: use sasl.kerberos.keytab and "
-          "sasl.kerberos.principal");
+    if (uses_kerberos(given_) && !jaas.module.empty())
+      set("sasl.jaas.config", get("sasl.jaas.config"));  // for read_kerberos()
+    else if (jaas.module == "Krb5LoginModule")
+      out_.warnings.emplace_back("ignoring Krb5LoginModule: sasl.mechanism is not GSSAPI");
     return {};
   }
 
