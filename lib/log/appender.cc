@@ -73,6 +73,7 @@ Result<Appender::Appended> Appender::append_now(MutableBytes batch,
   if (failed_) return fail(*failed_);
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
+  renew_config();
   TRY(refresh(byte));
   if (check) TRY(check());
   return place_and_write(batch);
@@ -91,6 +92,7 @@ Result<void> Appender::append_all_now(std::span<const MutableBytes> batches,
   if (failed_) return fail(*failed_);
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
+  renew_config();
   TRY(refresh(byte));
   for (const MutableBytes batch : batches) {
     if (!open_) TRY(open_again());  // the one before could not be indexed
@@ -127,6 +129,7 @@ Result<Appender::Appended> Appender::append_as_it_stands_now(Bytes batch, Offset
   if (failed_) return fail(*failed_);
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
+  renew_config();
   TRY(refresh(byte));
   const BatchHeader header = BatchHeader::decode(batch.data());
   if (tail_.next_offset != end)

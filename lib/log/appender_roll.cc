@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -24,6 +25,22 @@ namespace {
 constexpr std::int64_t kLookEveryMs = std::int64_t{5} * 60 * 1000;
 
 constexpr std::int64_t kInt32Max = std::numeric_limits<std::int32_t>::max();
+
+/// For comparing. The bindings stop compiling when a field is added.
+auto config_fields(const LogConfig& config) {
+  const auto& [bytes, ms, index_bytes, interval, append_time, compact, keep_ms, keep_bytes, tier] =
+      config;
+  const auto& [enabled, uploads, discards, local_ms, local_bytes] = tier;
+  return std::tuple(bytes, ms, index_bytes, interval, append_time, compact, keep_ms, keep_bytes,
+                    enabled, uploads, discards, local_ms, local_bytes);
+}
+
+LogConfig without_upkeep(LogConfig config) {
+  config.retention_ms = config.retention_bytes = -1;
+  config.compact = false;
+  config.tier = {};
+  return config;
+}
 
 }  // namespace
 
@@ -97,7 +114,6 @@ Result<void> Appender::roll(std::int64_t growth, Offset at) {
     on_sync_failure(synced.error(), {tail_.file, tail_.base, false, true});
     return synced;
   }
-  renew_config();
   // First, so that a disk that is full has room for what follows; begin_segment() syncs the folder.
   expire_due_ = expire_due_ || place_.config.retention_ms >= 0 || place_.config.tier.enabled;
   compact_due_ =
@@ -120,6 +136,7 @@ Result<void> Appender::end_segment() {
   if (failed_) return fail(*failed_);
   TRY_ASSIGN(const auto operation, env_.locks.begin());
   TRY_ASSIGN(const auto byte, env_.locks.lock_append(place_.topic, place_.partition));
+  renew_config();
   TRY(refresh(byte));
   if (tail_.next_offset == tail_.base) return {};
   auto rolled = roll(0, tail_.next_offset);
@@ -148,19 +165,19 @@ Result<void> Appender::begin_segment(Offset base) {
   return {};
 }
 
-/// The topic may have been altered since this appender began. Where that cannot be told nothing is
-/// removed until it can.
+/// Before refresh(): takes the topic's current config, whole, because its fields depend on each
+/// other. While it cannot be read, nothing is removed.
 void Appender::renew_config() {
   if (!place_.config_now) return;
-  const auto now = place_.config_now();
-  place_.config.retention_ms = now ? now->retention_ms : -1;
-  place_.config.retention_bytes = now ? now->retention_bytes : -1;
-  place_.config.compact = now && now->compact;
-  place_.config.tier = now ? now->tier : TierConfig();
+  const LogConfig now = place_.config_now().value_or(without_upkeep(place_.config));
+  if (config_fields(now) == config_fields(place_.config)) return;
+  if (now.index_interval_bytes != place_.config.index_interval_bytes) open_ = false;
+  place_.config = now;
+  looked_at_.reset();
 }
 
 /// Whether all that the segment holds is too old by now, so that it has to end before it can go.
-/// Looked at with the first append and then every five minutes.
+/// Looked at with the first append under a config, and then every five minutes.
 bool Appender::all_expired() {
   const TimestampMs now = env_.clock.now();
   // The clock may step back.
@@ -168,8 +185,6 @@ bool Appender::all_expired() {
   const bool first = !std::exchange(looked_at_, now);
   if (first && place_.config.compact && env_.fs.stat(join_path(place_.dir, kUpkeepDueFile)))
     compact_due_ = true;
-  // Where nothing was to be removed a moment ago the list of topics is not read for that.
-  if (!first || place_.config.idle_roll_ms() >= 0) renew_config();
   const std::int64_t ms = place_.config.idle_roll_ms();
   expire_due_ = expire_due_ || place_.config.tier.enabled;
   if (ms < 0) return false;

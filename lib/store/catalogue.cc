@@ -14,7 +14,6 @@ namespace spool {
 
 namespace {
 
-constexpr const char* kCatalogueFile = "spool.topics";
 constexpr std::string_view kCatalogueHead = "spool topics ";
 constexpr int kCatalogueVersion = 1;
 

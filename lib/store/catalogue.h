@@ -25,6 +25,8 @@
 
 namespace spool {
 
+inline constexpr const char* kCatalogueFile = "spool.topics";
+
 struct CatalogueEntry {
   std::string name;
   Uuid id;

@@ -11,6 +11,7 @@
 #include "log/checkpoint.h"
 #include "log/cluster_member.h"
 #include "log/retention.h"
+#include "store/catalogue_watch.h"
 #include "store/gaps.h"
 #include "store/log_dir.h"
 #include "store/staged_update.h"
@@ -50,6 +51,13 @@ LogConfig log_config(const TopicConfig& c, bool ours, bool served) {
   out.segment_ms = segment_ms_for(out.segment_ms, out.retention_ms);
   return out;
 }
+
+/// Shared by the copies of a place, because an appender asks for its config with every append.
+struct WatchedConfig {
+  std::mutex mutex;
+  CatalogueWatch catalogue;
+  std::optional<LogConfig> config;
+};
 
 }  // namespace
 
@@ -367,9 +375,14 @@ PartitionPlace Store::place(const TopicInfo& topic, PartitionId partition) {
     };
   }
   if (!topic.served)
-    p.config_now = [now]() -> Result<LogConfig> {
-      TRY_ASSIGN(const CatalogueEntry entry, now());
-      return log_config(entry.config, /*ours=*/true, /*served=*/false);
+    p.config_now = [this, now, last = std::make_shared<WatchedConfig>()]() -> Result<LogConfig> {
+      const std::lock_guard guard(last->mutex);
+      if (last->catalogue.changed(env_)) last->config.reset();
+      if (!last->config) {
+        TRY_ASSIGN(const CatalogueEntry entry, now());
+        last->config = log_config(entry.config, /*ours=*/true, /*served=*/false);
+      }
+      return *last->config;
     };
   return p;
 }
