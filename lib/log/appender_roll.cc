@@ -118,8 +118,7 @@ Result<void> Appender::roll(std::int64_t growth, Offset at) {
   expire_due_ = expire_due_ || place_.config.retention_ms >= 0 || place_.config.tier.enabled;
   compact_due_ =
       place_.config.compact || (agreed_ == kNoneAgreed && place_.config.retention_bytes >= 0);
-  const auto expired =
-      expire_by_size(env_, place_, std::max(growth, place_.config.segment_bytes), agreed_);
+  const auto expired = expire_by_size(env_, place_, growth, agreed_);
   // What could not be removed is said then; and the epoch file follows.
   if (!expired || expired->segments > 0) expire_due_ = true;
   TRY(indexes_->close_segment(*tail_.file));

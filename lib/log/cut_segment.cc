@@ -10,6 +10,7 @@
 #include "log/appender.h"
 #include "log/cursor.h"
 #include "log/remove_segments.h"
+#include "log/retention_check.h"
 #include "log/tiered_retention.h"
 
 namespace spool {
@@ -181,9 +182,8 @@ Result<void> apply_cut(const LogEnv& env, const PartitionPlace& place, const Seg
 }  // namespace
 
 PartitionPlace without_retention(PartitionPlace place) {
-  place.config_now = {};
-  place.config.retention_ms = place.config.retention_bytes = -1;
-  return place;
+  return with_edited_config(std::move(place),
+                            [](LogConfig& c) { c.retention_ms = c.retention_bytes = -1; });
 }
 
 Result<std::optional<SegmentCut>> plan_cut(const LogEnv& env, const PartitionPlace& place,

@@ -14,6 +14,7 @@
 #include "log/expiry.h"
 #include "log/find_batch.h"
 #include "log/remove_segments.h"
+#include "log/retention_check.h"
 #include "log/segment.h"
 #include "log/swap.h"
 #include "log/tiered_retention.h"
@@ -142,6 +143,16 @@ std::size_t agreed_on(std::span<const Offset> bases, std::size_t count, Offset a
   return count;
 }
 
+/// How many of the first `count` segments pass confirm_expiry().
+Result<std::size_t> count_confirmed(const LogEnv& env, const PartitionPlace& place,
+                                    std::span<const Offset> bases, std::size_t count,
+                                    PlannedExpiry plan) {
+  if (count == 0) return count;
+  plan.start = bases[count];
+  TRY_ASSIGN(const Offset start, confirm_expiry(env, place, plan));
+  return agreed_on(bases, count, start);
+}
+
 /// How many segments both rules take, of which `aged` are too old.
 std::size_t count_expired(const PartitionPlace& place, std::span<const Offset> bases,
                           std::span<const std::int64_t> sizes, std::size_t aged, Offset agreed) {
@@ -221,10 +232,12 @@ Result<Expired> expire_by_size(const LogEnv& env, const PartitionPlace& place, s
   if (files.unfinished_swap) return out;  // whoever opens the partition next finishes it
   const std::span bases(files.segments);
   TRY_ASSIGN(const auto sizes, sizes_of(env, place, bases));
+  const std::size_t large =
+      over_size(sizes, place.config.retention_bytes, std::max(growth, place.config.segment_bytes));
   // The last one stays until there is another one: its name is what keeps the log end.
-  const std::size_t count = agreed_on(
-      bases, std::min(over_size(sizes, place.config.retention_bytes, growth), sizes.size() - 1),
-      agreed);
+  const std::size_t planned = agreed_on(bases, std::min(large, sizes.size() - 1), agreed);
+  TRY_ASSIGN(const std::size_t count,
+             count_confirmed(env, place, bases, planned, {.batch_bytes = growth}));
   for (std::size_t i = 0; i < count; ++i)
     out.bytes += sizes[i];
   out.segments = static_cast<std::int64_t>(count);
@@ -247,6 +260,9 @@ Result<Expired> expire(const LogEnv& env, const PartitionPlace& place, Offset ag
   // Somebody else was faster: what he left is looked at the next time.
   if (!old && old.error().code == Errc::kNotFound) old = std::vector<Judged>();
   if (!old) return fail(old.error());
+  TRY_ASSIGN(const std::size_t confirmed,
+             count_confirmed(env, place, looked->segments, old->size(), {}));
+  old->resize(confirmed);
 
   TRY_ASSIGN(const auto operation, env.locks.begin());
   TRY_ASSIGN(const auto byte, env.locks.lock_append(place.topic, place.partition));
@@ -259,8 +275,10 @@ Result<Expired> expire(const LogEnv& env, const PartitionPlace& place, Offset ag
   if (files.segments.size() < 2) return out;
   const std::span bases(files.segments);
   TRY_ASSIGN(const auto sizes, sizes_of(env, place, bases));
-  const std::size_t count =
-      count_expired(place, bases, sizes, still_there(env, place, files, *old), agreed);
+  const std::size_t aged = still_there(env, place, files, *old);
+  const std::size_t planned = count_expired(place, bases, sizes, aged, agreed);
+  TRY_ASSIGN(const std::size_t count,
+             count_confirmed(env, place, bases, planned, {.confirmed_old = bases[aged]}));
   for (std::size_t i = 0; i < count; ++i)
     out.bytes += sizes[i];
   out.segments = static_cast<std::int64_t>(count);

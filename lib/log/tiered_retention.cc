@@ -5,6 +5,7 @@
 
 #include "log/expiry.h"
 #include "log/remove_segments.h"
+#include "log/retention_check.h"
 #include "log/trim.h"
 
 namespace spool {
@@ -48,8 +49,9 @@ std::size_t count_over(const std::vector<std::int64_t>& sizes, std::int64_t limi
 
 /// Applies retention.ms and retention.bytes to both tiers.
 Result<Expired> expire_both(const LogEnv& env, const PartitionPlace& place, Offset agreed) {
-  TRY_ASSIGN(const Offset start, expired_below_tiered(env, place, agreed));
-  if (start == Offset(0)) return Expired{};
+  TRY_ASSIGN(const Offset planned, expired_below_tiered(env, place, agreed));
+  if (planned == Offset(0)) return Expired{};
+  TRY_ASSIGN(const Offset start, confirm_expiry(env, place, {.start = planned}));
   TRY_ASSIGN(const TrimResult done, trim_partition(env, place, start, TrimBelowStart::kNothing));
   return Expired{done.segments, done.bytes};
 }
@@ -81,6 +83,9 @@ Result<Expired> expire_local(const LogEnv& env, const PartitionPlace& place) {
                                         env.clock.now()))))
     ++count;
   if (count == 0) return Expired{};
+  TRY_ASSIGN(const Offset start,
+             confirm_expiry(env, place, {.start = bases[count], .local_copies = true}));
+  count = static_cast<std::size_t>(std::ranges::lower_bound(bases, start) - bases.begin());
   // The manifest's writer may have died before it synced the rename.
   TRY(env.fs.sync_dir(place.dir));
   TRY(remove_segments(env, place, std::span(bases).first(count)));

@@ -8,6 +8,7 @@
 #include "io/atomic_file.h"
 #include "log/expiry.h"
 #include "log/remove_segments.h"
+#include "log/retention_check.h"
 
 namespace spool {
 
@@ -71,9 +72,7 @@ bool alter_applies_size(const TopicConfig& before, const TopicConfig& after) {
 }
 
 PartitionPlace without_age_limit(PartitionPlace place) {
-  place.config_now = {};
-  place.config.retention_ms = -1;
-  return place;
+  return with_edited_config(std::move(place), [](LogConfig& c) { c.retention_ms = -1; });
 }
 
 bool retention_unknown(const TopicInfo& topic) {

@@ -110,6 +110,7 @@ class TieredLog : public LogTest {
   void offload() { ASSERT_FALSE(must(tier::offload_partition(p->store->env(), place, {}))); }
   void delete_local() {
     PartitionPlace strict = place;
+    strict.config_now = {};
     strict.config.tier.local_bytes = 0;
     must(expire(p->store->env(), strict));
   }

@@ -3,6 +3,7 @@
 #include "log/appender.h"
 #include "log/cut_segment.h"
 #include "log/remove_segments.h"
+#include "log/retention_check.h"
 #include "log/tiered_retention.h"
 #include "store/gaps.h"
 #include "tier/offload.h"
@@ -57,8 +58,9 @@ Result<void> apply_retention(const LogEnv& env, const PartitionPlace& place, Ret
   TRY_ASSIGN(const TrimResult plan, plan_retention(env, place, reach));
   if (observer.planned) TRY(observer.planned(plan));
   if (plan.new_start > plan.old_start || plan.bytes > 0) {
+    TRY_ASSIGN(const Offset start, confirm_expiry(env, place, {.start = plan.new_start}));
     TRY_ASSIGN(const AppliedDeletion applied,
-               apply_deletion(env, place, plan.new_start, TrimBelowStart::kNothing));
+               apply_deletion(env, place, start, TrimBelowStart::kNothing));
     if (observer.applied) observer.applied(applied.done);
     if (applied.not_freed) return fail(*applied.not_freed);
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "store/upkeep.h"
 
 namespace spool::broker {
 
@@ -45,7 +46,7 @@ TopicPtr Topics::make(const TopicInfo& info, const Snapshot& before, const Prepa
     if (topic->partitions.size() <= at) topic->partitions.resize(at + 1);
     if (same) topic->partitions[at] = old->second->partition(p.value());
     if (topic->partitions[at]) continue;
-    topic->partitions[at] = std::make_shared<Partition>(store_.env(), store_.place(kept, p),
+    topic->partitions[at] = std::make_shared<Partition>(store_.env(), append_place(kept, p),
                                                         kept.config, workers_, descriptors_);
     if (prepare) prepare(*topic->partitions[at]);
   }
@@ -128,12 +129,49 @@ TopicInfo Topics::effective(TopicInfo info) const {
   return info;
 }
 
+PartitionPlace Topics::upkeep_place(const TopicInfo& topic, PartitionId partition) const {
+  struct Derived {
+    std::mutex mutex;
+    std::weak_ptr<const Snapshot> from;
+    LogConfig config;
+  };
+  PartitionPlace place = spool::upkeep_place(store_, topic, partition);
+  place.config_now = [this, name = topic.name, id = topic.id, partition,
+                      last = std::make_shared<Derived>()]() -> Result<LogConfig> {
+    const std::lock_guard guard(last->mutex);
+    const auto snapshot = now();
+    if (last->from.lock() == snapshot) return last->config;
+    const auto at = snapshot->by_name.find(name);
+    if (at == snapshot->by_name.end() || at->second->info.id != id)
+      return fail(Errc::kDeleted, "topic '" + name + "' was deleted");
+    last->config = spool::upkeep_place(store_, effective(at->second->info), partition).config;
+    last->from = snapshot;
+    return last->config;
+  };
+  return place;
+}
+
+/// An append applies no retention to a topic that Kafka created.
+PartitionPlace Topics::append_place(const TopicInfo& topic, PartitionId partition) const {
+  return topic.ours ? upkeep_place(topic, partition) : store_.place(topic, partition);
+}
+
+bool Topics::configure_if_current(const TopicInfo& topic, PartitionId partition) {
+  const std::lock_guard one(change_mutex_);
+  const TopicPtr current = find(topic.name);
+  const auto open = current ? current->partition(partition.value()) : nullptr;
+  if (!open || current->info.id != topic.id || effective(current->info).config != topic.config)
+    return false;
+  open->configure(append_place(topic, partition), topic.config);
+  return true;
+}
+
 /// Tells the partitions what holds for them now.
 void Topics::configure(const Topic& topic) {
   const TopicInfo now = effective(topic.info);
   for (const PartitionId p : now.partitions)
     if (const auto partition = topic.partition(p.value()))
-      partition->configure(store_.place(now, p), now.config);
+      partition->configure(append_place(now, p), now.config);
 }
 
 Result<TopicPtr> Topics::alter(const std::string& name, const TopicChange& change) {
@@ -164,6 +202,7 @@ void Topics::set_defaults(const TopicConfig& defaults) {
     const std::lock_guard guard(mutex_);
     if (defaults_ == defaults) return;
     defaults_ = defaults;
+    snapshot_ = std::make_shared<Snapshot>(*snapshot_);  // outdates the configs derived from it
   }
   for (const TopicPtr& topic : all())
     configure(*topic);

@@ -66,6 +66,10 @@ class Topics {
   void set_defaults(const TopicConfig& defaults);
   /// With the defaults among its configs.
   [[nodiscard]] TopicInfo effective(TopicInfo info) const;
+  /// As spool::upkeep_place() for an effective() topic. Its config_now follows this broker.
+  [[nodiscard]] PartitionPlace upkeep_place(const TopicInfo& topic, PartitionId partition) const;
+  /// Gives a partition the effective() `topic`. False if its configs have changed since.
+  [[nodiscard]] bool configure_if_current(const TopicInfo& topic, PartitionId partition);
 
   /// Where partitions take from what they open.
   [[nodiscard]] Descriptors& descriptors() { return descriptors_; }
@@ -84,6 +88,7 @@ class Topics {
   [[nodiscard]] TopicPtr make(const TopicInfo& info, const Snapshot& before,
                               const Prepare& prepare = {});
   [[nodiscard]] TopicPtr add(const TopicInfo& info, const Prepare& prepare);
+  [[nodiscard]] PartitionPlace append_place(const TopicInfo& topic, PartitionId partition) const;
   void configure(const Topic& topic);
   void close_files(bool all);
 

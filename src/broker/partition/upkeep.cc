@@ -13,6 +13,7 @@
 #include "broker/replication/cluster_node.h"
 #include "log/compaction/compact.h"
 #include "log/retention.h"
+#include "log/retention_check.h"
 #include "store/gaps.h"
 #include "store/upkeep.h"
 
@@ -171,7 +172,7 @@ Result<void> Upkeep::expire(const TopicInfo& kept, Partition& partition, Partiti
                     kept.name));
   }
   const LogEnv& env = broker_.store().env();
-  PartitionPlace place = upkeep_place(broker_.store(), kept, number);
+  const PartitionPlace place = broker_.topics().upkeep_place(kept, number);
   std::int64_t age = place.config.idle_roll_ms();
   if (kept.config.compacts()) {
     const std::int64_t lag = kept.config.max_compaction_lag_ms();
@@ -193,7 +194,10 @@ Result<void> Upkeep::expire(const TopicInfo& kept, Partition& partition, Partiti
     const auto start = expired_below(env, place, partition.agreed());
     // A trim may delete a segment at any time.
     if (!start && start.error().code != Errc::kNotFound) return fail(start.error());
-    if (start) TRY(node->propose_start(partition, *start));
+    if (start && *start > partition.bounds().start) {
+      TRY_ASSIGN(const Offset confirmed, confirm_expiry(env, place, {.start = *start}));
+      TRY(node->propose_start(partition, confirmed));
+    }
   }
   TRY(rolled);
   return {};
@@ -252,7 +256,9 @@ Result<void> Upkeep::compact(const Topic& topic, Partition& partition, Partition
   TRY_ASSIGN(const TopicInfo info, allow_gaps(broker_.store(), topic.info));
   const TopicInfo kept = broker_.topics().effective(info);
   const PartitionPlace place = upkeep_place(broker_.store(), kept, number);
-  partition.configure(place, kept.config);
+  // After a change of configs, the next round plans again.
+  if (kept.config != before.config || !broker_.topics().configure_if_current(kept, number))
+    return {};
   CompactOptions options;
   options.when_due = true;
   options.progress = [&, began = Clock::now()](std::int64_t done, std::int64_t) mutable {
