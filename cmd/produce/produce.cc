@@ -257,6 +257,7 @@ ProduceLoop::Flow ProduceLoop::take_plain_lines(std::string_view text, Taken& ta
 
 /// Stores part of a large file of plain lines on two threads. False if it stored nothing.
 bool ProduceLoop::feed() {
+  producer_.follow_partitions();
   if (program_ != nullptr || !at_plain_lines() || options_.tee || !decoder_.passes_unchanged())
     return false;
   if (feed_pause_ > 0) {

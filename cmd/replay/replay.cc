@@ -286,8 +286,8 @@ Result<PartitionReader*> Replayer::next_in_order() {
 /// Between two records: whether this attempt ends, so that the next one uses partitions that the
 /// target has gained. Without a resume file, this one uses them.
 bool Replayer::stops_for_partitions() {
+  target_->follow_partitions();
   if (file_ == nullptr) {
-    target_->follow_partitions();
     for (auto& [name, rule] : rules_)
       if (const auto& now = target_->topics().at(name)->info().partitions;
           !rule.keep && now.size() > rule.partitions.size())

@@ -116,6 +116,7 @@ Result<void> Writer::flush() {
   if (transactional_)
     return fail(Errc::kUsage, "a transactional writer stores records with spool_txn_commit()");
   if (!status_) return status_;
+  producer_->expire_configs();
   for (;;) {
     producer_->poll();
     if (producer_->failed()) return fail_for_good();
@@ -147,6 +148,7 @@ Result<void> Writer::check_transaction(const Reader* reader) const {
 
 Result<bool> Writer::commit(Reader* reader) {
   TRY(check_transaction(reader));
+  producer_->expire_configs();
   Result<bool> done = true;
   if (reader != nullptr)
     done = reader->commit(producer_.get());

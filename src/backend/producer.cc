@@ -16,6 +16,10 @@ namespace {
 
 /// However slow the looks for added partitions are, they take at most a tenth of the time.
 constexpr std::int64_t kTimePerLook = 10;
+/// Each look at so many topics' configs delays the next one by a millisecond.
+constexpr std::int64_t kConfigsPerMs = 8;
+/// The least time between two looks that refused records cause.
+constexpr std::int64_t kRefusalLookMs = 100;
 
 /// Whether `now` is the same topic, with further partitions after those that are `known`.
 bool has_grown(const TopicInfo& known, const TopicInfo& now) {
@@ -49,14 +53,35 @@ std::optional<std::int64_t> expiry_ms(const TopicInfo& topic) {
 TopicProducer::TopicProducer(TopicInfo info, const ProducerOptions& options)
     : info_(std::move(info)),
       options_(options),
-      needs_key_(info_.config_known && info_.config.compacts()),
       // A broker's directory may lack partitions: records are spread over those that it has.
       partitioner_(options.partitioner.value_or(options.default_partitioner),
                    static_cast<std::int32_t>(info_.partitions.size()), std::random_device()()) {
+  derive_settings();
+}
+
+void TopicProducer::derive_settings() {
+  needs_key_ = info_.config_known && info_.config.compacts();
+  record_bytes_max_ = SIZE_MAX;
   if (const auto limit = info_.config.max_message_bytes())
     record_bytes_max_ =
         std::max(static_cast<std::size_t>(*limit), kRecordOverhead) - kRecordOverhead;
-  if (options.notice) retention_ms_ = expiry_ms(info_);
+  if (options_.notice) retention_ms_ = expiry_ms(info_);
+  expired_before_ = TimestampMs(INT64_MAX);
+}
+
+/// A cluster does not announce that a limit was lifted. Returns whether the config has changed.
+bool TopicProducer::renew_before_refusing() {
+  const std::int64_t began = steady_ms();
+  if (began < next_renewal_ms_) return false;
+  const bool changed = producer_->take_config(*this, producer_->find_topic(name()));
+  next_renewal_ms_ = began + std::max(kRefusalLookMs, kTimePerLook * (steady_ms() - began));
+  return changed;
+}
+
+bool TopicProducer::fits_large(const ProducerRecord& record) {
+  if (fits_compressed(record)) return true;
+  return renew_before_refusing() &&
+         (record.bytes() <= record_bytes_max_ || fits_compressed(record));
 }
 
 void TopicProducer::reseed(std::uint64_t seed, std::size_t partitions) {
@@ -109,7 +134,8 @@ PartitionId TopicProducer::fold(PartitionId named) {
 
 Result<PartitionId> TopicProducer::assign(const ProducerRecord& record,
                                           std::optional<PartitionId> named, const Hints& hints) {
-  if (!record.key && needs_key_) return fail(missing_key(info_.name, hints.key));
+  if (!record.key && needs_key_ && (!renew_before_refusing() || needs_key_))
+    return fail(missing_key(info_.name, hints.key));
   if (!fits(record))
     return fail(Errc::kTooLarge,
                 fmt::format("{} bytes exceed the topic's max.message.bytes={}", record.bytes(),
@@ -162,6 +188,7 @@ Result<TopicProducer*> Producer::open_topic(const TopicInfo& info) {
   if (options_.partition) TRY(check_partition(info, *options_.partition, Errc::kNotFound, {}));
   if (resume_) TRY(resume_->check_target(info.name, &info));
   TRY_ASSIGN(TopicProducer* const topic, add_topic(info));
+  topic->producer_ = this;
   if (options_.folds_partitions && (resume_ || created_.contains(info.name)))
     topic->folds_ = TopicProducer::Folds::kYes;
   if (topics_.empty() && !options_.partition) next_look_ms_ = steady_ms() + metadata_age_ms();
@@ -183,6 +210,7 @@ std::map<TopicProducer*, TopicInfo> Producer::look_for_partitions() {
   for (const std::string& name : topics_to_check()) {
     TopicProducer* const topic = topics_.at(name);
     auto now = find_topic(name);
+    take_config(*topic, now);
     if (!now || !has_grown(topic->info(), *now)) continue;
     if (const auto added = add_partitions(*topic, *now); added) {
       grown.emplace(topic, std::move(*now));
@@ -201,8 +229,29 @@ void Producer::tell_of_partitions(const TopicInfo& topic) const {
         fmt::format("topic '{}' now has {} partitions", topic.name, topic.partitions.size()));
 }
 
+/// Returns whether the config has changed.
+bool Producer::take_config(TopicProducer& topic, const Result<TopicInfo>& now) {
+  TopicInfo& info = topic.info_;
+  if (!now || now->id != info.id || !now->config_known || now->config == info.config) return false;
+  info.config = now->config;
+  info.config_known = true;
+  topic.derive_settings();
+  reconfigure(topic);
+  return true;
+}
+
+void Producer::follow_configs(std::int64_t now_ms) {
+  next_configs_ms_ = now_ms + 1;
+  if (!configs_changed()) return;
+  for (const auto& [name, topic] : topics_)
+    if (topic->info().ours) take_config(*topic, find_topic(name));
+  next_configs_ms_ += std::ssize(topics_) / kConfigsPerMs;
+}
+
 void Producer::follow_partitions() {
-  if (resume_ || steady_ms() < next_look_ms_) return;
+  const std::int64_t now_ms = steady_ms();
+  if (now_ms >= next_configs_ms_) follow_configs(now_ms);
+  if (resume_ || now_ms < next_look_ms_) return;
   for (auto& [topic, now] : look_for_partitions()) {
     tell_of_partitions(now);
     topic->info_.partitions = std::move(now.partitions);

@@ -39,6 +39,7 @@ enum class Fsync : std::uint8_t {
   kRecord,  ///< each record on disk before the next one
 };
 
+class Producer;
 class ReplayWriter;
 
 /// Borrowed for the call that takes it.
@@ -156,8 +157,8 @@ class TopicProducer {
   /// Up to this ProducerRecord::bytes(), max.message.bytes takes any record; or SIZE_MAX.
   [[nodiscard]] std::size_t record_bytes_max() const { return record_bytes_max_; }
   /// The limit applies after compression, so a larger record may fit too.
-  [[nodiscard]] bool fits(const ProducerRecord& record) const {
-    return record.bytes() <= record_bytes_max_ || fits_compressed(record);
+  [[nodiscard]] bool fits(const ProducerRecord& record) {
+    return record.bytes() <= record_bytes_max_ || fits_large(record);
   }
 
   /// What the record would be compressed with, as far as that lets it pass max.message.bytes.
@@ -224,7 +225,7 @@ class TopicProducer {
   [[nodiscard]] virtual std::int64_t acknowledged() = 0;
 
  protected:
-  TopicInfo info_;  ///< only Producer::follow_partitions() changes it
+  TopicInfo info_;  ///< only the Producer changes it
   const ProducerOptions& options_;
 
  private:
@@ -237,6 +238,9 @@ class TopicProducer {
     return options_.transactional ? partition_count() : chosen_from_;
   }
   [[nodiscard]] PartitionId fold(PartitionId named);
+  void derive_settings();
+  [[nodiscard]] bool renew_before_refusing();
+  [[nodiscard]] bool fits_large(const ProducerRecord& record);
   [[nodiscard]] bool fits_compressed(const ProducerRecord& record) const;
   [[nodiscard]] virtual bool write(PartitionId partition, const ProducerRecord& record) = 0;
   [[nodiscard]] virtual std::optional<BatchBuilder::Taken> write_delimited(
@@ -251,7 +255,9 @@ class TopicProducer {
   std::optional<std::int64_t> retention_ms_;  ///< while a warning about it is still to be given
   TimestampMs expired_before_{INT64_MAX};     ///< as of the last look at the clock
   std::uint32_t aged_ = 0;
-  const bool needs_key_;
+  Producer* producer_ = nullptr;
+  std::int64_t next_renewal_ms_ = 0;  ///< of renew_before_refusing()
+  bool needs_key_ = false;
   std::size_t record_bytes_max_ = SIZE_MAX;
   Partitioner partitioner_;
   std::size_t chosen_from_ = info_.partitions.size();  ///< the partitions that it knows
@@ -276,11 +282,14 @@ class Producer : public Downstream {
   // A topic may gain partitions while it is open. These two look for them if the last look is older
   // than metadata_age_ms(), and otherwise only read the clock. A failed look is repeated later.
   /// Without a resume file: the following records are spread over the added partitions too.
+  /// With or without one, the topics of a directory also take their current configs.
   void follow_partitions();
   /// With a resume file, a rerun must choose the same partitions for whatever follows a checkpoint.
   /// So if this is true, the caller must send nothing more, save a last checkpoint, and open
   /// another Producer, which uses the added partitions.
   [[nodiscard]] bool must_reopen();
+  /// Makes the next follow_partitions() look at the configs, even within the same millisecond.
+  void expire_configs() { next_configs_ms_ = 0; }
 
   [[nodiscard]] bool is_transactional() const { return options_.transactional; }
   ResumeFile* resume_file() const override { return resume_.get(); }
@@ -324,6 +333,8 @@ class Producer : public Downstream {
   std::unique_ptr<ResumeFile> resume_;
 
  private:
+  friend class TopicProducer;
+
   /// Errc::kExists.
   [[nodiscard]] virtual Result<TopicInfo> create_topic(const std::string& name,
                                                        const TopicSpec& spec) = 0;
@@ -332,6 +343,12 @@ class Producer : public Downstream {
   [[nodiscard]] virtual std::int64_t metadata_age_ms() const = 0;
   /// Prepares for records to the partitions that `topic` has `now`.
   [[nodiscard]] virtual Result<void> add_partitions(TopicProducer& topic, const TopicInfo& now) = 0;
+  /// Whether any topic may have been altered since the last call, if that is cheap to tell.
+  [[nodiscard]] virtual bool configs_changed() { return false; }
+  /// The topic has a new config(), for the records that follow.
+  virtual void reconfigure(TopicProducer& /*topic*/) {}
+  void follow_configs(std::int64_t now_ms);
+  bool take_config(TopicProducer& topic, const Result<TopicInfo>& now);
   [[nodiscard]] std::map<TopicProducer*, TopicInfo> look_for_partitions();
   [[nodiscard]] bool has_unpassed_records() const;
   void tell_of_partitions(const TopicInfo& topic) const;
@@ -339,6 +356,7 @@ class Producer : public Downstream {
   std::map<std::string, TopicProducer*, std::less<>> topics_;
   std::set<std::string> created_;
   std::int64_t next_look_ms_ = INT64_MAX;
+  std::int64_t next_configs_ms_ = 0;
   bool must_reopen_ = false;
 };
 

@@ -87,8 +87,13 @@ Result<bool> GroupTransaction::settle() {
   return took_effect;
 }
 
-ResultRoute GroupTransaction::route_of(TopicProducer& topic, int id) {
+/// Only here do configs change, and so not between validating results and storing them.
+ResultRoute GroupTransaction::route(int id) {
   producer_->follow_partitions();
+  return route_of(*topic_, id);
+}
+
+ResultRoute GroupTransaction::route_of(TopicProducer& topic, int id) {
   const ConsumedPartition* const p = subscription_.find(id);
   const bool alike = p != nullptr && p->topic_partitions == topic.partition_count();
   return {&topic, alike ? ResultRoute::Copies::kKeepPartition : ResultRoute::Copies::kAreHashed};

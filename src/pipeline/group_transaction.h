@@ -21,7 +21,7 @@ class GroupTransaction final : public ProgramOutput {
   State state() const override { return state_; }
   /// Creates missing topics to suit the input.
   Result<bool> settle() override;
-  ResultRoute route(int id) override { return route_of(*topic_, id); }
+  ResultRoute route(int id) override;
   std::optional<ResultRoute> route_to(std::string_view topic, int id) override;
   std::size_t record_bytes_max() const override { return record_bytes_max_; }
   TopicProducer* dead_letters() override { return dead_letters_; }

@@ -30,12 +30,13 @@ Result<void> ResultRecords::open() {
   forget_route();
   if (!rules_.options.to) return {};
   framing_ = rules_.framing;
-  if (output_.record_bytes_max() < framing_.record_bytes_max) {
-    framing_.record_bytes_max = output_.record_bytes_max();
-    framing_.limit_name = "max.message.bytes";
+  // The topic applies max.message.bytes itself, because that can change while a framer is in use.
+  if (framing_.record_bytes_max == SIZE_MAX) {
+    const std::size_t allowed = output_.record_bytes_max();
+    framing_.record_bytes_max =
+        std::max(FramingOptions().record_bytes_max, allowed == SIZE_MAX ? 0 : allowed);
+    if (framing_.record_bytes_max == allowed) framing_.limit_name = "max.message.bytes";
   }
-  if (framing_.record_bytes_max == SIZE_MAX)
-    framing_.record_bytes_max = FramingOptions().record_bytes_max;
   is_plain_ = framing_.mode == FramingOptions::Mode::kDelimiter && !framing_.key_delimiter &&
               !framing_.null_marker && !framing_.record_start && !rules_.options.encoder &&
               !rules_.shape;

@@ -7,6 +7,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "backend/directory/batcher_topic.h"
 #include "backend/signals.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -41,49 +42,8 @@ constexpr std::int64_t kDiskGraceMs = 5000;
 constexpr std::int64_t kSyncTickMs = 50;
 /// An operation on the directory may last so long while one append follows the other.
 constexpr std::int64_t kOperationMs = 10;
-/// Lengths and deltas of a record without headers.
-constexpr std::size_t kRecordOverheadMax = 36;
-/// Segments may be tiny, in tests say; batches need not follow.
-constexpr std::int64_t kSegmentMin = std::int64_t{16} << 10;
 
 }  // namespace
-
-class Batcher::Topic {
- public:
-  Topic(TopicInfo topic, TopicOptions topic_options, std::size_t wanted_batch_bytes)
-      : info(std::move(topic)), options(std::move(topic_options)) {
-    const std::size_t most =
-        std::min(options.batch_bytes_max,
-                 static_cast<std::size_t>(std::max(segment_bytes_of(info), kSegmentMin)));
-    batch_limit = std::min(most, 2 * wanted_batch_bytes);
-    batch_bytes = std::min(wanted_batch_bytes, most / 2 + 1);
-    add_lanes(info.partitions);
-  }
-  void add_lanes(std::span<const PartitionId> all) {
-    for (const PartitionId id : all.subspan(lanes.size()))
-      lanes.push_back({this, id, nullptr, false, {}, std::nullopt});
-  }
-  /// The partitions may have gaps in a foreign directory.
-  [[nodiscard]] Lane& lane(PartitionId id) {
-    const auto i = static_cast<std::size_t>(id.value());
-    if (i < lanes.size() && lanes[i].partition == id) return lanes[i];
-    return *std::ranges::lower_bound(lanes, id, {}, &Lane::partition);
-  }
-  /// The longest piece that a batch takes beside others.
-  [[nodiscard]] std::size_t piece_limit() const {
-    return batch_limit > batch_bytes + kRecordOverheadMax
-               ? batch_limit - batch_bytes - kRecordOverheadMax
-               : 0;
-  }
-
-  const TopicInfo info;
-  const TopicOptions options;
-  std::size_t batch_bytes = 0;  ///< a batch is sent when it has so many
-  std::size_t batch_limit = 0;  ///< and takes no record that brings it above this
-  std::deque<Lane> lanes;       ///< by partition; others point to them
-  std::int64_t added = 0;
-  std::int64_t acknowledged = 0;  ///< guarded by mutex_
-};
 
 Batcher::Batcher(AppenderCache& appenders, Options options)
     : appenders_(appenders), options_(std::move(options)) {
@@ -137,8 +97,13 @@ void Batcher::shut_down() {
 }
 
 Batcher::Topic& Batcher::add_topic(TopicInfo info, TopicOptions options) {
-  return *topics_.emplace_back(
-      std::make_unique<Topic>(std::move(info), std::move(options), options_.batch_bytes));
+  Topic& topic = *topics_.emplace_back(std::make_unique<Topic>(std::move(info)));
+  configure(topic, topic.info, options);
+  return topic;
+}
+
+void Batcher::configure(Topic& topic, const TopicInfo& now, const TopicOptions& options) const {
+  topic.configure(now, options, options_.batch_bytes);
 }
 
 void Batcher::add_partitions(Topic& topic, std::span<const PartitionId> all) {
@@ -172,7 +137,7 @@ std::unique_ptr<BatchBuilder> Batcher::spare_builder() {
 /// Sees that the open batch of the lane can take a record of `bytes`.
 bool Batcher::make_room(Lane& lane, std::size_t bytes) {
   if (lane.builder && !lane.builder->empty() &&
-      lane.builder->size() + bytes + kRecordOverheadMax > lane.topic->batch_limit)
+      lane.builder->size() + bytes + Topic::kRecordOverheadMax > lane.topic->batch_limit)
     if (!send(lane)) return false;
   if (bytes > kLargeRecord) {
     if (!send_all()) return false;
@@ -563,7 +528,7 @@ void Batcher::appended(Batch batch) {
     if (options_.report_contents) batch.kept += batch.bytes;
     kept_bytes_ += batch.kept;
   }
-  if (options_.report || options_.fsync == Fsync::kBatch || batch.lane->topic->options.flush) {
+  if (options_.report || options_.fsync == Fsync::kBatch || batch.lane->topic->flush) {
     to_sync_.push_back(std::move(batch));
   } else {
     batch.lane->topic->acknowledged += batch.count;  // nothing to sync and nobody to tell
@@ -645,8 +610,7 @@ void Batcher::append_loop() {
 bool Batcher::sync_wanted() const {
   if (to_sync_.empty()) return false;
   return sync_now_ || options_.report || options_.fsync != Fsync::kBatch || append_done_ ||
-         to_sync_.back().lane->topic->options.flush ||
-         unsynced_bytes_ > unsynced_bytes_max(lanes_used_) ||
+         to_sync_.back().lane->topic->flush || unsynced_bytes_ > unsynced_bytes_max(lanes_used_) ||
          (hurry_ && !appending_ && to_append_.empty());
 }
 
@@ -658,7 +622,7 @@ std::optional<Error> Batcher::sync_all(std::vector<Batch>& batches) {
     appenders.emplace(b.appender, true);
   std::optional<Error> first;
   if (options_.fsync == Fsync::kBatch ||
-      std::ranges::any_of(batches, [](const Batch& b) { return b.lane->topic->options.flush; })) {
+      std::ranges::any_of(batches, [](const Batch& b) { return b.lane->topic->flush.load(); })) {
     std::vector<AppenderCache::Writer> writers;
     writers.reserve(appenders.size());
     for (const auto& entry : appenders)

@@ -58,6 +58,8 @@ class Batcher {
   Batcher& operator=(const Batcher&) = delete;
 
   [[nodiscard]] Topic& add_topic(TopicInfo info, TopicOptions options);
+  /// Only while none of the topic's records waits to be appended, as after begin_alone().
+  void configure(Topic& topic, const TopicInfo& now, const TopicOptions& options) const;
   /// `all` begins with the partitions that the topic has already.
   static void add_partitions(Topic& topic, std::span<const PartitionId> all);
 

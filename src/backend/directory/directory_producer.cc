@@ -9,6 +9,7 @@
 #include "backend/directory/transaction.h"
 #include "base/clock.h"
 #include "group/offsets_ahead.h"
+#include "store/catalogue_watch.h"
 #include "store/upkeep.h"
 
 namespace spool {
@@ -47,6 +48,7 @@ class DirectoryTopicProducer final : public TopicProducer {
     batcher_.end_alone();
   }
   void add_partitions(const TopicInfo& now) { Batcher::add_partitions(batches_, now.partitions); }
+  void configure(const Batcher::TopicOptions& o) { batcher_.configure(batches_, info_, o); }
   std::int64_t sent() override { return Batcher::added(batches_); }
   std::int64_t acknowledged() override { return batcher_.acknowledged(batches_); }
 
@@ -131,10 +133,7 @@ class DirectoryProducer final : public Producer {
     return create_target(store_, name, spec);
   }
 
-  Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
-    warn_once_of_no_age_limit(store_, topic, options_.notice);
-    if (options_.notice)
-      std::ranges::for_each(offsets_ahead_of_copy(store_, topic), options_.notice);
+  Batcher::TopicOptions topic_options(const TopicInfo& topic) const {
     Batcher::TopicOptions o;
     o.codec = options_.codec.value_or(topic.config.compression_type().value_or(Codec::kNone));
     o.level = options_.level;
@@ -143,7 +142,24 @@ class DirectoryProducer final : public Producer {
       o.batch_bytes_max = static_cast<std::size_t>(*limit);
     o.flush = !options_.transactional && options_.fsync != Fsync::kRecord &&
               (topic.config.flush_messages() != INT64_MAX || topic.config.flush_ms() != INT64_MAX);
-    Batcher::Topic& batches = batcher_.add_topic(topic, o);
+    return o;
+  }
+
+  bool configs_changed() override { return catalogue_.changed(store_.env()); }
+
+  void reconfigure(TopicProducer& topic) override {
+    if (!drain()) return;  // finish() has the error
+    static_cast<DirectoryTopicProducer&>(topic).configure(topic_options(topic.info()));
+    // Draining has cancelled any flush() that the caller waits for.
+    (void)batcher_.flush_if_idle();
+    if (!options_.commits_offsets) batcher_.wake();
+  }
+
+  Result<TopicProducer*> add_topic(const TopicInfo& topic) override {
+    warn_once_of_no_age_limit(store_, topic, options_.notice);
+    if (options_.notice)
+      std::ranges::for_each(offsets_ahead_of_copy(store_, topic), options_.notice);
+    Batcher::Topic& batches = batcher_.add_topic(topic, topic_options(topic));
     // Report an unwritable partition now rather than after a minute of typing.
     if (!options_.commits_offsets && (options_.partition || topic.partitions.size() == 1))
       batcher_.open(batches, options_.partition.value_or(topic.partitions.front()));
@@ -159,6 +175,7 @@ class DirectoryProducer final : public Producer {
   }
 
   Store& store_;
+  CatalogueWatch catalogue_;
   AppenderCache appenders_;
   std::optional<client::Transaction> transaction_;
   Batcher batcher_;  ///< its threads use the members above

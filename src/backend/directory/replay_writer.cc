@@ -48,14 +48,17 @@ Result<void> check_leads_all(Store& store, const TopicInfo& topic) {
 class ReplayWriter::Topic final : public TopicProducer {
  public:
   Topic(ReplayWriter& owner, const TopicInfo& info)
-      : TopicProducer(info, owner.options_),
-        batch_bytes_max(
-            static_cast<std::size_t>(info.config.max_message_bytes().value_or(INT64_MAX))),
-        batch_bytes(std::min(
-            {options_.batch_bytes.value_or(Batcher::kBatchBytesDefault), batch_bytes_max / 2 + 1,
-             static_cast<std::size_t>(std::max(segment_bytes_of(info), kReplaySegmentMin)) / 2})),
-        codec(options_.codec ? options_.codec : info.config.compression_type()),
-        owner_(owner) {}
+      : TopicProducer(info, owner.options_), owner_(owner) {
+    configure();
+  }
+
+  void configure() {
+    batch_bytes_max = static_cast<std::size_t>(config().max_message_bytes().value_or(INT64_MAX));
+    batch_bytes = std::min(
+        {options_.batch_bytes.value_or(Batcher::kBatchBytesDefault), batch_bytes_max / 2 + 1,
+         static_cast<std::size_t>(std::max(segment_bytes_of(info_), kReplaySegmentMin)) / 2});
+    codec = options_.codec ? options_.codec : config().compression_type();
+  }
 
   std::optional<Offset> stored_ahead(std::int32_t source,
                                      std::optional<PartitionId> partition) const override {
@@ -64,9 +67,9 @@ class ReplayWriter::Topic final : public TopicProducer {
   std::int64_t sent() override { return sent_; }
   std::int64_t acknowledged() override { return owner_.status_ ? sent_ : 0; }
 
-  const std::size_t batch_bytes_max;
-  const std::size_t batch_bytes;
-  const std::optional<Codec> codec;  ///< what the topic wants; unset: as the source has it
+  std::size_t batch_bytes_max = 0;
+  std::size_t batch_bytes = 0;
+  std::optional<Codec> codec;  ///< what the topic wants; unset: as the source has it
   std::map<PartitionId, Slot> slots;
 
  private:
@@ -157,6 +160,11 @@ Result<TopicProducer*> ReplayWriter::add_topic(const TopicInfo& topic) {
     }
   }
   return open_.emplace_back(std::make_unique<Topic>(*this, topic)).get();
+}
+
+void ReplayWriter::reconfigure(TopicProducer& topic) {
+  (void)flush();
+  static_cast<Topic&>(topic).configure();
 }
 
 bool ReplayWriter::note(const Result<void>& done) {

@@ -21,6 +21,7 @@
 #include "backend/unsaved_tail.h"
 #include "backend/worker.h"
 #include "record/builder.h"
+#include "store/catalogue_watch.h"
 
 namespace spool {
 
@@ -88,6 +89,8 @@ class ReplayWriter final : public Producer {
   Result<void> add_partitions(TopicProducer& /*topic*/, const TopicInfo& now) override {
     return check_leads_all(store_, now);
   }
+  bool configs_changed() override { return catalogue_.changed(store_.env()); }
+  void reconfigure(TopicProducer& topic) override;
   /// Keeps the first error.
   bool note(const Result<void>& done);
   [[nodiscard]] Result<Slot*> slot_for(Topic& topic, PartitionId partition, RecordOrigin origin,
@@ -101,6 +104,7 @@ class ReplayWriter final : public Producer {
   [[nodiscard]] Result<void> begin_sync(Then then);
 
   Store& store_;
+  CatalogueWatch catalogue_;
   DirectoryBatches batches_{store_};
   DirLocks::ByteLock resume_lock_;
   DirLocks::ByteLock job_lock_;                      ///< shared by all copies of the resume file
