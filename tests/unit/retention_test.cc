@@ -219,6 +219,27 @@ TEST_F(RetentionTest, AnAppenderThatStaysOpenGoesByTheConfigsOfNow) {
   EXPECT_TRUE(p->notices.empty());
 }
 
+TEST_F(RetentionTest, APlanThatTheCurrentConfigDoesNotJustifyDeletesNothing) {
+  auto p = new_process();
+  (void)p->create(
+      "t", 1, {{"retention.bytes", "100000000"}, {"retention.ms", "3600000"}, {"segment.ms", "1"}});
+  fill(*p, *p->appender("t"), 0, 50);
+  const LogEnv& env = p->store->env();
+  PartitionPlace large_segments = p->place("t");
+  large_segments.config.segment_bytes = LogConfig().segment_bytes;
+  EXPECT_EQ(must(expire(env, large_segments)).segments, 0);
+  EXPECT_EQ(must(expire_by_size(env, large_segments, 0)).segments, 0);
+  PartitionPlace short_lived = p->place("t");
+  short_lived.config.retention_ms = 1;
+  EXPECT_EQ(must(expire(env, short_lived)).segments, 0);
+  EXPECT_EQ(view(*p).log_start, Offset(0));
+  EXPECT_EQ(p->notices.size(), 3U);
+
+  clock.set(clock.now() + 57 * kMinute);
+  EXPECT_EQ(must(expire(env, short_lived)).segments, 2) << "those older than an hour";
+  EXPECT_EQ(view(*p).log_start, Offset(20));
+}
+
 TEST_F(RetentionTest, WithoutATimeIndexTheHeadersTellTheSame) {
   for (const bool garbled : {false, true}) {
     keep(10 * kMinute, -1);
